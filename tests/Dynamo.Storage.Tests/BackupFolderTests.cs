@@ -71,7 +71,7 @@ public sealed class BackupFolderTests : IDisposable
         var manifest = Path.Combine(Target, BackupManifest.FileName);
         var text = await File.ReadAllTextAsync(manifest);
         await File.WriteAllTextAsync(
-            manifest, text.Replace("\"format\": 2", "\"format\": 1", StringComparison.Ordinal));
+            manifest, text.Replace($"\"format\": {BackupManifest.PresentFormat}", "\"format\": 1", StringComparison.Ordinal));
         Assert.Equal(1, BackupManifest.Verify(Target).Format);
     }
 
