@@ -7,6 +7,11 @@ namespace Dynamo.Simulation;
 /// <summary>One node of a run: a disk and a clock that stay, and a process that comes and goes.</summary>
 internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, SimulatedClock clock)
 {
+    // Long reads go on page by page without a pause, and no store of a run has so many.
+    private const int MostWakesInARow = 20_000, AtOnce = 10;
+    private long _wokenAt;
+    private int _wakesInARow;
+
     public int Index { get; } = index;
 
     public NodeId Name { get; } = name;
@@ -50,6 +55,14 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
 
     /// <summary>Who waits for an answer.</summary>
     public SortedDictionary<ulong, Action<Outcome?>> Clients { get; } = [];
+
+    /// <summary>Throws when a machine asks to be woken at once, again and again: on a real node it would take a whole processor.</summary>
+    public void CountWake(long now)
+    {
+        _wakesInARow = now - _wokenAt <= AtOnce ? _wakesInARow + 1 : 0;
+        _wokenAt = now;
+        Invariant.Holds(_wakesInARow < MostWakesInARow, "A machine that has nothing to do names a deadline that lies ahead.");
+    }
 
     private bool Owns(Ring? ring, Key key) =>
         ring?.PreferenceList(ring.PartitionOf(key), BucketProperties.Standard.NVal).Contains(Name) == true;

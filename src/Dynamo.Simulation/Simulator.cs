@@ -257,6 +257,7 @@ internal sealed partial class Simulator
             case EventKind.Wake:
                 if (node.WakeAt == Now) node.WakeAt = 0;
                 Trace.Fold(Now, EventKind.Wake, node.Index, 0);
+                node.CountWake(Now);
                 Wake(node);
                 break;
             case EventKind.Synced:

@@ -121,12 +121,12 @@ internal sealed class SyncExchange
         Turn(effects);
     }
 
-    /// <summary>Takes the next key that differs, for whoever brings the sides together himself.</summary>
-    public Key TakeNext(Effects effects)
+    /// <summary>Takes the next key that differs, for a caller that repairs it in another way; null when this side has nothing of it.</summary>
+    public Key? TakeNext(Effects effects)
     {
-        var key = _differing.Dequeue().Key;
+        var (key, lacking) = _differing.Dequeue();
         Turn(effects);
-        return key;
+        return lacking == _mine ? null : key;
     }
 
     /// <summary>Whether a key is being repaired, so that knowledge of it is held in memory here.</summary>

@@ -61,7 +61,7 @@ public sealed class SyncWorker : INodeMachine
         if (backup is not null) _restoration = new Restoration(self, backup, () => new RequestId(++_nextId));
         _isRestoring = backup is not null;
         Store = store;
-        _link = new LinkWorker(self, settings, new Prng(random.Next()), contextKey) { Store = store };
+        _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contextKey);
     }
 
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>

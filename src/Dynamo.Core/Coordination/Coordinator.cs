@@ -73,7 +73,7 @@ public sealed class Coordinator : INodeMachine
     {
         _node.View = view;
         // Whoever comes from a cluster that is silent brings its contexts along.
-        _theirs = view.Rings?.Link is { } link ? view.Abroad?.Contexts ?? _theirs ?? ContextCodec.For(link.ClusterId) : null;
+        _theirs = view.Rings?.AnyLink is { } link ? view.Abroad?.Contexts ?? _theirs ?? ContextCodec.For(link.ClusterId) : null;
         _node.Contexts = _theirs is { } theirs ? _own.TakingAlso(theirs) : _own;
         AwaitEarlier(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 
 namespace Dynamo.Core;
 
@@ -10,14 +11,18 @@ namespace Dynamo.Core;
 /// <param name="Link">The link.</param>
 /// <param name="Ring">The ring there, of the names that its nodes have here.</param>
 /// <param name="RingDigest">The digest of that ring's version.</param>
-internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest)
+/// <param name="Buckets">The properties of buckets there, as far as they must agree.</param>
+internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, PropertyTable Buckets)
 {
     private const char Border = '/';
 
     /// <summary>Whether the ring there does not change, and all its members reach each other.</summary>
     public bool IsAtRest { get; init; }
 
-    /// <summary>Why nothing goes over the link, one sentence; "" when it does.</summary>
+    /// <summary>Whether keys go over the link: those of all buckets that agree.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>Why some keys or all do not go over the link, one sentence; "" when all do. Tombstones wait meanwhile.</summary>
     public string Problem { get; init; } = "";
 
     /// <summary>Reads the contexts that are made there; null when they are not known yet.</summary>
@@ -43,8 +48,9 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest)
     public static bool MayCross(Message message) => message is AbroadAsk or AbroadIs or LinkKeys or ForwardMerge or ForwardReply or FenceIs
         or TreeGet or TreeGetReply or LeafGet or LeafGetReply or OutlineGet or OutlineGetReply or ReapAsk or ReapReply or ReapRemove or ReapedIs;
 
-    /// <summary>The owners of a key there that can be reached, first ones first.</summary>
-    public IEnumerable<NodeId> OwnersOf(PartitionId partition, int nVal) => Ring.PreferenceList(partition, nVal).Where(node => !Away.Contains(node));
+    /// <summary>Whether a bucket is there as it is here, in all that must agree.</summary>
+    public bool Agrees(ClusterView view, string bucket) =>
+        ReferenceEquals(Buckets, view.Buckets) || Agreement.Holds(view.PropertiesOf(bucket), Buckets.PropertiesOf(bucket));
 
     /// <summary>Whether both know the same.</summary>
     public bool Equals(Abroad? other) => other is not null && Link == other.Link && RingDigest == other.RingDigest && IsAtRest == other.IsAtRest
@@ -56,24 +62,41 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest)
 
 /// <summary>What must be the same of linked clusters, and why it is not.</summary>
 /// <remarks>
-/// Hash trees are kept for each n_val, so with another one a bucket's keys would always differ; and a write to a bucket that resolves by time takes all
-/// other versions along.
+/// Hash trees are kept for each n_val, so with another one a bucket's keys would always differ; and a write to a bucket
+/// that resolves by time takes all other versions along. What counts is what is in force, whether a bucket has it of its
+/// own or from its type.
 /// </remarks>
 internal static class Agreement
 {
+    private static readonly string Usual = Words(BucketProperties.Standard);
+
     /// <summary>A number that is the same where everything agrees.</summary>
     public static ulong DigestOf(ClusterView view)
     {
         var digest = StableHash.Of($"{view.Ring.PartitionCount}");
-        foreach (var (bucket, properties) in Relevant(view.Properties)) digest = StableHash.Of(System.Text.Encoding.UTF8.GetBytes($"{bucket}\n{properties}"), digest);
+        foreach (var (bucket, words) in Of(view.Buckets)) digest = StableHash.Of(Encoding.UTF8.GetBytes($"{bucket}\n{words}"), digest);
         return digest;
     }
 
-    /// <summary>The first difference, one sentence; "" when there is none.</summary>
-    public static string Compare(ClusterView view, ClusterLink with, int partitions, ImmutableSortedDictionary<string, PropertyEntry> theirs) =>
-        Compare(view.Ring.PartitionCount, Of(view.Properties), with.Name, partitions, Of(theirs));
+    /// <summary>Whether a bucket with these properties here and those there may be linked.</summary>
+    public static bool Holds(BucketProperties here, BucketProperties there) => here.Replicate == there.Replicate && (!here.Replicate
+        || (here.NVal, here.AllowMult, here.LastWriteWins, here.DataType) == (there.NVal, there.AllowMult, there.LastWriteWins, there.DataType));
 
-    /// <summary>The same of what two clusters tell of themselves.</summary>
+    /// <summary>One sentence when the other cluster has another number of partitions; else "".</summary>
+    public static string ComparePartitions(int partitions, string name, int partitionsThere) => partitionsThere == partitions ? ""
+        : $"{name} has {partitionsThere} partitions and this cluster {partitions}: they were fixed when the clusters were founded.";
+
+    /// <summary>The first bucket that differs, one sentence; "" when none does.</summary>
+    public static string Compare(PropertyTable here, string name, PropertyTable there)
+    {
+        if (ReferenceEquals(here, there)) return "";
+        foreach (var bucket in Named(here).Concat(Named(there)))
+            if (!Holds(here.PropertiesOf(bucket), there.PropertiesOf(bucket)))
+                return Sentence(Show(bucket), Words(here.PropertiesOf(bucket)), name, Words(there.PropertiesOf(bucket)));
+        return "";
+    }
+
+    /// <summary>The first difference in what two clusters tell of themselves, one sentence; "" when there is none.</summary>
     /// <param name="partitions">The partitions here.</param>
     /// <param name="buckets">The buckets here, see <see cref="Of"/>.</param>
     /// <param name="name">What the other cluster is called.</param>
@@ -82,31 +105,41 @@ internal static class Agreement
     public static string Compare(
         int partitions, IReadOnlyDictionary<string, string> buckets, string name, int partitionsThere, IReadOnlyDictionary<string, string> bucketsThere)
     {
-        if (partitionsThere != partitions)
-            return $"{name} has {partitionsThere} partitions and this cluster {partitions}: they were fixed when the clusters were founded.";
-        foreach (var bucket in buckets.Keys.Union(bucketsThere.Keys).Order(StringComparer.Ordinal))
+        if (ComparePartitions(partitions, name, partitionsThere) is { Length: > 0 } differ) return differ;
+        // Types come first: their buckets follow them.
+        foreach (var what in buckets.Keys.Union(bucketsThere.Keys).OrderDescending(StringComparer.Ordinal))
         {
-            var (mine, other) = (buckets.GetValueOrDefault(bucket, Usual), bucketsThere.GetValueOrDefault(bucket, Usual));
-            if (mine != other) return $"The bucket {bucket} has {mine} here and {other} in {name}: make them the same.";
+            var absent = what.StartsWith("type ", StringComparison.Ordinal) ? Usual : "what its type has";
+            var (mine, other) = (buckets.GetValueOrDefault(what, absent), bucketsThere.GetValueOrDefault(what, absent));
+            if (mine != other) return Sentence(what, mine, name, other);
         }
 
         return "";
     }
 
-    /// <summary>What must agree of the buckets that have it otherwise than usual, by their names as people see them.</summary>
-    public static ImmutableSortedDictionary<string, string> Of(ImmutableSortedDictionary<string, PropertyEntry> entries) =>
-        Relevant(entries).ToImmutableSortedDictionary(static entry => TypedBucket.Show(entry.Key), static entry => entry.Value, StringComparer.Ordinal);
-
-    private static string Usual { get; } = Words(BucketProperties.Standard);
-
-    private static SortedDictionary<string, string> Relevant(ImmutableSortedDictionary<string, PropertyEntry> entries)
+    /// <summary>What must agree of types that are not as usual, and of buckets that are not as their type: "bucket carts", "type sets".</summary>
+    public static ImmutableSortedDictionary<string, string> Of(PropertyTable table)
     {
-        var relevant = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (bucket, entry) in entries)
-            if (bucket != ClusterSettings.Bucket && entry.Properties is { } properties && Words(properties) is var words && words != Usual) relevant.Add(bucket, words);
-        return relevant;
+        var own = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        foreach (var bucket in Named(table))
+        {
+            var followed = TypedBucket.IsType(bucket) ? BucketProperties.Standard : table.OfType(bucket);
+            if (!Holds(table.PropertiesOf(bucket), followed)) own[Show(bucket)] = Words(table.PropertiesOf(bucket));
+        }
+
+        return own.ToImmutable();
     }
 
-    private static string Words(BucketProperties of) =>
-        $"n_val={of.NVal}, allow_mult={(of.AllowMult ? "true" : "false")}, last_write_wins={(of.LastWriteWins ? "true" : "false")}{(of.DataType is { } type ? $", datatype={type}" : "")}{(of.Replicate ? "" : ", replicate=false")}";
+    private static IEnumerable<string> Named(PropertyTable table) =>
+        table.Entries.Keys.Where(static bucket => bucket != ClusterSettings.Bucket && !TypedBucket.IsActivation(bucket));
+
+    private static string Show(string bucket) => TypedBucket.IsType(bucket) ? $"type {TypedBucket.TypeOf(bucket)}" : $"bucket {TypedBucket.Show(bucket)}";
+
+    private static string Sentence(string what, string here, string name, string there) =>
+        $"The {what} has {here} here and {there} in {name}: make them the same.";
+
+    private static string Words(BucketProperties of) => !of.Replicate ? "replicate=false"
+        : $"n_val={of.NVal}, allow_mult={Word(of.AllowMult)}, last_write_wins={Word(of.LastWriteWins)}{(of.DataType is { } type ? $", datatype={type}" : "")}";
+
+    private static string Word(bool flag) => flag ? "true" : "false";
 }

@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 /// <param name="Name">What the other cluster is called.</param>
 public sealed record LinkProgress(string Name)
 {
-    /// <summary>Why nothing goes over the link, one sentence; "" when it does.</summary>
+    /// <summary>Why some keys or all do not go over the link, one sentence; "" when all do.</summary>
     public string Problem { get; init; } = "";
 
     /// <summary>Keys that the other cluster may not know the latest of.</summary>
@@ -32,7 +32,7 @@ public sealed record LinkStanding(ImmutableArray<string> Addresses)
     /// <summary>For how long the other cluster has lacked something that this node is to bring.</summary>
     public TimeSpan Behind { get; init; }
 
-    /// <summary>Buckets whose properties must be the same in both clusters and are not the usual ones, with these.</summary>
+    /// <summary>What must be the same in both clusters, of types that are not as usual and of buckets that are not as their type.</summary>
     public ImmutableSortedDictionary<string, string> Buckets { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>That of a node.</summary>
@@ -41,5 +41,5 @@ public sealed record LinkStanding(ImmutableArray<string> Addresses)
     /// <param name="progress">How far it has come.</param>
     /// <param name="behind">For how long the other cluster has lacked something.</param>
     public static LinkStanding Of(ClusterView view, ImmutableArray<string> addresses, LinkProgress? progress, TimeSpan behind) =>
-        new(addresses) { Progress = progress, Behind = behind, Buckets = Agreement.Of(view.Properties) };
+        new(addresses) { Progress = progress, Behind = behind, Buckets = Agreement.Of(view.Buckets) };
 }

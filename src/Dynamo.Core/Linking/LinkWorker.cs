@@ -5,84 +5,64 @@ namespace Dynamo.Core;
 /// <summary>A node's part in a link with another cluster: it sees that the other one comes to know what this one knows.</summary>
 /// <remarks>
 /// <code>
-///   an owner's row changes ----------.
-///   hash trees differ, by partition --+--> keys --> what does an owner there know of them? --> it lacks something: ForwardMerge
-///   a reaper finds no agreement -----'
+///   an owner's row changes -------------.
+///   hash trees differ (LinkComparisons) -+--> keys (LinkSender) --> what does an owner there know? --> ForwardMerge
+///   a reaper finds no agreement --------'
 /// </code>
-/// Nothing but keys waits here. A record is read when an owner abroad has said what it knows, and leaves in the same step: so whoever reaps need not
-/// look for old values here. The first owner of a partition that can be reached does it for the partition; when another one becomes that, it compares
-/// the trees. The other cluster does the same for what it knows.
+/// The first owner of a partition that can be reached does it for the partition; when another one becomes that, it
+/// compares the trees. The other cluster does the same for what it knows. The worker itself asks how the other cluster
+/// stands, and tells it the same of this one.
 /// </remarks>
-/// <param name="self">The node.</param>
-/// <param name="settings">Times and limits.</param>
-/// <param name="random">Chooses whom to ask, and where its numbers begin.</param>
-/// <param name="contextKey">What this cluster's contexts are made with.</param>
-internal sealed class LinkWorker(NodeId self, NodeSettings settings, Prng random, ReadOnlyMemory<byte> contextKey)
+internal sealed class LinkWorker
 {
     // In the numbers of its questions, beside that of anti-entropy, whose mailbox it shares.
     private const ulong LinkBit = 1UL << 60;
-    private const int KeysAsked = 256, MostQuestions = 8, MostSent = 512;
-
-    // Keys found by comparing trees wait there when so many wait here.
-    private const int MostFound = 4096, MostWaiting = 200_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10), Again = TimeSpan.FromSeconds(1), Silence = TimeSpan.FromSeconds(5);
-    private readonly Queue<KeyIn> _queue = new();
-    private readonly Dictionary<Key, Instant> _waiting = [];
-    private readonly Dictionary<RequestId, Question> _asked = [];
-    private readonly Dictionary<RequestId, Sent> _sent = [];
-    private readonly SortedDictionary<(int Partition, int NVal), Instant> _pairs = [];
-    private readonly SortedDictionary<NodeId, Instant> _silent = [];
-    private readonly Queue<(Instant Due, KeyIn Key)> _later = new();
-    private ulong _nextId = (random.Next() >> 16) | RequestId.SyncBit | LinkBit;
+    private readonly NodeId _self;
+    private readonly NodeSettings _settings;
+    private readonly Prng _random;
+    private readonly ReadOnlyMemory<byte> _contextKey;
+    private readonly INodeStore _store;
+    private readonly LinkPeers _peers = new();
+    private LinkSender _sender;
+    private LinkComparisons _comparisons;
+    private ulong _nextId;
     private ClusterView? _view;
     private ClusterLink? _link;
-    private Abroad? _abroad;
-    private ImmutableSortedDictionary<string, PropertyEntry>? _agreed;
+    private PropertyTable? _digested;
     private ulong _agreement;
-    private SyncExchange? _exchange;
-    private Instant _exchangeUntil = Instant.Never, _askAt, _heardAt;
-    private long _bytesSent;
-    private double _credit;
-    private Instant _creditAt;
+    private Instant _askAt, _heardAt;
 
-    /// <summary>The node's store.</summary>
-    public INodeStore Store { private get; init; } = null!;
+    /// <summary>A worker that knows no cluster yet.</summary>
+    /// <param name="self">The node.</param>
+    /// <param name="settings">Times and limits.</param>
+    /// <param name="random">Chooses whom to ask, and where its numbers begin.</param>
+    /// <param name="store">The node's store.</param>
+    /// <param name="contextKey">What this cluster's contexts are made with.</param>
+    public LinkWorker(NodeId self, NodeSettings settings, Prng random, INodeStore store, ReadOnlyMemory<byte> contextKey)
+    {
+        (_self, _settings, _random, _store, _contextKey) = (self, settings, random, store, contextKey);
+        _nextId = (random.Next() >> 16) | RequestId.SyncBit | LinkBit;
+        (_sender, _comparisons) = Begin();
+    }
 
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline
-    {
-        get
-        {
-            if (_link is null) return Instant.Never;
-            var due = Instant.Min(_askAt, _exchangeUntil);
-            if (_later.TryPeek(out var next)) due = Instant.Min(due, next.Due);
-            if (_queue.Count > 0 && _credit <= 0) due = Instant.Min(due, _creditAt + Again);
-            return IsReady && _exchange is null && _pairs.Count > 0 ? Instant.Min(due, _pairs.Values.Min()) : due;
-        }
-    }
+    public Instant Deadline => _link is null ? Instant.Never
+        : IsOpen ? Instant.Min(_askAt, Instant.Min(_sender.Deadline, _comparisons.Deadline))
+        : _askAt;
 
     /// <summary>How far the other cluster is behind, as far as this node sees to it; null when there is no link.</summary>
     public LinkProgress? Progress => _link is null ? null : new LinkProgress(_link.Name)
     {
-        Problem = _abroad is null ? $"No node of {_link.Name} answers." : _abroad.Problem,
-        Keys = _waiting.Count + _asked.Values.Sum(static question => question.Keys.Length) + _sent.Count + _later.Count,
-        Pairs = _pairs.Count(pair => pair.Value <= _heardAt) + (_exchange is null ? 0 : 1),
-        Since = Oldest,
+        Problem = _peers.Abroad is not { } abroad ? $"No node of {_link.Name} answers."
+            : abroad.Problem.Length > 0 ? abroad.Problem
+            : _sender.Refusal is { Length: > 0 } refusal ? $"{_link.Name} refuses {refusal}"
+            : "",
+        Keys = _sender.Count,
+        Pairs = _comparisons.Behind,
+        Since = _sender.Since,
     };
 
-    private Instant Oldest
-    {
-        get
-        {
-            var oldest = Instant.Never;
-            foreach (var since in _waiting.Values) oldest = Instant.Min(oldest, since);
-            foreach (var question in _asked.Values) oldest = Instant.Min(oldest, question.At);
-            foreach (var sent in _sent.Values) oldest = Instant.Min(oldest, sent.At);
-            return oldest;
-        }
-    }
-
-    private bool IsReady => _abroad is { Problem: "" };
+    private bool IsOpen => _peers.Abroad is { IsOpen: true };
 
     /// <summary>Whether a question has a number of this worker.</summary>
     public static bool IsOwn(RequestId id) => id.IsSync && (id.Value & LinkBit) != 0;
@@ -90,18 +70,18 @@ internal sealed class LinkWorker(NodeId self, NodeSettings settings, Prng random
     /// <summary>A new view of the cluster.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
+        // What waits outlasts a pause, but not the link.
+        if (view.Rings?.AnyLink?.Id != _view?.Rings?.AnyLink?.Id) (_sender, _comparisons) = Begin();
         var link = view.Rings?.Link;
         var isNew = !ReferenceEquals(_view?.Ring, view.Ring) || link != _link;
         _view = view;
         if (link != _link)
         {
-            _link = link;
-            _askAt = now;
-            Forget();
+            (_link, _askAt) = (link, now);
             See(null, effects);
         }
 
-        if (_link is not null) TakeOver(isNew ? now : now + settings.SyncAfterReturn);
+        if (_link is not null) _comparisons.TakeOver(view, isNew ? now : now + _settings.SyncAfterReturn);
         GoOn(now, effects);
     }
 
@@ -117,20 +97,19 @@ internal sealed class LinkWorker(NodeId self, NodeSettings settings, Prng random
                 OnAnswer(from, answer, now, effects);
                 break;
             case LinkKeys keys:
-                if (_link is null) return true;
+                if (_view?.Rings?.AnyLink is null) return true;
                 foreach (var key in keys.Keys)
-                    if (from != self || IsOurs(key)) Add(key, now);
+                    if ((from != _self || IsOurs(key, _view)) && !_sender.TryAdd(key, now)) _comparisons.Hurry(key.Partition, now);
                 break;
             case OutlineGetReply reply when IsOwn(reply.Id):
-                OnOutlines(reply, now, effects);
+                _sender.OnOutlines(reply, now);
                 break;
             case ForwardReply reply when IsOwn(reply.Id):
-                OnMerged(reply, now);
+                _sender.OnMerged(reply, now);
                 break;
             case TreeGetReply { Id: var id } when IsOwn(id):
             case LeafGetReply { Id: var other } when IsOwn(other):
-                _exchangeUntil = now + Patience;
-                _exchange?.OnMessage(from, message, effects);
+                _comparisons.OnMessage(from, message, now, effects);
                 break;
             default:
                 return false;
@@ -146,40 +125,37 @@ internal sealed class LinkWorker(NodeId self, NodeSettings settings, Prng random
         if (_link is null || _view is null || now < Deadline) return;
         if (now >= _askAt)
         {
-            _askAt = now + settings.GossipEvery;
-            if (_abroad is not null && now > _heardAt + Silence) See(null, effects);
-            effects.Send(Anybody(now), new AbroadAsk(NextId(), _abroad?.RingDigest ?? 0, AgreementOf(_view), now));
-            foreach (var (id, question) in _asked.Where(asked => now > asked.Value.At + Patience).ToList())
-            {
-                _asked.Remove(id);
-                _silent[question.Node] = now + Silence;
-                foreach (var key in question.Keys) Later(key, now);
-            }
-
-            foreach (var (id, sent) in _sent.Where(sent => now > sent.Value.At + Patience).ToList())
-            {
-                Forget(id, sent);
-                Later(sent.Key, now);
-            }
+            _askAt = now + _settings.GossipEvery;
+            if (now > _heardAt + LinkPeers.Silence) See(null, effects);
+            var asked = _peers.Any(_random, now) ?? Abroad.Anybody(_link);
+            effects.Send(asked, new AbroadAsk(NextId(), _peers.Abroad?.RingDigest ?? 0, AgreementOf(_view), now));
+            _sender.GiveUpUnanswered(now);
         }
 
-        if (now >= _exchangeUntil) _exchange?.TimeOut();
-        while (_later.TryPeek(out var next) && next.Due <= now) Add(_later.Dequeue().Key, now);
         GoOn(now, effects);
     }
 
-    // What there is to know of the other cluster.
-
-    private NodeId Anybody(Instant now)
+    private (LinkSender, LinkComparisons) Begin()
     {
-        if (_abroad is not { } abroad) return Abroad.Anybody(_link!);
-        List<NodeId> nodes = [.. abroad.Ring.Nodes.ToArray().Where(node => !abroad.Away.Contains(node) && !(_silent.GetValueOrDefault(node) > now))];
-        return nodes.Count == 0 ? Abroad.Anybody(_link!) : nodes[random.Below(nodes.Count)];
+        var sender = new LinkSender(_store, _peers, _settings.LinkBytesPerSecond, NextId);
+        return (sender, new LinkComparisons(_self, _peers, sender, _settings.SyncEvery, NextId));
+    }
+
+    private RequestId NextId() => new(++_nextId);
+
+    private bool IsOurs(KeyIn key, ClusterView view) => view.PropertiesOf(key.Key.Bucket) is { Replicate: true } properties
+        && LinkComparisons.FirstOwner(view, key.Partition, properties.NVal) == _self;
+
+    private void GoOn(Instant now, Effects effects)
+    {
+        if (!IsOpen) return;
+        _sender.GoOn(_view!, now, effects);
+        if (_comparisons.GoOn(now, effects)) _sender.GoOn(_view!, now, effects);
     }
 
     private ulong AgreementOf(ClusterView view)
     {
-        if (!ReferenceEquals(_agreed, view.Properties)) (_agreed, _agreement) = (view.Properties, Agreement.DigestOf(view));
+        if (!ReferenceEquals(_digested, view.Buckets)) (_digested, _agreement) = (view.Buckets, Agreement.DigestOf(view));
         return _agreement;
     }
 
@@ -194,7 +170,7 @@ internal sealed class LinkWorker(NodeId self, NodeSettings settings, Prng random
             IsSettled = rings is { Next: null, Leaving.IsEmpty: true, Newcomers.IsEmpty: true },
             Partitions = view.Ring.PartitionCount,
             Properties = ask.Agreement == AgreementOf(view) ? null : view.Properties,
-            ContextKey = contextKey,
+            ContextKey = _contextKey,
             Asked = ask.Shown,
             Shown = now,
         };
@@ -202,240 +178,101 @@ internal sealed class LinkWorker(NodeId self, NodeSettings settings, Prng random
 
     private void OnAnswer(NodeId from, AbroadIs answer, Instant now, Effects effects)
     {
-        if (_link is not { } link || _view is not { } view || !from.Name.StartsWith(Abroad.Anybody(link).Name, StringComparison.Ordinal)) return;
+        if (_link is not { } link || _view is not { } view) return;
+        if (!from.Name.StartsWith(Abroad.Anybody(link).Name, StringComparison.Ordinal)) return;
         _heardAt = now;
-        _silent.Remove(from);
-        var ring = _abroad is { } known && known.RingDigest == answer.RingDigest ? known.Ring : RingOf(link, answer);
+        _peers.OnHeard(from);
+        var known = _peers.Abroad;
+        var ring = known?.RingDigest == answer.RingDigest ? known.Ring : RingOf(link, answer);
         // It was asked when another ring was known.
         if (ring is null) return;
-        var isNew = _abroad is null || _abroad.RingDigest != answer.RingDigest;
-        See(new Abroad(link, ring, answer.RingDigest)
+        var buckets = answer.Properties is { } entries ? PropertyTable.Of(entries) : view.Buckets;
+        var stop = link.IsPaused ? $"It is paused: 'dynamo link resume {link.Name}' lets it go on."
+            : Agreement.ComparePartitions(view.Ring.PartitionCount, link.Name, answer.Partitions) is { Length: > 0 } differ ? differ
+            : ClocksDiffer(answer, now);
+        var abroad = new Abroad(link, ring, answer.RingDigest, buckets)
         {
             IsAtRest = answer.IsSettled && answer.Away.IsEmpty,
             Away = [.. answer.Away.Select(node => Abroad.NameOf(link, node))],
             Contexts = answer.ContextKey.IsEmpty ? null : new ContextCodec(answer.ContextKey.Span),
-            Problem = link.IsPaused ? "It is paused."
-                : answer.Properties is { } theirs && Agreement.Compare(view, link, answer.Partitions, theirs) is { Length: > 0 } differs ? differs
-                : ClocksDiffer(answer, now),
-        }, effects);
-        if (isNew) foreach (var pair in _pairs.Keys.ToList()) _pairs[pair] = now;
+            IsOpen = stop.Length == 0,
+            Problem = stop.Length > 0 ? stop : Agreement.Compare(view.Buckets, link.Name, buckets),
+        };
+        See(abroad, effects);
+        if (_sender.TakeAgreed(view) || known?.RingDigest != answer.RingDigest) _comparisons.HurryAll(now);
     }
 
     private string ClocksDiffer(AbroadIs answer, Instant now)
     {
         // As much as question and answer took may be the way of one of them.
         var way = (now - answer.Asked) / 2;
-        var difference = answer.Shown - answer.Asked - way;
-        return difference.Duration() <= settings.MaxClockSkew + way ? ""
-            : $"The clocks here and there differ by {difference.Duration().TotalSeconds:F0} s; {settings.MaxClockSkew.TotalSeconds:F0} are allowed.";
+        var difference = (answer.Shown - answer.Asked - way).Duration();
+        return difference <= _settings.MaxClockSkew + way ? ""
+            : $"The clocks here and there differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} are allowed.";
     }
 
     private static Ring? RingOf(ClusterLink link, AbroadIs answer)
     {
-        if (answer.Owners.IsEmpty || !PartitionId.IsValidCount(answer.Owners.Length) || answer.Owners.Any(owner => owner >= answer.Members.Length)) return null;
+        if (answer.Owners.IsEmpty || !PartitionId.IsValidCount(answer.Owners.Length)) return null;
+        if (answer.Owners.Any(owner => owner >= answer.Members.Length)) return null;
         ImmutableArray<NodeId> names = [.. answer.Members.Select(node => Abroad.NameOf(link, node))];
         return new Ring(names.Select(static node => new RingMember(node)), [.. answer.Owners.Select(owner => names[owner])]);
     }
 
     private void See(Abroad? abroad, Effects effects)
     {
-        var isSame = Equals(abroad, _abroad);
-        _abroad = abroad;
-        if (!isSame) effects.Send(self, new AbroadSeen(abroad));
+        var isSame = Equals(abroad, _peers.Abroad);
+        _peers.Abroad = abroad;
+        if (!isSame) effects.Send(_self, new AbroadSeen(abroad));
+    }
+}
+
+/// <summary>Which nodes of the linked cluster are worth asking.</summary>
+internal sealed class LinkPeers
+{
+    /// <summary>How long an answer is waited for.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long it takes until what has failed is tried again.</summary>
+    public static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+
+    /// <summary>For how long others are asked instead of a node that has failed, and a cluster that says nothing is believed.</summary>
+    public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
+
+    private readonly SortedDictionary<NodeId, Instant> _silent = [];
+
+    /// <summary>What a node there has said lately; null when none has.</summary>
+    public Abroad? Abroad { get; set; }
+
+    /// <summary>A node has answered.</summary>
+    public void OnHeard(NodeId node) => _silent.Remove(node);
+
+    /// <summary>A node has failed, or not answered.</summary>
+    public void OnSilent(NodeId node, Instant now) => _silent[node] = now + Silence;
+
+    /// <summary>Whether an answer of a node is not worth waiting for: its own cluster misses it.</summary>
+    public bool IsAway(NodeId node) => Abroad is { } abroad && (abroad.Away.Contains(node) || !abroad.Ring.Nodes.Contains(node));
+
+    /// <summary>Draws a node that may answer; null when none is known.</summary>
+    public NodeId? Any(Prng random, Instant now)
+    {
+        List<NodeId> nodes = Abroad is null ? [] : [.. Abroad.Ring.Nodes.ToArray().Where(node => !IsAway(node) && !IsSilent(node, now))];
+        return nodes.Count == 0 ? null : nodes[random.Below(nodes.Count)];
     }
 
-    // Which partitions are this node's to see to.
-
-    private void TakeOver(Instant due)
+    /// <summary>The first owner of a partition there that may answer; none when all are away.</summary>
+    public NodeId Owner(PartitionId partition, int nVal, Instant now)
     {
-        var view = _view!;
-        var before = _pairs.ToList();
-        _pairs.Clear();
-        for (var p = 0; p < view.Ring.PartitionCount; p++)
-            foreach (var nVal in view.Buckets.NVals.Values)
-                if (FirstOwner(view, new PartitionId(p), nVal) == self) _pairs.Add((p, nVal), due);
-        foreach (var (pair, planned) in before)
-            if (_pairs.ContainsKey(pair)) _pairs[pair] = planned;
-    }
-
-    private static NodeId FirstOwner(ClusterView view, PartitionId partition, int nVal)
-    {
-        foreach (var node in view.Ring.PreferenceList(partition, nVal))
-            if (view.IsReachable(node)) return node;
-        return default;
-    }
-
-    private bool IsOurs(KeyIn key) => _view is { } view && view.PropertiesOf(key.Key.Bucket) is { Replicate: true } properties
-        && FirstOwner(view, key.Partition, properties.NVal) == self;
-
-    // Keys on their way.
-
-    private RequestId NextId() => new(++_nextId);
-
-    private void Add(KeyIn key, Instant now)
-    {
-        if (_waiting.Count >= MostWaiting)
+        NodeId first = default;
+        foreach (var node in Abroad!.Ring.PreferenceList(partition, nVal))
         {
-            // The trees will find it.
-            foreach (var pair in _pairs.Keys.Where(pair => pair.Partition == key.Partition.Index).ToList()) _pairs[pair] = now + Again;
-            return;
+            if (Abroad.Away.Contains(node)) continue;
+            if (!IsSilent(node, now)) return node;
+            if (first.IsNone) first = node;
         }
 
-        if (_waiting.TryAdd(key.Key, now)) _queue.Enqueue(key);
+        return first;
     }
 
-    private void Later(KeyIn key, Instant now) => _later.Enqueue((now + Again, key));
-
-    private void Forget()
-    {
-        _queue.Clear();
-        _waiting.Clear();
-        _asked.Clear();
-        _sent.Clear();
-        _later.Clear();
-        _pairs.Clear();
-        _silent.Clear();
-        (_exchange, _exchangeUntil, _bytesSent) = (null, Instant.Never, 0);
-    }
-
-    private void Forget(RequestId id, Sent sent)
-    {
-        if (_sent.Remove(id)) _bytesSent -= sent.Bytes;
-    }
-
-    private void GoOn(Instant now, Effects effects)
-    {
-        if (!IsReady) return;
-        Compare(now, effects);
-        Refill(now);
-        while (_queue.Count > 0 && _asked.Count < MostQuestions && _sent.Count < MostSent && _bytesSent < NodeSettings.BackgroundBytes && _credit > 0)
-            if (!AskAbout(now, effects)) break;
-    }
-
-    // Compares the trees of the next partition with an owner's abroad.
-    private void Compare(Instant now, Effects effects)
-    {
-        if (_exchange is null)
-        {
-            var next = _pairs.Where(pair => pair.Value <= now).Select(static pair => ((int, int)?)pair.Key).FirstOrDefault();
-            if (next is not var (partition, nVal) || OwnerAbroad(new PartitionId(partition), nVal, now) is not { IsNone: false } peer) return;
-            _exchange = new SyncExchange(self, new SyncPair(new PartitionId(partition), nVal + ReplicaTrees.OfLinked, peer), NextId);
-            _exchangeUntil = now + Patience;
-            _exchange.Start(effects);
-        }
-
-        while (_exchange is { Waiting: > 0 } && _waiting.Count < MostFound)
-            Add(new KeyIn(_exchange.Pair.Partition, _exchange.TakeNext(effects)), now);
-        if (_exchange is not { End: { } end } over) return;
-        (_exchange, _exchangeUntil) = (null, Instant.Never);
-        var pair = (over.Pair.Partition.Index, over.Pair.NVal - ReplicaTrees.OfLinked);
-        if (_pairs.ContainsKey(pair))
-            _pairs[pair] = now + (end == SyncEnd.Done ? settings.SyncEvery : Again);
-        if (end == SyncEnd.Failed) _silent[over.Pair.Peer] = now + Silence;
-    }
-
-    private NodeId OwnerAbroad(PartitionId partition, int nVal, Instant now)
-    {
-        var owners = _abroad!.OwnersOf(partition, nVal).ToList();
-        return owners.Find(node => !(_silent.GetValueOrDefault(node) > now)) is { IsNone: false } node ? node : owners.FirstOrDefault();
-    }
-
-    private bool AskAbout(Instant now, Effects effects)
-    {
-        var groups = new SortedDictionary<NodeId, ImmutableArray<KeyIn>.Builder>();
-        for (var taken = 0; taken < KeysAsked && _queue.TryDequeue(out var key); taken++)
-        {
-            _waiting.Remove(key.Key);
-            var owner = OwnerAbroad(key.Partition, _view!.PropertiesOf(key.Key.Bucket).NVal, now);
-            if (owner.IsNone)
-            {
-                Later(key, now);
-                continue;
-            }
-
-            if (!groups.TryGetValue(owner, out var keys)) groups.Add(owner, keys = ImmutableArray.CreateBuilder<KeyIn>());
-            keys.Add(key);
-        }
-
-        foreach (var (owner, keys) in groups)
-        {
-            var id = NextId();
-            _asked.Add(id, new Question(owner, keys.DrainToImmutable(), now));
-            effects.Send(owner, new OutlineGet(id, _asked[id].Keys));
-        }
-
-        return groups.Count > 0;
-    }
-
-    private void OnOutlines(OutlineGetReply reply, Instant now, Effects effects)
-    {
-        if (!_asked.Remove(reply.Id, out var question)) return;
-        if (reply.Failed) _silent[question.Node] = now + Silence;
-        for (var i = 0; i < question.Keys.Length; i++)
-        {
-            if (reply.Failed) Later(question.Keys[i], now);
-            else if (i < reply.Outlines.Length) Give(question.Node, question.Keys[i], reply.Outlines[i], now, effects);
-            else Add(question.Keys[i], now);
-        }
-    }
-
-    // Read and sent in one step.
-    private void Give(NodeId to, KeyIn key, Record theirs, Instant now, Effects effects)
-    {
-        var read = Store.ReadOutline(key.Partition, key.Key);
-        if (read.Status == StoreReadStatus.Missing) return;
-        if (read.Stored is not { Record: var mine })
-        {
-            Later(key, now);
-            return;
-        }
-
-        if (theirs.Merge(mine).HasSameVersions(theirs)) return;
-        if (read.IsOutline) read = Store.Read(key.Partition, key.Key);
-        // What is not durable may yet vanish, and its dot be issued again.
-        if (read.Queued || read.Stored is not { Record: var record })
-        {
-            _later.Enqueue((now + (Again / 50), key));
-            return;
-        }
-
-        var id = NextId();
-        var whole = key.Key;
-        if (whole.IsData)
-        {
-            record = Record.Of(DataRows.Of([new DataRow(whole.Path.ToArray(), record)]));
-            whole = whole.Row([]);
-        }
-
-        var sent = new Sent(key, record.Weight, now);
-        _sent.Add(id, sent);
-        _bytesSent += sent.Bytes;
-        _credit -= sent.Bytes;
-        effects.Send(to, new ForwardMerge(id, whole, record));
-    }
-
-    private void OnMerged(ForwardReply reply, Instant now)
-    {
-        if (!_sent.TryGetValue(reply.Id, out var sent)) return;
-        Forget(reply.Id, sent);
-        if (!reply.Outcome.IsSuccess) Later(sent.Key, now);
-    }
-
-    // A second's worth at most is caught up.
-    private void Refill(Instant now)
-    {
-        if (settings.LinkBytesPerSecond == 0)
-        {
-            _credit = double.MaxValue;
-            return;
-        }
-
-        var passed = now > _creditAt ? (now - _creditAt).TotalSeconds : 0;
-        _credit = Math.Min(settings.LinkBytesPerSecond, Math.Min(_credit, settings.LinkBytesPerSecond) + (passed * settings.LinkBytesPerSecond));
-        _creditAt = now;
-    }
-
-    private readonly record struct Question(NodeId Node, ImmutableArray<KeyIn> Keys, Instant At);
-
-    private readonly record struct Sent(KeyIn Key, long Bytes, Instant At);
+    private bool IsSilent(NodeId node, Instant now) => _silent.GetValueOrDefault(node) > now;
 }

@@ -75,7 +75,7 @@ public sealed class Gossip
     internal string TryChange(string bucket, BucketProperties? properties, RingState rings)
     {
         if (rings.Absence.Length > 0) return rings.Absence;
-        if (PropertyChange.Refuse(bucket, properties, rings, Properties) is { } why) return why;
+        if (PropertyChange.Refuse(bucket, properties, rings, Buckets) is { } why) return why;
         Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithoutWords() : properties);
         return "";
     }

@@ -72,8 +72,8 @@ internal sealed class PropertyTable
     /// </summary>
     public ImmutableArray<string>? MovedSince(PropertyTable earlier) => _moves.Since(earlier._moves);
 
-    // What a bucket has until somebody sets it.
-    private BucketProperties OfType(string bucket) =>
+    /// <summary>What a bucket has until somebody sets it.</summary>
+    public BucketProperties OfType(string bucket) =>
         !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _standard
         : Entries.GetValueOrDefault(TypedBucket.TypePart(bucket).ToString())?.Properties ?? BucketProperties.Standard;
 
@@ -130,18 +130,20 @@ internal static class PropertyChange
     /// <param name="properties">The properties; null for a reset.</param>
     /// <param name="rings">What the node knows of the members.</param>
     /// <param name="known">What was ever set.</param>
-    public static string? Refuse(
-        string bucket, BucketProperties? properties, RingState rings, ImmutableSortedDictionary<string, PropertyEntry> known) =>
-        Expiry.Refuse(properties, rings) ?? RefuseReplicate(properties, rings, known.GetValueOrDefault(bucket)?.Properties) ?? ClusterSettings.Refuse(bucket, rings) ?? RefuseRw(properties, rings)
-            ?? BucketTypes.Refuse(bucket, properties, rings, known);
+    public static string? Refuse(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
+        Expiry.Refuse(properties, rings) ?? RefuseReplicate(bucket, properties, rings, known) ?? ClusterSettings.Refuse(bucket, rings)
+            ?? RefuseRw(properties, rings) ?? BucketTypes.Refuse(bucket, properties, rings, known.Entries);
 
     // The other cluster may have values that were deleted here while the bucket stayed at home.
-    private static string? RefuseReplicate(BucketProperties? properties, RingState rings, BucketProperties? before) =>
-        properties is null or { Replicate: true }
-            ? before is { Replicate: false } && rings.Link is { } link
-                ? $"While {link.Name} is linked, replicate stays false: keys that were deleted here could return. Remove the link first." : null
-            : rings.FormatLevel >= ClusterLink.Level ? null
-                : $"replicate can be set when every member runs a version that knows of it{rings.UnsaidSuffix}";
+    private static string? RefuseReplicate(string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
+    {
+        if (properties is { Replicate: false } && rings.FormatLevel < ClusterLink.Level)
+            return $"replicate can be set when every member runs a version that knows of it{rings.UnsaidSuffix}";
+        if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate) return null;
+        var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.OfType(bucket));
+        return after.Replicate
+            ? $"While {link.Name} is linked, replicate stays false: keys that were deleted here could return. Remove the link first." : null;
+    }
 
     private static string? RefuseRw(BucketProperties? properties, RingState rings) =>
         properties is null or { RW.IsDefault: true } || rings.FormatLevel >= LevelOfRw ? null

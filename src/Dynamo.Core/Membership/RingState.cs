@@ -93,6 +93,9 @@ public sealed record RingState(
     /// <summary>The cluster that this one is linked with, once all members know it and as long as none has heard otherwise; else null.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
 
+    /// <summary>The link, also while it is being made, changed or ended; null when there is none.</summary>
+    internal ClusterLink? AnyLink => Next?.Link ?? Settled.Link;
+
     /// <summary>The ring to read by.</summary>
     public Ring Ring => ReadsNext ? Next!.Ring : Settled.Ring;
 

@@ -126,7 +126,7 @@ public sealed class Reaper : INodeMachine
         // A replica may be busy for so long that its answer to the last round is still to come.
         (_batch, _gathering) = (null, 0);
         if (_own.Count == 0 || !_view!.Clock.IsTrusted || !EverybodyIsThere()) return;
-        _reapsAll = _view.Rings?.Link is not { } link
+        _reapsAll = _view.Rings?.AnyLink is not { } link
             || (_view.Abroad is { IsAtRest: true, Problem: "" } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
         if (!_reapsAll && !_view.Buckets.HasHome) return;
         _batch = new ReapBatch(_view!, () => new RequestId(++_nextId));

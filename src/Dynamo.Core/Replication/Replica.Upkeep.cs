@@ -209,20 +209,20 @@ public sealed partial class Replica
         if (page.Count > 0) _dropAt = now;
     }
 
-    // A change of an own row is on its way to the store.
     // Rows that the next write changes and a linked cluster is to hear of.
     private readonly List<KeyIn> _changed = [];
 
     // The ring that this node works by alone; 0 while that changes. Who reaps for a linked cluster must know all of its nodes.
     private ulong SettledRing => _view?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
 
+    // A change of an own row is on its way to the store.
     private void Changed(Key key, Record before, Record after, Instant now)
     {
         OnRowChange(key, before);
         _trees.OnChange(key, before, after);
         _reaping.See(key, after, now);
         _expiry.See(key, after);
-        if (_view?.Rings?.Link is not null && !after.IsEmpty && _view.PropertiesOf(key.Bucket).Replicate) _changed.Add(new KeyIn(_partition, key));
+        if (_view?.Rings?.AnyLink is not null && !after.IsEmpty && _view.PropertiesOf(key.Bucket).Replicate) _changed.Add(new KeyIn(_partition, key));
     }
 
     // What was queued behind a failed write fails as well, so what the store holds now is not what the trees were told.

@@ -81,8 +81,14 @@ internal sealed class LinkedClusters
             return $"A ring is not settled after everything healed: {_here.DescribeRings()} | {_there.DescribeRings()}.";
         if (!Until(() => Both.All(static side => side.HasCalmed), () => Both.Sum(static side => side.HintsLeft)))
             return $"{Both.Sum(static side => side.HintsLeft)} hints and {Both.Sum(static side => side.RequestsLeft)} requests are left after everything healed.";
-        if (!Until(() => _workload.Differing == 0 && _workload.Tombstones == 0, () => _workload.Differing + _workload.Tombstones))
-            return $"{_workload.Differing} keys differ and {_workload.Tombstones} tombstones are left after everything healed: {_workload.DescribeDifference()}";
+        // Then come the last of the messages that were late, when no tombstone is left to keep them out.
+        for (var rest = 0; rest < 2; rest++)
+        {
+            if (rest > 0) _here.Run(Simulator.LongestLateness);
+            if (!Until(() => _workload.Differing == 0 && _workload.Tombstones == 0, () => _workload.Differing + _workload.Tombstones))
+                return $"{_workload.Differing} keys differ and {_workload.Tombstones} tombstones are left after everything healed: {_workload.DescribeDifference()}";
+        }
+
         _workload.ReadOnce();
         return null;
     }

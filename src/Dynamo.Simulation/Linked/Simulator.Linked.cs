@@ -18,6 +18,9 @@ internal sealed partial class Simulator
         }
     }
 
+    /// <summary>By how much a message that comes twice over the link is late at most, in microseconds.</summary>
+    public const long LongestLateness = 20_000_000;
+
     /// <summary>Until when nothing that this cluster sends reaches the other one.</summary>
     public long LinkCutUntil { get; set; }
 
@@ -43,7 +46,8 @@ internal sealed partial class Simulator
         var (id, from, receiver) = (link.Id, node.Name, Abroad.OwnNameOf(to));
         neighbour.After(delay, () => neighbour.HearAbroad(id, from, receiver, bytes));
         // Connections break and are made anew, and what nobody has confirmed is sent once more.
-        if (_diskRandom.Chance(crossing is ForwardMerge ? 0.15 : 0.01)) neighbour.After(delay + _diskRandom.Below(20_000_000), () => neighbour.HearAbroad(id, from, receiver, bytes));
+        if (_diskRandom.Chance(crossing is ForwardMerge ? 0.15 : 0.01))
+            neighbour.After(delay + _diskRandom.Below((int)LongestLateness), () => neighbour.HearAbroad(id, from, receiver, bytes));
     }
 
     /// <summary>A node is told something over the link.</summary>

@@ -1,0 +1,259 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The keys that a linked cluster may not know the latest of, on their way there.</summary>
+/// <remarks>
+/// <code>
+///   queued --> asked: OutlineGet --> answered --> sent: ForwardMerge --> done
+///     ^-------------- resting, after any failure --------------'
+/// </code>
+/// Nothing but keys waits here. A record is read when it leaves, in the same step: so a reaper need not look for old
+/// values here. A key is at one place at a time. One that changes on its way is queued again when that way ends.
+/// </remarks>
+/// <param name="store">The node's store.</param>
+/// <param name="peers">The nodes there.</param>
+/// <param name="bytesPerSecond">The rate at which records leave; 0 for any.</param>
+/// <param name="nextId">Numbers questions.</param>
+internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPerSecond, Func<RequestId> nextId)
+{
+    private const int KeysAsked = 256, MostQuestions = 8, MostSent = 512, MostKeys = 200_000;
+    private static readonly TimeSpan UntilDurable = TimeSpan.FromMilliseconds(20), AfterRefusal = TimeSpan.FromMinutes(1);
+    private readonly Dictionary<Key, Waiting> _keys = [];
+    private readonly Queue<Waiting> _queued = new();
+    private readonly Dictionary<RequestId, Question> _asked = [];
+    private readonly Queue<(Waiting Key, NodeId Owner, Record Theirs)> _answered = new();
+    private readonly Dictionary<RequestId, Sent> _sent = [];
+    private readonly PriorityQueue<Waiting, Instant> _resting = new();
+
+    // Buckets that did not agree when a key of theirs was to leave.
+    private readonly SortedSet<string> _passedOver = new(StringComparer.Ordinal);
+    private long _bytesUnderWay;
+    private double _credit;
+    private Instant _creditAt;
+
+    /// <summary>How many keys wait, wherever they are.</summary>
+    public int Count => _keys.Count;
+
+    /// <summary>How many of them the other cluster is still to be asked about.</summary>
+    public int Queued => _queued.Count;
+
+    /// <summary>Since when the first of them waits; <see cref="Instant.Never"/> when none does.</summary>
+    public Instant Since => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
+
+    /// <summary>What the other cluster will not take of them, and why; "" when it takes all.</summary>
+    public string Refusal => _keys.Values.FirstOrDefault(static key => key.Refusal is not null) is { } refused
+        ? $"a key of the bucket {TypedBucket.Show(refused.In.Key.Bucket)}: {refused.Refusal}" : "";
+
+    /// <summary>When to call <see cref="GoOn"/> while the link is open.</summary>
+    public Instant Deadline => Instant.Min(
+        _resting.TryPeek(out _, out var due) ? due : Instant.Never,
+        _answered.Count == 0 || HasCredit ? Instant.Never : _creditAt + TimeSpan.FromSeconds(0.001 - (_credit / bytesPerSecond)));
+
+    private bool HasCredit => bytesPerSecond == 0 || _credit > 0;
+
+    /// <summary>A key may have changed; false when too many wait, and the trees will have to find it.</summary>
+    public bool TryAdd(KeyIn key, Instant now)
+    {
+        if (_keys.TryGetValue(key.Key, out var known))
+        {
+            known.ChangedAt = Instant.Min(known.ChangedAt, now);
+            // It may be acceptable now.
+            if (known is { Refusal: not null, IsResting: true }) Queue(known);
+            return true;
+        }
+
+        if (_keys.Count >= MostKeys) return false;
+        _keys.Add(key.Key, known = new Waiting(key) { Since = now });
+        Queue(known);
+        return true;
+    }
+
+    /// <summary>Whether a bucket whose keys were passed over agrees now, so that the trees must find them again.</summary>
+    public bool TakeAgreed(ClusterView view) => _passedOver.RemoveWhere(bucket => peers.Abroad!.Agrees(view, bucket)) > 0;
+
+    /// <summary>What an owner there knows of the keys that it was asked about, or of the first of them.</summary>
+    public void OnOutlines(OutlineGetReply reply, Instant now)
+    {
+        if (!_asked.Remove(reply.Id, out var question)) return;
+        if (reply.Failed) peers.OnSilent(question.Owner, now);
+        for (var i = 0; i < question.Keys.Count; i++)
+        {
+            if (reply.Failed) Rest(question.Keys[i], now + LinkPeers.Again);
+            else if (i < reply.Outlines.Length) _answered.Enqueue((question.Keys[i], question.Owner, reply.Outlines[i]));
+            else Queue(question.Keys[i]);
+        }
+    }
+
+    /// <summary>What became of a record there.</summary>
+    public void OnMerged(ForwardReply reply, Instant now)
+    {
+        if (!_sent.Remove(reply.Id, out var sent)) return;
+        _bytesUnderWay -= sent.Bytes;
+        sent.Key.Refusal = reply.Outcome is TooLarge or BadRequest ? reply.Outcome.Sentence : null;
+        if (reply.Outcome.IsSuccess) Done(sent.Key);
+        else Rest(sent.Key, now + (sent.Key.Refusal is null || sent.Key.ChangedAt != Instant.Never ? LinkPeers.Again : AfterRefusal));
+    }
+
+    /// <summary>Lets keys begin anew whose answer is overdue, or would have to come from a node that is away.</summary>
+    public void GiveUpUnanswered(Instant now)
+    {
+        foreach (var (id, question) in _asked.Where(asked => IsLost(asked.Value.Owner, asked.Value.At)).ToList())
+        {
+            _asked.Remove(id);
+            peers.OnSilent(question.Owner, now);
+            question.Keys.ForEach(Queue);
+        }
+
+        foreach (var (id, sent) in _sent.Where(sent => IsLost(sent.Value.Owner, sent.Value.At)).ToList())
+        {
+            _sent.Remove(id);
+            _bytesUnderWay -= sent.Bytes;
+            Queue(sent.Key);
+        }
+
+        bool IsLost(NodeId owner, Instant at) => now > at + LinkPeers.Timeout || peers.IsAway(owner);
+    }
+
+    /// <summary>Sends and asks as much as there is room for; the link is open.</summary>
+    public void GoOn(ClusterView view, Instant now, Effects effects)
+    {
+        while (_resting.TryPeek(out var rested, out var due) && due <= now)
+        {
+            _resting.Dequeue();
+            if (rested.IsResting) Queue(rested);
+        }
+
+        Refill(now);
+        while (_sent.Count < MostSent && _bytesUnderWay < NodeSettings.BackgroundBytes && HasCredit && _answered.TryDequeue(out var next))
+            Give(next.Key, next.Owner, next.Theirs, view, now, effects);
+        while (_queued.Count > 0 && _asked.Count < MostQuestions && _answered.Count < KeysAsked) Ask(view, now, effects);
+    }
+
+    private void Queue(Waiting key)
+    {
+        key.IsResting = false;
+        _queued.Enqueue(key);
+    }
+
+    private void Rest(Waiting key, Instant until)
+    {
+        key.IsResting = true;
+        _resting.Enqueue(key, until);
+    }
+
+    private void Done(Waiting key)
+    {
+        if (key.ChangedAt == Instant.Never)
+        {
+            _keys.Remove(key.In.Key);
+            return;
+        }
+
+        (key.Since, key.Refusal) = (key.ChangedAt, null);
+        Queue(key);
+    }
+
+    private void Ask(ClusterView view, Instant now, Effects effects)
+    {
+        var groups = new SortedDictionary<NodeId, List<Waiting>>();
+        for (var taken = 0; taken < KeysAsked && _queued.TryDequeue(out var key); taken++)
+        {
+            if (IsPassedOver(key, view)) continue;
+            var owner = peers.Owner(key.In.Partition, view.PropertiesOf(key.In.Key.Bucket).NVal, now);
+            if (owner.IsNone) Rest(key, now + LinkPeers.Again);
+            else if (!groups.TryAdd(owner, [key])) groups[owner].Add(key);
+        }
+
+        foreach (var (owner, keys) in groups)
+        {
+            var id = nextId();
+            _asked.Add(id, new Question(owner, keys, now));
+            effects.Send(owner, new OutlineGet(id, keys.Select(static key => key.In).ToImmutableArray()));
+        }
+    }
+
+    private bool IsPassedOver(Waiting key, ClusterView view)
+    {
+        var bucket = key.In.Key.Bucket;
+        var isHome = !view.PropertiesOf(bucket).Replicate;
+        if (!isHome && peers.Abroad!.Agrees(view, bucket)) return false;
+        if (!isHome) _passedOver.Add(bucket);
+        return _keys.Remove(key.In.Key);
+    }
+
+    // Read and sent in one step.
+    private void Give(Waiting key, NodeId to, Record theirs, ClusterView view, Instant now, Effects effects)
+    {
+        if (IsPassedOver(key, view)) return;
+        key.ChangedAt = Instant.Never;
+        var read = Read(key.In, theirs, out var isKnown);
+        if (isKnown) Done(key);
+        else if (read.Stored is not { Record: var record }) Rest(key, now + LinkPeers.Again);
+        // What is not durable may yet vanish, and its dot be issued again.
+        else if (read.Queued) Rest(key, now + UntilDurable);
+        else Send(key, to, record, now, effects);
+    }
+
+    // A long value is read only when the other side lacks it. A store that fails must not end the step: what is noted
+    // here of other keys would stand, and what was said for them be lost.
+    private StoreRead Read(KeyIn key, Record theirs, out bool isKnown)
+    {
+        isKnown = false;
+        try
+        {
+            var read = store.ReadOutline(key.Partition, key.Key);
+            isKnown = read.Status == StoreReadStatus.Missing || (read.Stored is { Record: var mine } && theirs.Merge(mine).HasSameVersions(theirs));
+            return read.IsOutline && !isKnown ? store.Read(key.Partition, key.Key) : read;
+        }
+        catch (StoreFailedException)
+        {
+            return default;
+        }
+    }
+
+    private void Send(Waiting key, NodeId to, Record record, Instant now, Effects effects)
+    {
+        var whole = key.In.Key;
+        if (whole.IsData)
+        {
+            record = Record.Of(DataRows.Of([new DataRow(whole.Path.ToArray(), record)]));
+            whole = whole.Row([]);
+        }
+
+        var id = nextId();
+        var sent = new Sent(key, to, record.Weight, now);
+        _sent.Add(id, sent);
+        _bytesUnderWay += sent.Bytes;
+        _credit -= sent.Bytes;
+        effects.Send(to, new ForwardMerge(id, whole, record));
+    }
+
+    // A second's worth at most is caught up.
+    private void Refill(Instant now)
+    {
+        if (now <= _creditAt) return;
+        _credit = Math.Min(bytesPerSecond, _credit + ((now - _creditAt).TotalSeconds * bytesPerSecond));
+        _creditAt = now;
+    }
+
+    private readonly record struct Question(NodeId Owner, List<Waiting> Keys, Instant At);
+
+    private readonly record struct Sent(Waiting Key, NodeId Owner, long Bytes, Instant At);
+
+    private sealed class Waiting(KeyIn key)
+    {
+        public KeyIn In { get; } = key;
+
+        /// <summary>When the first change was that the other cluster may lack.</summary>
+        public Instant Since { get; set; }
+
+        /// <summary>When it first changed after its record was last read; <see cref="Instant.Never"/> when it has not.</summary>
+        public Instant ChangedAt { get; set; } = Instant.Never;
+
+        /// <summary>Why the other cluster did not take it the last time, and would not again; null for no such reason.</summary>
+        public string? Refusal { get; set; }
+
+        public bool IsResting { get; set; }
+    }
+}
