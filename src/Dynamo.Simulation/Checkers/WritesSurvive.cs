@@ -190,7 +190,7 @@ public sealed class CountersCountOnce : Checker
         }
     }
 
-    private void Check(
+    internal void Check(
         string where, ImmutableArray<Sibling> siblings, ImmutableArray<Operation> increments, bool isTheEnd, Verdict verdict,
         bool isBuffered = false)
     {

@@ -1,22 +1,20 @@
 using System.Collections.Immutable;
-using System.Text;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that go from one cluster to the other, and change a few keys and a set there with the contexts that they have.</summary>
+/// <summary>Clients that go from one cluster to the other, and change a few keys, a counter, a set and a map there with the contexts that they have.</summary>
 internal sealed class LinkedWorkload
 {
     private const string Bucket = "carts", LatestBucket = "latest";
-    private const int Clients = 6;
-    private static readonly DataPath Members = DataPath.Root(DataKind.Set);
+    private const int Clients = 6, MostIncrements = 20;
+    private static readonly Key Visits = Key.Of("counters", "visits");
     private readonly Simulator _here, _there;
     private readonly Prng _random;
     private readonly List<Key> _keys = [];
-    private readonly DataHistory _set = new(Key.OfData(TypedBucket.Default, "sets", "members"));
+    private readonly List<(DataHistory History, UpdateDraw Updates)> _data = [];
     private readonly Dictionary<Key, List<ReadOnlyMemory<byte>>> _contexts = [];
-    private DataSeen? _seen;
-    private int _begun, _open, _elements;
+    private int _begun, _open, _increments;
 
     public LinkedWorkload(Simulator here, Simulator there)
     {
@@ -30,7 +28,14 @@ internal sealed class LinkedWorkload
             History.Of(key).LastWriteWins = key.Bucket == LatestBucket;
         }
 
-        History.DataTypes.Add(_set);
+        History.Of(Visits).IsCounter = true;
+        _contexts.Add(Visits, []);
+        foreach (var kind in (DataKind[])[DataKind.Set, DataKind.Map])
+        {
+            var data = new DataHistory(Key.OfData(TypedBucket.Default, "data", $"{kind}"));
+            History.DataTypes.Add(data);
+            _data.Add((data, new UpdateDraw(_random, kind, isLarge: false)));
+        }
     }
 
     /// <summary>What clients did and saw, on either side.</summary>
@@ -45,7 +50,7 @@ internal sealed class LinkedWorkload
     /// <summary>Keys of which nothing is left but that they are deleted.</summary>
     public int Tombstones => AllKeys.Count(key => Merged(key) is { IsDeleted: true });
 
-    private IEnumerable<Key> AllKeys => _keys.Concat(Enumerable.Range(1, _elements).Select(ElementKey));
+    private IEnumerable<Key> AllKeys => _keys.Append(Visits).Concat(RowsOf(_here).Union(RowsOf(_there)));
 
     /// <summary>Sets the buckets up on both sides.</summary>
     public void Prepare()
@@ -69,13 +74,17 @@ internal sealed class LinkedWorkload
         foreach (var side in (Simulator[])[_here, _there])
         {
             SimulatedNode[] members = [.. side.Members];
-            foreach (var key in _keys)
+            foreach (var key in _keys.Append(Visits))
             {
                 var read = Begin("end", OperationKind.Get, key, default, atTheEnd: true);
                 Ask(side, members[_random.Below(members.Length)], read, new GetRequest(key, GetOptions.None), static () => { });
             }
 
-            ReadSet("end", side, members[0], seen => _set.AtTheEnd = seen, static () => { });
+            foreach (var (data, _) in _data)
+            {
+                var read = new DataOperation { Id = data.Operations.Count + 1, Client = "end", Began = side.Now };
+                Ask(side, members[0], data, read, new GetRequest(data.Key, GetOptions.None), () => data.AtTheEnd = read.Returned);
+            }
         }
 
         _here.Run(30_000_000, () => _open == 0);
@@ -90,6 +99,7 @@ internal sealed class LinkedWorkload
         var verdict = new Verdict();
         foreach (var checker in (Checker[])[new AcknowledgedValuesStay(), new ReplacedValuesStayAway(), new LatestWriteWins(), new RemovedPlacesStayAway()])
             checker.Check(History, verdict);
+        CheckCount(History.Of(Visits), verdict);
         foreach (var key in History.Keys)
         {
             var last = key.Operations.Where(static o => o is { AtTheEnd: true }).ToList();
@@ -129,7 +139,14 @@ internal sealed class LinkedWorkload
         var dice = _random.Below(100);
         if (dice < 25)
         {
-            ChangeSet(client, side, node, Ended);
+            ChangeData(client, side, node, Ended);
+            return;
+        }
+
+        if (dice < 32 && _increments < MostIncrements)
+        {
+            var add = Begin(client, OperationKind.Increment, Visits, default, needed: 2, delta: Digits.Next(_increments++, down: _random.Chance(0.3)));
+            Ask(side, node, add, new IncrementRequest(Visits, add.Delta, PutOptions.None), Ended);
             return;
         }
 
@@ -156,7 +173,8 @@ internal sealed class LinkedWorkload
     }
 
     private Operation Begin(
-        string client, OperationKind kind, Key key, ReadOnlyMemory<byte> context, bool atTheEnd = false, int needed = 0, TimeSpan? ttl = null)
+        string client, OperationKind kind, Key key, ReadOnlyMemory<byte> context, bool atTheEnd = false, int needed = 0, TimeSpan? ttl = null,
+        long delta = 0)
     {
         var operation = new Operation
         {
@@ -171,6 +189,7 @@ internal sealed class LinkedWorkload
             LastWriteWins = key.Bucket == LatestBucket,
             AtTheEnd = atTheEnd,
             Needed = needed,
+            Delta = delta,
         };
         History.Add(operation);
         return operation;
@@ -194,64 +213,48 @@ internal sealed class LinkedWorkload
         });
     }
 
-    // Each element is added once, by one update alone, and may be removed by whoever has seen it.
-    private void ChangeSet(string client, Simulator side, SimulatedNode node, Action ended)
+    // With what any client was shown lately, on either side.
+    private void ChangeData(string client, Simulator side, SimulatedNode node, Action ended)
     {
-        if (_random.Chance(0.35))
-        {
-            ReadSet(client, side, node, seen => _seen = seen ?? _seen, ended);
-            return;
-        }
+        var (data, updates) = _data[_random.Below(_data.Count)];
+        var (update, steps) = _random.Chance(0.35) ? (null, []) : updates.Next();
+        var given = update is not null && _random.Chance(0.8) ? data.Operations.FindLast(static o => o.Returned is not null)?.Returned : null;
+        var operation = new DataOperation { Id = data.Operations.Count + 1, Client = client, Began = side.Now, Given = given, Needed = 2, Steps = steps };
+        ClientRequest request = update is null ? new GetRequest(data.Key, GetOptions.None) : update.ToRequest(data.Key, given?.Token ?? default, PutOptions.None);
+        Ask(side, node, data, operation, request, ended);
+    }
 
-        var present = _seen?.Places.Keys.ToList() ?? [];
-        var isRemove = present.Count > 0 && _random.Chance(0.4);
-        var path = isRemove ? present[_random.Below(present.Count)] : Members.Of(NameOf(++_elements), out _);
-        var update = new DataOperation
-        {
-            Id = _set.Operations.Count + 1,
-            Client = client,
-            Began = side.Now,
-            Given = isRemove ? _seen : null,
-            Needed = 2,
-            Steps = [new DataStep(path, isRemove)],
-        };
-        _set.Operations.Add(update);
-        var name = DataValueName(path);
-        var change = new DataUpdate(DataKind.Set);
-        var options = new PutOptions { W = QuorumSize.Of(2) };
-        var request = (isRemove ? change.Remove(Members, name) : change.Add(Members, name)).ToRequest(_set.Key, isRemove ? _seen!.Token : default, options);
+    private void Ask(Simulator side, SimulatedNode node, DataHistory data, DataOperation operation, ClientRequest request, Action ended)
+    {
+        data.Operations.Add(operation);
         _open++;
-        if (side.Trace.Tells) side.Trace.Tell(side.Now, client, $"{(isRemove ? "removes" : "adds")} {Encoding.UTF8.GetString(name)} at {node.Name}");
+        if (side.Trace.Tells) side.Trace.Tell(side.Now, operation.Client, $"{operation.Id} of {data.Key.ToPlain()}: {Story.Of(operation)} at {node.Name}");
         side.Request(node, request, outcome =>
         {
-            if (update.Ended is not null) return;
+            if (operation.Ended is not null) return;
             _open--;
-            (update.Outcome, update.Ended) = (outcome, side.Now);
+            (operation.Outcome, operation.Ended) = (outcome, side.Now);
+            if (outcome is Found or NotFound)
+            {
+                var places = DataSeen.PlacesOf(DataValue.Of(outcome is Found found ? found.Siblings : ImmutableArray<Sibling>.Empty));
+                operation.Returned = new DataSeen(operation.Began, side.Now, WorkloadClient.TokenOf(outcome), places, static _ => VersionVector.Empty);
+            }
+
             ended();
         });
     }
 
-    private void ReadSet(string client, Simulator side, SimulatedNode node, Action<DataSeen?> done, Action ended)
+    // Excused is a counter of which a fault has destroyed a copy.
+    private static void CheckCount(KeyHistory counter, Verdict verdict)
     {
-        var began = side.Now;
-        _open++;
-        side.Request(node, new GetRequest(_set.Key, GetOptions.None), outcome =>
-        {
-            _open--;
-            var shown = outcome is Found found ? found.Siblings : ImmutableArray<Sibling>.Empty;
-            var token = WorkloadClient.TokenOf(outcome);
-            done(token.IsEmpty && client != "end" ? null
-                : new DataSeen(began, side.Now, token, DataSeen.PlacesOf(DataValue.Of(shown)), static _ => VersionVector.Empty));
-            ended();
-        });
+        if (counter.CopiesLost.Count > 0) return;
+        ImmutableArray<Operation> increments = [.. counter.Operations.Where(static o => o.Kind == OperationKind.Increment)];
+        foreach (var read in counter.Operations.Where(static o => o.AtTheEnd))
+            new CountersCountOnce().Check($"{counter.Key} at the end", read.Shown, increments, isTheEnd: true, verdict);
     }
 
-    private Key ElementKey(int element) => _set.Key.At(Members.Of(NameOf(element), out _));
-
-    private byte[] DataValueName(DataPath path) =>
-        NameOf(Enumerable.Range(1, _elements).First(element => Members.Of(NameOf(element), out _) == path));
-
-    private static byte[] NameOf(int element) => Encoding.UTF8.GetBytes($"e{element}");
+    private static IEnumerable<Key> RowsOf(Simulator side) =>
+        side.Recorder.History.AllKeys.Select(static history => history.Key).Where(static key => key.IsData);
 
     private IEnumerable<(NodeId Owner, Record Record)> Held(Key key)
     {
