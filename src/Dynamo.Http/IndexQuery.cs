@@ -44,7 +44,7 @@ internal sealed record IndexQuery
         field = field.ToLowerInvariant();
         if (IndexHeader.Check(field) is { Length: > 0 } unknown) return unknown;
         foreach (var written in (byte[][])[from, to ?? from])
-            if (!IndexField.TryRead(field, written, out _)) return $"Could not parse field '{field}', value '{KeyText.Of(written)}'.";
+            if (!IndexField.TryRead(field, written, out _)) return IndexField.NoNumber(field, KeyText.Of(written));
         IndexField.TryRead(field, from, out var lowest);
         IndexField.TryRead(field, to ?? from, out var highest);
         if (pattern.Length > 0 && IndexField.IsOfNumbers(field)) return "Can not use term regular expression in integer query";

@@ -121,8 +121,7 @@ public sealed class MemoryEngine : IStorageEngine
         IndexRow RowOf(MemoryIndex.Entry entry)
         {
             var record = Rows(entry.Partition)!.Shelf.TryGet(entry.Key, out var row) ? row.Body : default;
-            var term = TermChanges.Find(IndexRows.TermsOf(record), range.Field, entry.Place.Term.Span)!.Value;
-            return new IndexRow(entry.Place, entry.Partition, IndexRows.VersionsOf(record), term.Ends);
+            return IndexRows.At(record, range.Field, entry.Place, entry.Partition)!.Value;
         }
     }
 

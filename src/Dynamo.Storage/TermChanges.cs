@@ -24,12 +24,4 @@ internal static class TermChanges
             if (order >= 0) j++;
         }
     }
-
-    /// <summary>A record's term of a field; null when it has none that is equal.</summary>
-    public static IndexedTerm? Find(IReadOnlyList<IndexedTerm> terms, string field, ReadOnlySpan<byte> term)
-    {
-        foreach (var one in terms)
-            if (one.Field == field && term.SequenceEqual(one.Term)) return one;
-        return null;
-    }
 }

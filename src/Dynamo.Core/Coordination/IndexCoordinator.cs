@@ -11,7 +11,8 @@ namespace Dynamo.Core;
 /// </code>
 /// It finds every key of which a get would show a value with that term, and no other, or ends with a failure. Rows agree when they come from the same
 /// versions: then the merge of the owners' records is what each of them has. An owner that is silent, or whose store fails, is replaced by another, and
-/// when the ring changes the page begins anew.
+/// when the ring changes the page begins anew. A set or a map has no one record: its name counts when any owner asked
+/// has something in it, as in a list of keys.
 /// </remarks>
 internal sealed class IndexCoordinator
 {
@@ -248,20 +249,21 @@ internal sealed class IndexCoordinator
             }
 
             var claims = new List<NodeId>();
-            var isAgreed = first.Versions != 0;
+            var (isAgreed, isListed) = (first.Versions != 0, false);
             foreach (var source in _sources)
             {
                 if (source.IsEmpty || !source.Head.Place.Equals(first.Place)) continue;
                 isAgreed &= source.Head.Versions == first.Versions;
+                isListed |= source.Head.Versions == IndexRow.IsListed;
                 claims.Add(source.Node);
                 source.Skip();
             }
 
             var owners = _owners[first.Partition.Index];
             isAgreed &= claims.Count == owners.Length;
-            if (isAgreed && first.Ends <= now.Microseconds) continue;
+            if (isAgreed && !isListed && first.Ends <= now.Microseconds) continue;
             if (!Key.TryIn(_range.Bucket, first.Place.Name.Span, out var key)) continue;
-            _found.Add(new Candidate(first.Place, new KeyIn(first.Partition, key), claims, IsOpen: !isAgreed));
+            _found.Add(new Candidate(first.Place, new KeyIn(first.Partition, key), claims, IsOpen: !isAgreed && !isListed));
             _bytes += _found[^1].Bytes;
         }
     }
@@ -291,7 +293,8 @@ internal sealed class IndexCoordinator
             {
                 if (one.Known.ContainsKey(owner)) continue;
                 if (!open.TryGetValue(owner, out var keys)) open.Add(owner, keys = []);
-                if (keys.Count < MostKeysAsked) keys.Add(one.Key);
+                // A key may be found by many of its terms.
+                if (keys.Count < MostKeysAsked && !keys.Contains(one.Key)) keys.Add(one.Key);
             }
         }
 

@@ -99,7 +99,7 @@ internal static class TermPattern
         }
         catch (NotSupportedException)
         {
-            return $"The regular expression '{pattern}' could take any time: look-around, back references and atomic groups are not supported.";
+            return $"The regular expression '{pattern}' could take any time: look-around, back references, atomic groups and repetitions that count so far are not supported.";
         }
     }
 

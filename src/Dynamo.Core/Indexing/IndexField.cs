@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 /// <remarks>
 /// <code>
 ///   name_bin    texts, compared byte by byte
-///   age_int     whole numbers of any length, by size
+///   age_int     whole numbers of up to 1,000 digits, by size
 ///   $key        the keys of the bucket; $bucket: all of them. Every value has these
 ///
 ///   a number in an index:  0x8000 + length (2 bytes)  magnitude           42 | 80 01 2A
@@ -65,6 +65,11 @@ public static class IndexField
         term = OfNumber(number);
         return true;
     }
+
+    /// <summary>One sentence about a term that <see cref="TryRead"/> has refused.</summary>
+    internal static string NoNumber(string field, string written) => written.Length > MaxDigits
+        ? $"A number in '{field}' has {written.Length} characters; at most {MaxDigits} are allowed."
+        : $"Could not parse field '{field}', value '{written}'.";
 
     /// <summary>A term of the index as people write it, in UTF-8.</summary>
     public static byte[] Write(string field, ReadOnlySpan<byte> term) => IsOfNumbers(field)

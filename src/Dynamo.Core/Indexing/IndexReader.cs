@@ -9,9 +9,6 @@ internal static class IndexReader
     // A page is held for every query under way; and no question may keep the others waiting for long.
     private const int MostBytes = 256 << 10, MostLookedAt = 8192, RowsAtOnce = 256;
 
-    // The shortest look into a partition for keys.
-    private const int FewestKeys = 8;
-
     /// <summary>A page of an index.</summary>
     public static IndexPageReply Answer(INodeStore store, IndexPage page)
     {
@@ -60,7 +57,7 @@ internal static class IndexReader
         foreach (var partition in page.Partitions) asked[partition.Index] = true;
         var rows = ImmutableArray.CreateBuilder<IndexRow>();
         var (looked, bytes, after) = (0, 0, page.Range.After);
-        var all = IndexField.IsOfAll(page.Range.Field) ? KeysOf(store, page) : RowsOf(store, page.Range);
+        var all = IndexField.IsOfAll(page.Range.Field) ? KeyIndex.RowsOf(store, page) : RowsOf(store, page.Range);
         foreach (var row in all)
         {
             if (rows.Count >= page.Limit || bytes >= MostBytes || looked >= MostLookedAt)
@@ -93,57 +90,5 @@ internal static class IndexReader
             if (page.Count < few) yield break;
             range = range with { After = page[^1].Place };
         }
-    }
-
-    // The keys of a bucket in order: partitions are read side by side, since keys lie in no order across them.
-    private static IEnumerable<IndexRow> KeysOf(INodeStore store, IndexPage page)
-    {
-        var atOnce = Math.Max(FewestKeys, 2 * page.Limit / Math.Max(1, page.Partitions.Length));
-        var heads = new PriorityQueue<IEnumerator<IndexRow>, IndexPlace>();
-        foreach (var partition in page.Partitions) Next(KeysOf(store, partition, page.Range, atOnce).GetEnumerator());
-        while (heads.TryDequeue(out var keys, out _))
-        {
-            yield return keys.Current;
-            Next(keys);
-        }
-
-        void Next(IEnumerator<IndexRow> keys)
-        {
-            if (keys.MoveNext()) heads.Enqueue(keys, keys.Current.Place);
-        }
-    }
-
-    private static IEnumerable<IndexRow> KeysOf(INodeStore store, PartitionId partition, IndexRange range, int atOnce)
-    {
-        var after = range.After is { } place ? Key.Bound(range.Bucket, place.Name.ToArray()) : Below(range.Bucket, range.From.Span);
-        while (true)
-        {
-            var rows = store.ScanOutlines(partition, after, atOnce);
-            foreach (var (key, stored) in rows)
-            {
-                if (key.Bucket != range.Bucket || key.Name.SequenceCompareTo(range.To.Span) > 0) yield break;
-                var name = key.Name.ToArray();
-                if (stored.Record.IsDeleted) continue;
-                var siblings = stored.Record.Siblings;
-                yield return new IndexRow(
-                    new IndexPlace(name, name), partition, IndexRows.VersionsOf(RecordCodec.ToBytes(stored.Record)),
-                    siblings is [{ ExpiresAt: > 0 and var ends }] ? ends : long.MaxValue);
-            }
-
-            if (rows.Count == 0) yield break;
-            after = rows[^1].Key;
-        }
-    }
-
-    // A bound with nothing between it and a name.
-    private static Key Below(string bucket, ReadOnlySpan<byte> name)
-    {
-        if (name.Length == 0) return Key.Bound(bucket, []);
-        if (name[^1] == 0) return Key.Bound(bucket, name[..^1].ToArray());
-        var below = new byte[Key.MaxNameBytes];
-        Array.Fill(below, byte.MaxValue);
-        name.CopyTo(below);
-        below[name.Length - 1]--;
-        return Key.Bound(bucket, below);
     }
 }

@@ -40,7 +40,7 @@ public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemo
 /// <param name="Ends"><see cref="IndexedTerm.Ends"/>.</param>
 public readonly record struct IndexRow(IndexPlace Place, PartitionId Partition, ulong Versions, long Ends)
 {
-    /// <summary>What stands for <see cref="Versions"/> where all that is known is that the key lives: of a set, a map or a counter.</summary>
+    /// <summary>What stands for <see cref="Versions"/> where all that is known is that the key lives: of a set or a map, which has many records.</summary>
     internal const ulong IsListed = 1;
 }
 
@@ -85,6 +85,14 @@ public static class IndexRows
         return Math.Max(IndexRow.IsListed + 1, RecordCodec.DigestOfNext(ref from));
     }
 
+    /// <summary>The row that a record has at a place of a field's index; null when it does not have the term.</summary>
+    /// <param name="record">Its bytes, or those of its outline.</param>
+    /// <param name="field">The field.</param>
+    /// <param name="place">The term, and the record's key.</param>
+    /// <param name="partition">The key's partition.</param>
+    public static IndexRow? At(ReadOnlySpan<byte> record, string field, IndexPlace place, PartitionId partition) =>
+        RecordCodec.EndOfTerm(record, field, place.Term.Span) is { } ends ? new IndexRow(place, partition, VersionsOf(record), ends) : null;
+
     /// <summary>The rows that an index has of a record in a range.</summary>
     public static IEnumerable<IndexRow> Of(IndexRange range, PartitionId partition, Key key, Record record)
     {
@@ -100,15 +108,8 @@ public static class IndexRows
     }
 
     /// <summary>Whether a value has a term in a field.</summary>
-    internal static bool Has(Value value, string field, ReadOnlySpan<byte> term)
-    {
-        if (value.Metadata.IsEmpty) return false;
-        var latin = value.Metadata.GetValueOrDefault(IndexText.Latin, "").Split('\n');
-        foreach (var (name, text) in value.Metadata)
-            foreach (var written in IndexText.TermsOf(name, text, latin.Contains(name), out var own))
-                if (own == field && IndexField.TryRead(field, written, out var read) && term.SequenceEqual(read)) return true;
-        return false;
-    }
+    internal static bool Has(Value value, string field, ReadOnlySpan<byte> term) =>
+        !value.Metadata.IsEmpty && IndexText.Has(entry => value.Metadata.GetValueOrDefault(entry), field, term);
 
     /// <summary>The rows of a range as a look at every record finds them: for a store without an index, and to compare one with.</summary>
     /// <inheritdoc cref="INodeStore.ScanIndex"/>

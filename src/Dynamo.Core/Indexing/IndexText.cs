@@ -42,7 +42,7 @@ internal static class IndexText
         var all = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
         foreach (var written in terms)
         {
-            if (!IndexField.TryRead(field, written, out var term)) return $"Could not parse field '{field}', value '{Encoding.UTF8.GetString(written)}'.";
+            if (!IndexField.TryRead(field, written, out var term)) return IndexField.NoNumber(field, Encoding.UTF8.GetString(written));
             all.Add(term);
         }
 
@@ -137,6 +137,40 @@ internal static class IndexText
         // One that Latin-1 cannot say is UTF-8 as a whole.
         return isLatin ? Encoding.Latin1.GetString(LatinText.BytesOf(text)).Split(Separator).Select(Encoding.Latin1.GetBytes)
             : text.Split(Separator).Select(Encoding.UTF8.GetBytes);
+    }
+
+    /// <summary>Whether metadata has a term in a field.</summary>
+    /// <remarks>It is asked for each row that a search meets, and a field may have a thousand terms: they are compared as they are written.</remarks>
+    /// <param name="textOf">The text of an entry of the metadata; null when there is none.</param>
+    /// <param name="field">The field.</param>
+    /// <param name="term">The term as it lies in an index.</param>
+    public static bool Has(Func<string, string?> textOf, string field, ReadOnlySpan<byte> term)
+    {
+        if (textOf(Exact + field) is { } exact && IsAmong(ReadExact(exact) ?? [], field, term)) return true;
+        if (textOf(Plain + field) is not { } text) return false;
+        if (textOf(Latin)?.Split('\n').Contains(Plain + field) == true) return IsAmong(TermsOf(Plain + field, text, isLatin: true, out _), field, term);
+        var usual = IndexField.Write(field, term);
+        if (!IsAmong([usual], field, term) || !System.Text.Unicode.Utf8.IsValid(usual)) return false;
+        var (wanted, isOfNumbers) = (Encoding.UTF8.GetString(usual), IndexField.IsOfNumbers(field));
+        foreach (var range in text.AsSpan().Split(Separator))
+        {
+            var written = text.AsSpan(range);
+            if (written.SequenceEqual(wanted)) return true;
+            // Released versions have stored numbers as clients wrote them: 007, +7.
+            if (isOfNumbers && !IsUsualNumber(written) && IsAmong([Encoding.UTF8.GetBytes(text[range])], field, term)) return true;
+        }
+
+        return false;
+    }
+
+    private static bool IsUsualNumber(ReadOnlySpan<char> written) =>
+        (written is ['-', .. var rest] ? rest : written) is [not '0', ..] digits && !digits.ContainsAnyExceptInRange('0', '9');
+
+    private static bool IsAmong(IEnumerable<byte[]> terms, string field, ReadOnlySpan<byte> term)
+    {
+        foreach (var written in terms)
+            if (IndexField.TryRead(field, written, out var read) && term.SequenceEqual(read)) return true;
+        return false;
     }
 
     /// <summary>Whether metadata has index fields.</summary>

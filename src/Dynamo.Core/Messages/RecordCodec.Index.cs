@@ -27,6 +27,25 @@ public static partial class RecordCodec
         return found is { Count: > 0 } ? EachOnce(found) : null;
     }
 
+    /// <summary><see cref="IndexedTerm.Ends"/> of one term, without reading the others; null when no live version has it.</summary>
+    internal static long? EndOfTerm(ReadOnlySpan<byte> record, string field, ReadOnlySpan<byte> term)
+    {
+        if (IsOfRows(record)) return null;
+        var from = new WireReader(record);
+        SkipRanges(ref from);
+        long? ends = null;
+        for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
+        {
+            SkipDot(ref from);
+            from.Number();
+            if (ReadKind(ref from, out var expiresAt) is not (Plain or Expiring) || ReadIndexEntries(ref from) is not { } entries) continue;
+            if (IndexText.Has(entry => entries.Find(one => one.Name == entry).Text, field, term))
+                ends = Math.Max(ends ?? 0, expiresAt == 0 ? long.MaxValue : expiresAt);
+        }
+
+        return ends;
+    }
+
     /// <summary>How many versions a record has, tombstones among them.</summary>
     internal static int SiblingsOf(ReadOnlySpan<byte> record)
     {

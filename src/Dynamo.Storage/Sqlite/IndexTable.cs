@@ -128,9 +128,7 @@ internal sealed class IndexTable(Connection connection)
     {
         if (row.NumberOrNull(3) is null) return null;
         if (!Rows.IsSound(row, 3, partition, key.BucketUtf8, key.Name, out var body, out _)) return new IndexRow(place, partition, 0, long.MaxValue);
-        return TermChanges.Find(IndexRows.TermsOf(body), field, place.Term.Span) is { } term
-            ? new IndexRow(place, partition, IndexRows.VersionsOf(body), term.Ends)
-            : null;
+        return IndexRows.At(body, field, place, partition);
     }
 
     private Statement Removal => _remove ??= connection.Prepare("DELETE FROM term WHERE f = ?1 AND t = ?2 AND n = ?3 AND p = ?4");

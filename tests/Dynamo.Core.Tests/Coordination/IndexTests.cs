@@ -25,6 +25,84 @@ public class IndexTests
         Assert.Equal(40, Find(cluster, "$bucket", "_").Length);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Sets_and_values_are_found_by_their_names_in_one_order_and_each_name_once(int seed)
+    {
+        var (cluster, random) = (new VirtualCluster(4), new Random(seed));
+        var members = DataPath.Root(DataKind.Set);
+        var there = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var name in Enumerable.Range(0, 300).Select(_ => Name()).Distinct().ToList())
+        {
+            // A set, an emptied one, a value, or a value beside either.
+            var (kind, key) = (random.Next(5), Key.OfData(TypedBucket.Default, "b", name));
+            var add = new DataUpdate(DataKind.Set);
+            for (var i = random.Next(20); i >= 0; i--) add.Add(members, [(byte)i]);
+            if (kind != 2) Assert.IsType<Stored>(cluster.Execute(cluster.Nodes[0], add.ToRequest(key, default, PutOptions.None)));
+            if (kind is 1 or 4)
+            {
+                var context = VirtualCluster.ContextOf(cluster.Get(cluster.Nodes[0], key));
+                Assert.IsType<Stored>(cluster.Execute(cluster.Nodes[0], new DataUpdate(DataKind.Set).Remove(members).ToRequest(key, context, PutOptions.None)));
+            }
+
+            if (kind >= 2) Put(cluster, name, Plain);
+            if (kind != 1) there.Add(name);
+        }
+
+        cluster.Run(TimeSpan.FromSeconds(1));
+        Assert.Equal(there, Find(cluster, "$bucket", "_"));
+        for (var i = 0; i < 20; i++)
+        {
+            var (from, to) = (Name(), Name());
+            var (found, range) = (new List<string>(), RangeOf("$key", from, to));
+            for (var isLast = false; !isLast;)
+            {
+                var page = Assert.IsType<Matches>(cluster.Execute(cluster.Nodes[i % 4], new FindRequest(range, 7)));
+                found.AddRange(page.Places.Select(static place => Encoding.UTF8.GetString(place.Name.Span)));
+                if (!(isLast = page.Last)) range = range with { After = page.Places[^1] };
+            }
+
+            Assert.Equal(there.Where(name => string.CompareOrdinal(name, from) >= 0 && string.CompareOrdinal(name, to) <= 0), found);
+        }
+
+        // A bound may be longer than any name.
+        Assert.Equal(there.Where(static name => name[0] > 'b'), Find(cluster, "$key", "b" + new string('z', 5000), "z"));
+
+        string Name() => new(random.GetItems<char>("abcd", 1 + random.Next(5)));
+    }
+
+    [Fact]
+    public void One_term_is_found_in_a_record_exactly_when_it_is_among_all_of_its_terms()
+    {
+        var random = new Random(45);
+        string[] written = ["7", "07", "+7", " 7", "-7", "\u22127", "0", "-0", "70", "x", "", "é", "a,b", "%37", "7,", "-", "99999999999999999999"];
+        string[] entries = [IndexText.Plain + "n_int", IndexText.Plain + "t_bin", IndexText.Exact + "n_int", IndexText.Exact + "t_bin"];
+        var (cluster, hits) = (new VirtualCluster(1), 0);
+        for (var i = 0; i < 300; i++)
+        {
+            var metadata = Plain.Metadata;
+            foreach (var entry in entries.Where(_ => random.Next(2) == 0))
+                metadata = metadata.Add(entry, string.Join(IndexText.Separator, random.GetItems(written, 1 + random.Next(3))));
+            if (random.Next(4) == 0) metadata = metadata.Add(IndexText.Latin, entries[random.Next(2)]);
+            var key = Key.Of("b", $"k{i / 2}");
+            Put(cluster, $"k{i / 2}", new Value { Body = Plain.Body, Metadata = metadata }, i % 3 == 0 ? new PutOptions { Ttl = TimeSpan.FromHours(1) } : null);
+            var record = RecordCodec.ToBytes(cluster.Local(cluster.Nodes[0], key));
+            var all = IndexRows.TermsOf(record);
+            foreach (var field in (string[])["n_int", "t_bin"])
+                foreach (var term in written.Select(Encoding.UTF8.GetBytes).Append([0xE9]))
+                {
+                    if (!IndexField.TryRead(field, term, out var read)) continue;
+                    var expected = all.Where(one => one.Field == field && one.Term.SequenceEqual(read)).Select(static one => (long?)one.Ends).SingleOrDefault();
+                    Assert.Equal(expected, IndexRows.At(record, field, new IndexPlace(read, default), default)?.Ends);
+                    if (expected is not null) hits++;
+                }
+        }
+
+        Assert.InRange(hits, 500, 6000);
+    }
+
     [Fact]
     public void What_was_replaced_deleted_or_has_expired_is_not_found_and_siblings_are_each()
     {
