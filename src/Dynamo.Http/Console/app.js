@@ -6,6 +6,7 @@ import { listenForFinds, openFind } from "./find.js";
 import { clock, plural } from "./format.js";
 import { remember } from "./history.js";
 import { know, listenForKeys, openKey } from "./keys.js";
+import { drawLink, sayLink } from "./link.js";
 import { drawMembership, listenForChanges } from "./membership.js";
 import { drawNodes, rows } from "./nodes.js";
 import { place } from "./palette.js";
@@ -14,7 +15,7 @@ import { drawTypes, listenForTypes } from "./types.js";
 
 const EVERY = 2000;
 const views = ["ring", "keys", "types", "membership"];
-const state = { cluster: null, ring: null, ringMark: "", heard: null, trouble: "", polling: null, timer: 0, opened: false };
+const state = { cluster: null, link: null, ring: null, ringMark: "", heard: null, trouble: "", polling: null, timer: 0, opened: false };
 
 function poll() {
   state.polling ??= once().finally(() => { state.polling = null; });
@@ -24,11 +25,12 @@ function poll() {
 async function once() {
   clearTimeout(state.timer);
   try {
-    const [cluster, node, stats, repair] = await Promise.all([
-      ask("/admin/cluster"), ask("/admin/node"), ask("/stats"), ask("/admin/repair").catch(() => null),
+    const [cluster, node, stats, repair, linked] = await Promise.all([
+      ask("/admin/cluster"), ask("/admin/node"), ask("/stats"), ask("/admin/repair").catch(() => null), ask("/admin/link").catch(() => null),
     ]);
     await Promise.all([look(cluster), drawTypes()]);
     state.heard = new Date();
+    state.link = linked?.link;
     state.trouble = "";
     draw(cluster, node, stats, repair);
   } catch (fault) {
@@ -76,6 +78,7 @@ function draw(cluster, node, stats, repair) {
   drawComing(cluster, node, stats, repair, poll);
   drawHere(node, stats);
   drawMembership(cluster);
+  drawLink(state.link);
   banners();
   if (!state.opened) { state.opened = true; route(); }
 }
@@ -103,6 +106,7 @@ function standing(say) {
     "The change waits until the new node runs and has heard of it.");
   if (away.length > 0) say("bad", h("b", null, `${cluster.self} cannot reach ${away.join(" and ")}. `),
     "Puts and gets go on: fallbacks stand in, and hand over what they took when it is back.");
+  sayLink(state.link, say);
   const { next, transfers_left: left } = cluster.membership ?? {};
   if (next) say("busy", h("b", null, "The ring is changing. "), left > 0 ? `${plural(left, "exchange")} left at this node. ` : "",
     h("a", { href: "#membership" }, "See how far each node is"));

@@ -1,0 +1,30 @@
+using Dynamo.Embedded;
+using static Microsoft.Playwright.Assertions;
+
+namespace Dynamo.Console.Tests;
+
+/// <summary>The link with another cluster, in the page.</summary>
+[Collection(Browser.Collection)]
+public sealed class LinkTests(Browser browser)
+{
+    [BrowserFact]
+    public async Task The_page_shows_a_link_and_what_waits_while_it_is_cut()
+    {
+        await using var here = await World.Start(nodes: 1);
+        await using var there = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, Partitions = World.Partitions, ClusterName = "frankfurt" });
+        await using var page = await browser.Open();
+        await page.Go(here["node1"].Url, "membership");
+        await Expect(page["link"]).ToContainTextAsync("not linked");
+        await here.Link(there);
+        await Expect(page["link"].Locator(".chip")).ToHaveTextAsync("well");
+
+        here.CutLink();
+        await World.Put(here["node1"], "carts", "alice", "milk");
+        await Expect(page["banners"]).ToContainTextAsync("Writes wait for frankfurt. No node of frankfurt answers.");
+        await Expect(page["link"].Locator("dd").Nth(2)).ToHaveTextAsync("1");
+
+        here.Heal();
+        await Expect(page["link"].Locator("dd").Nth(2)).ToHaveTextAsync("0");
+        await Expect(page["banners"]).ToBeEmptyAsync();
+    }
+}
