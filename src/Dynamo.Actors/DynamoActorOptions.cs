@@ -36,6 +36,9 @@ public sealed record DynamoActorOptions
     /// <summary>Times and limits; as documented by default.</summary>
     public NodeSettings Settings { get; init; } = NodeSettings.Standard;
 
+    /// <summary>The link with another cluster that is to be made; null for none.</summary>
+    internal LinkSetting? Link { get; init; }
+
     /// <summary>The machine's clocks.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

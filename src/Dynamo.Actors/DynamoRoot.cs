@@ -35,6 +35,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         wiring.Islands = Context.ActorOf(Props.Create(() => new IslandActor(wiring)), "islands");
         wiring.Abroad = Context.ActorOf(OfRequests(Props.Create(() => new AbroadActor(wiring))), "abroad");
         wiring.RingActor = Context.ActorOf(Props.Create(() => new RingActor(wiring, ready)), "ring");
+        if (wiring.Options.Link is { } link) Context.ActorOf(Props.Create(() => new LinkMaker(wiring, link)), "link-maker");
         var gateway = Context.ActorOf(OfRequests(Props.Create(() => new ClientGateway(wiring))), "client");
         ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
         ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);

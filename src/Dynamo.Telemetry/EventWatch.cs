@@ -128,7 +128,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> say, TimeProvide
         _awaySince ??= time.GetTimestamp();
         if (_isAwaySaid || time.GetElapsedTime(_awaySince.Value) < AwayFor) return;
         _isAwaySaid = true;
-        say(new NodeEvent(EventLevel.Warning, EventNames.LinkedClusterAway, "dynamo.link", $"What is written here waits for {link.Name}. {link.Problem}",
+        say(new NodeEvent(EventLevel.Warning, EventNames.LinkedClusterAway, "dynamo.link", $"Writes wait for {link.Name}. {link.Problem}",
             ("node", node), ("linked", link.Name)));
     }
 

@@ -77,6 +77,7 @@ public static class EventNames
     public const string IslandDetected = "island_detected";
     public const string LinkRenewed = "link_renewed";
     public const string LinkDetour = "link_detour";
+    public const string LinkNotMade = "link_not_made";
     public const string LinkedClusterAway = "linked_cluster_away";
     public const string LinkedClusterBack = "linked_cluster_back";
     public const string InputRefused = "input_refused";

@@ -43,6 +43,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>By how much the machine's clock is ahead for nodes that are started from now on.</summary>
     public TimeSpan Ahead { get; set; }
 
+    /// <summary>Changes the options of nodes that are started from now on.</summary>
+    public Func<DynamoActorOptions, DynamoActorOptions> Options { get; set; } = static options => options;
+
     public Founding Founding { get; }
 
     public ImmutableSortedDictionary<NodeId, NodeEndpoint> Endpoints { get; set; }
@@ -100,7 +103,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
             Self = self, Founding = Founding, Endpoints = known, Contacts = Contacts, Settings = Settings,
             Time = new ShiftedTime(Ahead),
         };
-        return DynamoSystem.StartAsync(system, options, store);
+        return DynamoSystem.StartAsync(system, Options(options), store);
     }
 
     /// <summary>A node's store, also while it does not run.</summary>

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Dynamo.Actors.Testing;
 using Dynamo.Core;
 using Dynamo.Platform;
@@ -125,6 +126,47 @@ public sealed class LinkedClustersTests
         await LoopbackCluster.Until(
             () => here[1].Link.Progress?.Problem.Contains("The cluster other answers there, and it is not the linked one.", StringComparison.Ordinal) == true, "another cluster answers there");
     }
+
+    [Fact]
+    public async Task Settings_on_both_sides_make_a_link_once()
+    {
+        await using var here = LoopbackCluster.Of(2, "here");
+        await using var there = LoopbackCluster.Of(1, "there");
+        here.Options = options => options with { Link = Setting("far", there) };
+        there.Options = options => options with { Link = Setting("near", here) };
+        await here.StartAll();
+        var key = Key.Of("b", "k");
+        Assert.IsType<Stored>(await here[2].Execute(Put(key, "v")));
+        await there.StartAll();
+        await Shows(there[1], key, "v");
+
+        Assert.Equal("", await there[1].Stage(new MembershipChange.Unlink("near", At), force: false));
+        Assert.Equal("", (await there[1].Commit(static _ => ""))!.Item2);
+        await LoopbackCluster.Until(() => there[1].View.Rings!.AnyLink is null, "the link has ended");
+        await there.Kill(1);
+        await there.Start(1);
+        var maker = there[1].ActorSystem.ActorSelection("/user/dynamo/link-maker");
+        await LoopbackCluster.Until(
+            () => maker.Ask<ActorIdentity>(new Identify(0), TimeSpan.FromMinutes(1)).GetAwaiter().GetResult().Subject is null, "the node has seen that it had the link");
+        Assert.Null(there[1].View.Rings!.AnyLink);
+
+        static LinkSetting? Setting(string name, LoopbackCluster with) => Configured(
+            $"dynamo.link.name={name}", $"dynamo.link.nodes=\"127.0.0.1:{with.Endpoints[LoopbackCluster.Name(1)].Port}\"", "dynamo.link.key=what both sides know").Node.Link;
+    }
+
+    [Theory]
+    [InlineData("", "fra1", "sixteen characters", "dynamo.link.name is \"\"")]
+    [InlineData("far", "fra1", "short", "dynamo.link.key has 5 characters")]
+    [InlineData("far", "fra1:port", "sixteen characters", "dynamo.link.nodes has \"fra1:port\"")]
+    [InlineData("far", "http://fra1:8098", "sixteen characters", "dynamo.link.nodes must say where")]
+    public void Settings_of_a_link_that_cannot_be_are_refused(string name, string node, string key, string sentence) => Assert.Contains(
+        sentence,
+        Assert.Single(Assert.Throws<ConfigException>(
+            () => Configured($"dynamo.link.name=\"{name}\"", $"dynamo.link.nodes=[\"{node}\"]", $"dynamo.link.key=\"{key}\"")).Errors),
+        StringComparison.Ordinal);
+
+    private static NodeConfig Configured(params string[] link) =>
+        NodeConfig.Load(null, ["dynamo.node.name=a", "dynamo.cluster.members=[\"a@127.0.0.1:9001\"]", "dynamo.storage.engine=memory", .. link]);
 
     private static ChangeOrigin At => new(LoopbackCluster.Name(1), "test", default);
 

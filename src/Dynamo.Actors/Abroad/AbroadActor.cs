@@ -31,7 +31,6 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(4), Lateness = TimeSpan.FromSeconds(10), DialPatience = TimeSpan.FromSeconds(5);
     private readonly NodeWiring _wiring;
     private readonly Refusals _refusals;
-    private readonly Dialler _dialler = new(Encryption(Context.System), DialPatience);
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly SortedDictionary<NodeId, FarNode> _nodes = [];
@@ -55,6 +54,15 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>Connections of an actor to nodes of another cluster; none yet.</summary>
+    public static Ways WaysOf(IActorContext actor) => new(actor.System, actor.Self, new Dialler(Encryption(actor.System), DialPatience), Doubt, Lateness)
+    {
+        Kinds = ClientSerializer.KindsToClient + ClientSerializer.KindsAbroad,
+    };
+
+    /// <summary>The nodes that a <see cref="ClusterLink.Address"/> names.</summary>
+    public static List<Place> PlacesOf(string address) => [.. address.Split(',').Select(Contact.Parse).OfType<Contact>().Select(PlaceOf)];
 
     protected override void PreStart()
     {
@@ -125,8 +133,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
         ForgetTroubles();
         (_link, _anybody, _ringVersion, _ways, _contacts) = (link, new FarNode(), null, null, []);
         if (link is null) return;
-        _ways = new Ways(Context.System, Self, _dialler, Doubt, Lateness) { Kinds = ClientSerializer.KindsToClient + ClientSerializer.KindsAbroad };
-        _contacts = [.. link.Address.Split(',').Select(Contact.Parse).OfType<Contact>().Select(PlaceOf)];
+        (_ways, _contacts) = (WaysOf(Context), PlacesOf(link.Address));
         if (_contacts.Count == 0) _wiring.AbroadTrouble = "The link has no address of a node there.";
     }
 

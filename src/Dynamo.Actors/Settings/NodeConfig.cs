@@ -157,6 +157,7 @@ public sealed record NodeConfig
         var rehearses = reader.Switch("dynamo.node.rehearsal");
         reader.Choice("dynamo.tombstones.truncate-clocks", "safe", "paper");
         var (keys, keyFile) = ReadKeys(reader, errors);
+        var link = LinkSetting.Read(reader, errors);
         if (founding is null || akka is null) return null;
         return new NodeConfig
         {
@@ -171,6 +172,7 @@ public sealed record NodeConfig
                 OtherClusterKeys = [.. keys.Skip(1)],
                 ClusterKeyFile = keyFile,
                 TraceKeys = traceKeys,
+                Link = link,
                 Settings = settings,
             },
             Akka = akka,
