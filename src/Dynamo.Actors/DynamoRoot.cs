@@ -57,7 +57,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         if (message is CertificateRead read) _wiring.LogRenewed(read.File, read.Fault, $"Akka.Remote shows the certificate of {read.File}.");
         if (message is not CheckAll) return;
         _wiring.Telemetry.Look();
-        _wiring.Sync.Tell(LookAtLink.Instance);
+        _wiring.Sync.Tell(CheckLink.Instance);
         _keys.Check();
     }
 

@@ -41,7 +41,7 @@ public abstract class StoredData
     /// <inheritdoc cref="Delete(PutOptions,CancellationToken)"/>
     public Task Delete(CancellationToken cancellationToken) => Delete(null, cancellationToken);
 
-    private protected async Task<(DataValue? Value, string Version)> Look(
+    private protected async Task<(DataValue? Value, string Version)> ReadWithVersion(
         GetOptions? options, CancellationToken cancellationToken) =>
         await _store.Read(Key, _key, options, cancellationToken).ConfigureAwait(false) is Found found
             && DataValue.Of(found.Siblings, Root.Kind) is { } value
@@ -120,7 +120,7 @@ public abstract class StoredElements : StoredData
     /// <exception cref="DynamoException">It has failed.</exception>
     public async Task<SeenSet> Get(GetOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (value, version) = await Look(options, cancellationToken).ConfigureAwait(false);
+        var (value, version) = await ReadWithVersion(options, cancellationToken).ConfigureAwait(false);
         return new SeenSet(value, version);
     }
 
@@ -302,7 +302,7 @@ public sealed class StoredDistinctCount : StoredData
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <exception cref="DynamoException">It has failed.</exception>
     public async Task<long> Get(GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        (long)((await Look(options, cancellationToken).ConfigureAwait(false)).Value?.Number ?? 0);
+        (long)((await ReadWithVersion(options, cancellationToken).ConfigureAwait(false)).Value?.Number ?? 0);
 
     /// <inheritdoc cref="Get(GetOptions,CancellationToken)"/>
     public Task<long> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);

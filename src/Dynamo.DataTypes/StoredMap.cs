@@ -49,7 +49,7 @@ public sealed class StoredMap : StoredData
     /// <exception cref="DynamoException">It has failed.</exception>
     public async Task<SeenMap> Get(GetOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (value, version) = await Look(options, cancellationToken).ConfigureAwait(false);
+        var (value, version) = await ReadWithVersion(options, cancellationToken).ConfigureAwait(false);
         return new SeenMap(value, version, _format);
     }
 

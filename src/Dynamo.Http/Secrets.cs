@@ -46,7 +46,7 @@ internal sealed class Secrets : IDisposable
         if (options.Certificate is { } file)
             _certificate = Open(
                 file, (byte[] saved, out string error) => Shown.Read(saved, options, out error), $"Cannot serve HTTPS on port {options.Port}: the certificate");
-        if (_files.Count > 0 || _certificate is not null) _timer = options.Time.CreateTimer(_ => Look(), null, CheckEvery, CheckEvery);
+        if (_files.Count > 0 || _certificate is not null) _timer = options.Time.CreateTimer(_ => CheckFiles(), null, CheckEvery, CheckEvery);
     }
 
     /// <summary>Whether anybody must show a token.</summary>
@@ -84,7 +84,7 @@ internal sealed class Secrets : IDisposable
     private void Gather() => Volatile.Write(ref _grants, [.. _fixed, .. _files.SelectMany(static file => file.Now)]);
 
     // A disk that keeps one look waiting does not make the next ones wait too.
-    private void Look()
+    private void CheckFiles()
     {
         if (!_looking.TryEnter()) return;
         try

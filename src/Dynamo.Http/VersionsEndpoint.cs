@@ -29,7 +29,7 @@ internal static class VersionsEndpoint
         while (about < questions.Count && bytes < FullBytes)
         {
             var asked = questions.Skip(about).Take(AtATime).ToList();
-            var told = await Task.WhenAll(asked.Select(question => Look(x.Node, question.Key))).ConfigureAwait(false);
+            var told = await Task.WhenAll(asked.Select(question => NewsOf(x.Node, question.Key))).ConfigureAwait(false);
             for (var i = 0; i < told.Length; i++)
             {
                 if (told[i] is { Record.IsEmpty: false } found && found.Digest == asked[i].Known) continue;
@@ -82,7 +82,7 @@ internal static class VersionsEndpoint
         }).ConfigureAwait(false);
     }
 
-    private static async Task<KeyNews> Look(INodePort node, Key key)
+    private static async Task<KeyNews> NewsOf(INodePort node, Key key)
     {
         var outcome = await node.Execute(new GetRequest(key, Whole)).ConfigureAwait(false);
         return outcome switch

@@ -28,7 +28,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
     private const int HeadBytes = sizeof(ulong), MaxTransferBytes = 64 << 20;
     private const long MaxReassemblyBytes = 256L << 20;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10), CheckEvery = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(4), Lateness = TimeSpan.FromSeconds(10), DialPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(4), Lateness = TimeSpan.FromSeconds(10), DialTimeout = TimeSpan.FromSeconds(5);
     private readonly NodeWiring _wiring;
     private readonly Refusals _refusals;
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
@@ -56,7 +56,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Connections of an actor to nodes of another cluster; none yet.</summary>
-    public static Ways WaysOf(IActorContext actor) => new(actor.System, actor.Self, new Dialler(Encryption(actor.System), DialPatience), Doubt, Lateness)
+    public static Ways WaysOf(IActorContext actor) => new(actor.System, actor.Self, new Dialler(Encryption(actor.System), DialTimeout), Doubt, Lateness)
     {
         Kinds = ClientSerializer.KindsToClient + ClientSerializer.KindsAbroad,
     };
@@ -101,7 +101,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
                 if (view.Rings?.Link != _link) OnLink(view.Rings?.Link);
                 break;
             case Check:
-                Look(now);
+                CheckConnections(now);
                 break;
         }
     }
@@ -116,7 +116,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
             return tls is null ? null : async (socket, host, _) =>
             {
                 tls.Check();
-                return await tls.Call(socket, host, DialPatience).ConfigureAwait(false);
+                return await tls.Call(socket, host, DialTimeout).ConfigureAwait(false);
             };
         }
         catch (ConfigurationException fault)
@@ -270,7 +270,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
     }
 
     // A connection can be dead without having ended, so the ring is asked for on each from time to time.
-    private void Look(Instant now)
+    private void CheckConnections(Instant now)
     {
         _assembler.Expire(now);
         if (_ways is null) return;

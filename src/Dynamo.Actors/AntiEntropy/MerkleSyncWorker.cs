@@ -32,7 +32,7 @@ internal sealed class MerkleSyncWorker : MachineActor
                 _worker.Repair(now);
                 repair.Begun.Give(_worker.Progress);
                 return true;
-            case LookAtLink:
+            case CheckLink:
                 var linked = _worker.Link;
                 Wiring.Telemetry.Linked = (linked is { Problem.Length: > 0 } && Wiring.AbroadTrouble is { Length: > 0 } trouble
                     ? linked with { Problem = $"{linked.Problem} {trouble}" } : linked, linked?.BehindAt(now) ?? default);

@@ -59,9 +59,9 @@ internal sealed record SetProperties(string Bucket, BucketProperties? Properties
 internal sealed record Repair(ProgressAnswer Begun) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the node's telemetry how far a linked cluster is behind.</summary>
-internal sealed class LookAtLink : INoSerializationVerificationNeeded
+internal sealed class CheckLink : INoSerializationVerificationNeeded
 {
-    public static readonly LookAtLink Instance = new();
+    public static readonly CheckLink Instance = new();
 }
 
 /// <summary>Asks what anti-entropy has done here, and what is left of a repair.</summary>

@@ -123,7 +123,7 @@ internal sealed class BenchSession : IAsyncDisposable
 
         void OnSecond(int second, Tally tally, Stretch stretch)
         {
-            var (memory, busy) = _watch.Look();
+            var (memory, busy) = _watch.Read();
             timeline.Add(new SecondReport(second, RateOf(stretch), Ended.Of(tally), memory, busy));
             if (isTold) _terminal.Text.WriteLine(BenchReport.Describe(second, tally, $"{string.Join(' ', memory.Select(static m => $"{m:0}"))} MiB"));
         }
@@ -252,7 +252,7 @@ internal sealed class NodeWatch : IDisposable
     }
 
     /// <summary>Memory in MiB, and processors kept busy since the last look, of each process.</summary>
-    public (IReadOnlyList<double> MiB, IReadOnlyList<double> Processors) Look()
+    public (IReadOnlyList<double> MiB, IReadOnlyList<double> Processors) Read()
     {
         foreach (var process in _processes) process.Refresh();
         TimeSpan[] now = [.. _processes.Select(Processor)];

@@ -32,7 +32,7 @@ internal static class BackupCommand
           3  a node did not answer; the others' are there
         """;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
 
     public static Command Create(Session session)
     {
@@ -107,7 +107,7 @@ internal static class BackupCommand
     {
         while (answer["backup"]?["running"]?.GetValue<bool>() == true)
         {
-            await Task.Delay(Look, cancel);
+            await Task.Delay(AskEvery, cancel);
             answer = await client.Json("/admin/backup", cancel);
             if (bar is null || answer["backup"] is not { } backup) continue;
             bar.MaxValue = Math.Max(1, backup["bytes_in_all"]!.GetValue<long>());

@@ -100,7 +100,7 @@ internal static class ClusterStatusCommand
         var cluster = node.Shape<ClusterMembershipAnswer>(document, ClusterCommand.Path);
         var membership = Membership(cluster);
         var moving = membership.Next is not null || membership.Nodes.Any(static row => row.Step == "leaving");
-        var own = await new Settling(node, access).Look(cluster, membership, cancel);
+        var own = await new Settling(node, access).AskAll(cluster, membership, cancel);
         var (left, busy) = (own.Sum(static at => at.TransfersLeft ?? 0), own.Count(static at => at.TransfersLeft > 0));
         terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}, as {cluster.Self} knows it");
         var places = Places.Of([.. membership.Nodes.Select(static row => (row.Zone, row.RoundTripMs))], always: true);

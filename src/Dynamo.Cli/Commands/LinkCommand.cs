@@ -51,7 +51,7 @@ internal static class LinkCommand
           dynamo link add frankfurt fra1:8098 --their-nodes gate.example.org:19001      they are reached elsewhere than they say
         """;
 
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200), Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200), HeardWithin = TimeSpan.FromSeconds(15);
 
     public static Command Create(Session session)
     {
@@ -67,7 +67,7 @@ internal static class LinkCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             using var here = new LinkedSide(node, session.Access(parse));
-            await here.Look(cancel);
+            await here.AskAll(cancel);
             return await Show(session, parse, here, there.Read(parse), cancel);
         });
         return command;
@@ -166,14 +166,14 @@ internal static class LinkCommand
     private static async Task Heard(LinkedSide here, LinkedSide there, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(Patience);
+        limit.CancelAfter(HeardWithin);
         try
         {
             do
             {
                 await Task.Delay(CheckEvery, limit.Token);
-                await here.Look(limit.Token);
-                await there.Look(limit.Token);
+                await here.AskAll(limit.Token);
+                await there.AskAll(limit.Token);
             }
             while (here.Link is not { Problem: null } || there.Link is not { Problem: null });
         }
@@ -198,7 +198,7 @@ internal static class LinkCommand
         try
         {
             using var there = await here.Other(access, cancel);
-            await there.Look(cancel);
+            await there.AskAll(cancel);
             back = there.Link?.Cluster == here.Cluster.Id ? there.Link : null;
             if (back is null) trouble = $"{link.Name} knows nothing of this link, or has ended it: 'dynamo link remove {link.Name}' ends it here as well.";
         }

@@ -58,7 +58,7 @@ internal sealed class RiakSource : ICopySource
         foreach (var type in named.Count == 0 ? [TypedBucket.Default] : named)
         {
             var path = $"/types/{Uri.EscapeDataString(type)}/props";
-            var found = type == TypedBucket.Default ? new JsonObject() : await Look(path, cancel)
+            var found = type == TypedBucket.Default ? new JsonObject() : await JsonAt(path, cancel)
                 ?? throw new CommandFailure(ExitCode.Failure, $"Riak has no active bucket type {type}.");
             types.Add(new CopyType(type, found["props"] as JsonObject ?? []));
         }
@@ -155,7 +155,7 @@ internal sealed class RiakSource : ICopySource
         CopyQuestion question, string path, string name, RiakHead head, ForeignVersions versions, CancellationToken cancel)
     {
         var isTyped = TypedBucket.IsTyped(question.Key.Bucket);
-        if (await Look($"{path}/{(isTyped ? "datatypes" : "counters")}/{name}", cancel) is not { } found) return CopyAnswer.Gone;
+        if (await JsonAt($"{path}/{(isTyped ? "datatypes" : "counters")}/{name}", cancel) is not { } found) return CopyAnswer.Gone;
         return RiakData.TryEntry(isTyped ? found["value"] : found, out var entry)
             ? CopyAnswer.Found(versions.Of(entry, question.Before, head.Timestamp), head.Tag)
             : CopyAnswer.Refused(RiakData.TooFar);
@@ -163,12 +163,12 @@ internal sealed class RiakSource : ICopySource
 
     private async Task<CopyAnswer> ReadData(CopyQuestion question, string path, RiakHead head, ForeignVersions versions, CancellationToken cancel)
     {
-        if (await Look(path, cancel) is not { } found) return CopyAnswer.Gone;
+        if (await JsonAt(path, cancel) is not { } found) return CopyAnswer.Gone;
         return RiakData.Read(found, out var whole) is { Length: > 0 } wrong ? CopyAnswer.Refused(wrong)
             : CopyAnswer.Found(versions.Of(whole, question.Before, head.Timestamp), head.Tag);
     }
 
-    private async Task<JsonNode?> Look(string path, CancellationToken cancel)
+    private async Task<JsonNode?> JsonAt(string path, CancellationToken cancel)
     {
         using var answer = await _riak.Ask(HttpMethod.Get, path, "", cancel);
         if (answer.StatusCode == HttpStatusCode.NotFound) return null;

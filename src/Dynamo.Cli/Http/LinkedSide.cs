@@ -50,7 +50,7 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
 
     /// <summary>Asks all nodes.</summary>
     /// <exception cref="CommandFailure">The first one does not answer, or knows no links.</exception>
-    public async Task Look(CancellationToken cancel)
+    public async Task AskAll(CancellationToken cancel)
     {
         Link = (await Ask(cancel)).Link;
         if (Link is null) return;

@@ -39,7 +39,7 @@ internal sealed class Settling(NodeClient asked, NodeAccess? access)
         {
             var cluster = await asked.Json<ClusterMembershipAnswer>(ClusterCommand.Path, cancel);
             var membership = ClusterStatusCommand.Membership(cluster);
-            var standings = await Look(cluster, membership, cancel);
+            var standings = await AskAll(cluster, membership, cancel);
             look(standings);
             if (membership.Next is null && standings.All(static at => at.Step != "leaving" && (at.IsSettled || at.Step == "silent"))
                 && membership.Nodes.All(static row => row.Step != "leaving")) return;
@@ -51,7 +51,7 @@ internal sealed class Settling(NodeClient asked, NodeAccess? access)
     /// <param name="cluster">What the asked node has just answered.</param>
     /// <param name="membership">The membership as that node has just told it.</param>
     /// <param name="cancel">Ends the asking.</param>
-    public Task<NodeAtStep[]> Look(ClusterMembershipAnswer cluster, MembershipDocument membership, CancellationToken cancel) =>
+    public Task<NodeAtStep[]> AskAll(ClusterMembershipAnswer cluster, MembershipDocument membership, CancellationToken cancel) =>
         Task.WhenAll(membership.Nodes.Select(row => row.Name == cluster.Self
             ? Task.FromResult(At(row.Name, membership))
             : row.Step == "gone" ? Task.FromResult(new NodeAtStep(row.Name, "gone", 0, true))

@@ -33,7 +33,7 @@ public sealed class SocketTransport : Transport
     private readonly ConcurrentDictionary<FrameAssociation, byte> _open = new();
     private readonly ConcurrentDictionary<Socket, byte> _lanes = new();
     private readonly ConcurrentDictionary<Address, int> _ending = new();
-    private readonly Doorman _doorman;
+    private readonly ConnectionSorter _sorter;
     private readonly Turnstile _turnstile;
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _dispatcher;
@@ -54,7 +54,7 @@ public sealed class SocketTransport : Transport
         _dispatcher = system.Settings.Config.GetString("akka.remote.use-dispatcher", "");
         _settings = SocketTransportSettings.Read(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!));
         _turnstile = new Turnstile(system);
-        _doorman = new Doorman(this, _settings.ConnectTimeout, _settings.MostFrameBytes, Welcome, socket => _ = Serve(socket, new NetworkStream(socket)));
+        _sorter = new ConnectionSorter(this, _settings.ConnectTimeout, _settings.MostFrameBytes, Welcome, socket => _ = Serve(socket, new NetworkStream(socket)));
         MaximumPayloadBytes = _settings.MostFrameBytes;
         SchemeIdentifier = _settings.Tls is null ? "tcp" : "ssl.tcp";
     }
@@ -231,7 +231,7 @@ public sealed class SocketTransport : Transport
                 hasFailed = false;
                 socket = await server.AcceptAsync().ConfigureAwait(false);
                 if (!_turnstile.Passes(socket, _local)) continue;
-                if (_settings.HasLanes) _doorman.Admit(socket);
+                if (_settings.HasLanes) _sorter.Admit(socket);
                 else _ = Welcome(socket);
             }
 #pragma warning disable CA1031 // Whoever stopped here would be reached by nobody any more, and not know it.
@@ -274,7 +274,7 @@ public sealed class SocketTransport : Transport
             var remote = RemoteOf(socket);
             Stream stream = _settings.Tls is { } tls
                 ? await tls.Answer(socket, _settings.ConnectTimeout).ConfigureAwait(false) : new NetworkStream(socket, ownsSocket: true);
-            var first = _settings.HasClients ? await Doorman.FirstBytes(stream, _settings.ConnectTimeout).ConfigureAwait(false) : [];
+            var first = _settings.HasClients ? await ConnectionSorter.FirstBytes(stream, _settings.ConnectTimeout).ConfigureAwait(false) : [];
             if (LineFormat.Greeting.SequenceEqual(first)) await Serve(socket, stream).ConfigureAwait(false);
             else Introduce(stream, remote, first);
         }

@@ -11,7 +11,7 @@ namespace Dynamo.Core;
 public sealed class Acceptance(NodeId self)
 {
     /// <summary>How long a member's yes holds against any no: whoever bears this node's name gives the members cause for both.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(6);
+    public static readonly TimeSpan YesHolds = TimeSpan.FromSeconds(6);
 
     /// <summary>How long members may take connections of this node without ever saying a word to it.</summary>
     public static readonly TimeSpan Deafness = TimeSpan.FromSeconds(10);
@@ -53,7 +53,7 @@ public sealed class Acceptance(NodeId self)
     public void OnRefusal(NodeId by, string why, bool isMutual, Instant now)
     {
         var before = _words.GetValueOrDefault(by);
-        if (before is { IsRefusal: false } && now - before.At < Patience) return;
+        if (before is { IsRefusal: false } && now - before.At < YesHolds) return;
         _words[by] = new Word(before is { IsRefusal: true } ? before.At : now, why, isMutual);
     }
 
@@ -69,7 +69,7 @@ public sealed class Acceptance(NodeId self)
                 : $"{self} reaches {Names(Deaf(now))} and gets no word back: another process has its name, or its address leads elsewhere.";
         var since = refusals.Min(static r => r.Value.At);
         // Who has just started may refuse until it has heard of everybody; the next yes of the others comes within seconds.
-        if (_words.Values.Any(w => !w.IsRefusal && (w.At >= since || now - w.At < Patience))) return "";
+        if (_words.Values.Any(w => !w.IsRefusal && (w.At >= since || now - w.At < YesHolds))) return "";
         if (_wasAccepted && refusals.TrueForAll(static r => r.Value.IsMutual) && refusals.Count * 2 <= _others + 1) return "";
         var why = refusals[0].Value.Why;
         return $"{self} is refused by {Names(refusals.Where(r => r.Value.Why == why).Select(static r => r.Key))}: {why.TrimEnd('.')}.";

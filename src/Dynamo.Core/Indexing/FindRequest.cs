@@ -67,13 +67,13 @@ public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Out
 /// <remarks>
 /// What would go back and try again is refused: look-around, back references and atomic groups. The rest goes through a
 /// term once. A repetition that is counted in thousands, or within another, can still take minutes, so a term has only
-/// <see cref="Patience"/>.
+/// <see cref="MatchTimeout"/>.
 /// Its language is .NET's, with the named classes of Riak's.
 /// </remarks>
 internal static class TermPattern
 {
     /// <summary>How long a term may take. Good patterns take microseconds, so a busy machine does not reach it.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(250);
 
     private static readonly (string Name, string Characters)[] Classes =
     [
@@ -90,7 +90,7 @@ internal static class TermPattern
         try
         {
             var bytes = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(pattern));
-            read = new Regex(bytes, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, Patience);
+            read = new Regex(bytes, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
             return "";
         }
         catch (ArgumentException wrong)

@@ -58,7 +58,7 @@ internal sealed class RowCache
     public PackedRow? Read(RecordRow where) => ShareOf(where, out var hash).Read(hash, where);
 
     /// <summary>What whoever replaces the row must know of it; null when it is not here.</summary>
-    public RowLook? Peek(RecordRow where) => ShareOf(where, out var hash).Peek(hash, where);
+    public RowSummary? Peek(RecordRow where) => ShareOf(where, out var hash).Peek(hash, where);
 
     /// <summary>A transaction is committed.</summary>
     /// <param name="rows">What has become of its rows; null of one that is gone or is too long.</param>
@@ -131,7 +131,7 @@ internal sealed class RowCache
             }
         }
 
-        public RowLook? Peek(uint hash, RecordRow where)
+        public RowSummary? Peek(uint hash, RecordRow where)
         {
             lock (_lock)
             {
@@ -185,7 +185,7 @@ internal sealed class RowCache
 /// <param name="Kind">What kind of row it is.</param>
 /// <param name="BodyBytes">The length of its body.</param>
 /// <param name="Indexed">A copy of the body where it has terms in the index; else null.</param>
-internal readonly record struct RowLook(RowKind Kind, int BodyBytes, byte[]? Indexed);
+internal readonly record struct RowSummary(RowKind Kind, int BodyBytes, byte[]? Indexed);
 
 /// <summary>Rows one behind the other in a few arrays of bytes, found by their keys. It grows until it is full, and is then emptied as a whole.</summary>
 /// <remarks>
@@ -243,11 +243,11 @@ internal sealed class RowSlab(int capacity)
     }
 
     /// <summary>What whoever replaces the row at a place must know of it.</summary>
-    public RowLook Peek(int place)
+    public RowSummary Peek(int place)
     {
         ref readonly var head = ref At(place);
         var kind = (RowKind)head.Kind;
-        return new RowLook(kind, head.BodyBytes, kind == RowKind.Indexed ? BytesAt(BodyAt(place), head.BodyBytes).ToArray() : null);
+        return new RowSummary(kind, head.BodyBytes, kind == RowKind.Indexed ? BytesAt(BodyAt(place), head.BodyBytes).ToArray() : null);
     }
 
     /// <summary>Puts a row in, in place of the one with its key; false, and none with its key is here, when there is no room.</summary>

@@ -17,7 +17,7 @@ internal sealed class Lane(SocketTransport transport, Address to) : IDisposable
 
     // Who closes the connection again and again speaks no lanes, and would log each attempt; at first it may be one that is just starting.
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1), RetryRefused = TimeSpan.FromMinutes(2), ForgetAfter = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan SaySoEvery = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan AcknowledgeEvery = TimeSpan.FromMilliseconds(250);
     private readonly object _gate = new();
     private Connection? _connection;
     private long _nextTry, _lastWrite = Environment.TickCount64;
@@ -62,8 +62,8 @@ internal sealed class Lane(SocketTransport transport, Address to) : IDisposable
             // Whoever has bound it to something else keeps it on the association.
             if (transport.System.Serialization.FindSerializerFor(message) is not SerializerWithStringManifest serializer) return false;
             if (HeadFor(recipient, sender, serializer, serializer.Manifest(message)) is not { } head) return false;
-            var asks = connection.AskedSince is null && now - connection.SaidSo >= SaySoEvery.TotalMilliseconds;
-            head[0] = asks ? LaneFormat.SaySo : (byte)0;
+            var asks = connection.AskedSince is null && now - connection.SaidSo >= AcknowledgeEvery.TotalMilliseconds;
+            head[0] = asks ? LaneFormat.Acknowledge : (byte)0;
             var bytes = serializer.ToBinary(message);
             if (!(bytes.Length > Chunks.MaxBytes ? connection.Sender.WriteBehind([.. head], bytes) : connection.Sender.Write(head, bytes))) return false;
             if (asks) connection.AskedSince = now;
@@ -228,7 +228,7 @@ internal static class LaneFormat
     public const int GreetingBytes = 7, AnswerBytes = 5, FrameHeadBytes = 3;
 
     /// <summary>The flag of a frame whose reading the other end is to acknowledge.</summary>
-    public const byte SaySo = 1;
+    public const byte Acknowledge = 1;
 
     /// <summary>The answer to it of an end that reads long frames, too.</summary>
     public const byte ReadsLong = 2;

@@ -99,7 +99,7 @@ public sealed class LanesProvider : ExtensionIdProvider<Lanes>
 
 /// <summary>Looks at the first bytes of a connection that has been accepted: whether it is to be a lane, or a client's (<see cref="ClientLine"/>).</summary>
 /// <remarks>On a thread of its own that then is the lane's, with blocking reads alone: a socket that was once read without them is never the same again.</remarks>
-internal sealed class Doorman(
+internal sealed class ConnectionSorter(
     SocketTransport transport, TimeSpan patience, int mostFrameBytes, Action<Socket, byte[]> forAkka, Action<Socket> forClients)
 {
     // Each has a thread. Systems beyond are served over associations.
@@ -265,7 +265,7 @@ internal sealed class LaneReader
         while (_frames.TryRead(out var frame))
         {
             LaneFormat.Split(frame, out var flags, out var route, out var message);
-            if ((flags & LaneFormat.SaySo) != 0) _socket.Send(s_said);
+            if ((flags & LaneFormat.Acknowledge) != 0) _socket.Send(s_said);
             // An actor may have ended, and another one taken its name.
             if (!route.SequenceEqual(_lastRoute) || Environment.TickCount64 - _taken > TakeAgainAfter.TotalMilliseconds) Take(route);
             if (_recipient.IsNobody() || Read(message) is not ILaneMessage read) continue;
