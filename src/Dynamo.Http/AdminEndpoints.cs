@@ -76,6 +76,7 @@ internal static class AdminEndpoints
             json.WriteEndObject();
             json.WriteNumber("requests_in_flight", status.RequestsInFlight);
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));
+            if (x.Node.Link?.Progress is { Problem.Length: > 0 } link) json.WriteString("link_problem", $"Writes wait for {link.Name}. {link.Problem}");
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
             json.WriteString("clock_doubt", status.ClockDoubt.Length == 0 ? null : status.ClockDoubt);

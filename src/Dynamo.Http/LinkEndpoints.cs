@@ -34,6 +34,13 @@ internal static class LinkEndpoints
             return;
         }
 
+        // One side may have been paused alone, and whoever resumes both must not be refused by the other.
+        if (kind is "pause" or "resume" && change is MembershipChange.Link { With: var same } && same == now.Latest.Link)
+        {
+            await Show(x, 202).ConfigureAwait(false);
+            return;
+        }
+
         var (status, refusal) = await Carry(x.Node, now, change, body.Force, isCheck: kind == "check").ConfigureAwait(false);
         await (refusal.Length > 0 ? Answer.Text(x, status, refusal) : Show(x, 202)).ConfigureAwait(false);
     }
@@ -42,6 +49,8 @@ internal static class LinkEndpoints
     {
         change = null!;
         if (body.Text("name") is not { } name) return "\"name\" is missing: what the other cluster is called here.";
+        if (body.Text("address")?.Split(',').FirstOrDefault(static one => one.Trim() is var place && (place.Length == 0 || place.Any(char.IsWhiteSpace))) is { } odd)
+            return $"\"address\" has \"{odd}\", which is no address such as fra1:9001.";
         if (kind is "check" or "add")
         {
             if (body.Text("cluster") is not { } cluster) return "\"cluster\" is missing: the other cluster's id, which its /admin/link tells.";
@@ -104,7 +113,7 @@ internal static class LinkEndpoints
             json.WriteStartArray("urls");
             foreach (var url in nodes.Where(static url => url.Length > 0)) json.WriteStringValue(url);
             json.WriteEndArray();
-            // Whatever a bucket does not say here is as usual.
+            // A bucket that is not named here is as its type.
             json.WriteStartObject("buckets");
             foreach (var (bucket, properties) in standing.Buckets) json.WriteString(bucket, properties);
             json.WriteEndObject();

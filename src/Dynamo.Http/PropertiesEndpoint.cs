@@ -61,7 +61,7 @@ internal static class PropertiesEndpoint
     public static async Task Set(Exchange x, string bucket, BucketProperties? properties)
     {
         var error = await x.Node.SetProperties(bucket, properties).ConfigureAwait(false);
-        await (error.Length == 0 ? Answer.Done(x, "application/json") : Answer.Text(x, 503, error)).ConfigureAwait(false);
+        await (error.Length == 0 ? Answer.Done(x, "application/json") : Answer.Text(x, PropertyChange.IsFinal(error) ? 409 : 503, error)).ConfigureAwait(false);
     }
 
     /// <summary>Writes <c>"props":{…}</c>.</summary>

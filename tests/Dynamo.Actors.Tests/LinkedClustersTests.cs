@@ -128,6 +128,25 @@ public sealed class LinkedClustersTests
     }
 
     [Fact]
+    public async Task Contexts_of_a_cluster_with_a_key_of_its_own_are_good_at_a_node_that_starts_when_that_cluster_has_gone()
+    {
+        await using var here = LoopbackCluster.Of(1, "here");
+        await using var there = LoopbackCluster.Of(1, "there");
+        here.Options = static options => options with { ClusterKey = "of here" };
+        there.Options = static options => options with { ClusterKey = "of there" };
+        await Task.WhenAll(here.StartAll(), there.StartAll());
+        await Link(here, there);
+        var key = Key.Of("b", "k");
+        var stored = Assert.IsType<Stored>(await there[1].Execute(Put(key, "v")));
+        await Shows(here[1], key, "v");
+        await there.Kill(1);
+        await here.Kill(1);
+        await here.Start(1);
+        Assert.IsType<Stored>(await here[1].Execute(Put(key, "next", stored.Context)));
+        await Shows(here[1], key, "next");
+    }
+
+    [Fact]
     public async Task Settings_on_both_sides_make_a_link_once()
     {
         await using var here = LoopbackCluster.Of(2, "here");

@@ -24,15 +24,17 @@ public sealed class LinkCommandTests : IAsyncLifetime
         Assert.Equal("The cluster shop is not linked with another one. 'dynamo link add --help' says how to.\n", (await Run("link")).Text);
         var run = await Run("link", "add", "fra", _there["node2"].Url["http://".Length..]);
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Matches(@"shop +│ fra +│ (-|[\d.]+ s) +│ \d+ +│ \d+ ", run.Text);
-        Assert.Matches(@"fra +│ shop +│ (-|[\d.]+ s) +│ \d+ +│ \d+ ", run.Text);
+        Assert.Matches(@"shop +│ fra +│ (-|\?|[\d.]+ s( or more)?) +│ \d+ +│ \d+ ", run.Text);
+        Assert.Matches(@"fra +│ shop +│ (-|\?|[\d.]+ s( or more)?) +│ \d+ +│ \d+ ", run.Text);
 
         Assert.IsType<Stored>(await _here["node1"].Put("notes", "alice", "milk"));
         await Until(async () => await _there["node1"].Get("notes", "alice") is Found);
 
         Assert.Equal("The link with fra has paused.\n", (await Run("link", "pause", "fra")).Text);
-        await Until(async () => (await Run("link")).Text is var text && text.Contains("! shop: It is paused.") && text.Contains("! fra: It is paused."));
+        await Until(async () => (await Run("link")).Text is var text && text.Contains("! shop: It is paused") && text.Contains("! fra: It is paused"));
         Assert.Equal(1, (await Run("link")).ExitCode);
+        Assert.Equal((0, ""), await Run("link", "pause", "fra") is var again ? (again.ExitCode, again.Error) : default);
+        Assert.Contains("Writes wait for fra. It is paused", (await Run("status")).Text);
         Assert.IsType<Stored>(await _there["node1"].Put("notes", "bob", "bread"));
         Assert.Equal("The link with fra goes on.\n", (await Run("link", "resume", "fra")).Text);
         await Until(async () => await _here["node1"].Get("notes", "bob") is Found);
@@ -54,9 +56,12 @@ public sealed class LinkCommandTests : IAsyncLifetime
         Assert.Equal("fra has 8 partitions and this cluster 16: they were fixed when the clusters were founded.\n", (await Run("link", "add", "fra", small["node1"].Url)).Error);
         Assert.StartsWith("Both addresses are of the cluster shop", (await Run("link", "add", "fra", _here["node2"].Url)).Error);
         Assert.Equal("", await _there["node1"].Port.SetProperties("sessions", BucketProperties.Standard with { LastWriteWins = true }));
+        foreach (var name in (string[])[TypedBucket.OfType("kv"), TypedBucket.ActivationOf("kv")])
+            Assert.Equal("", await _here["node1"].Port.SetProperties(name, BucketProperties.Standard));
         var run = await Run("link", "add", "fra", _there["node1"].Url);
         Assert.Equal(
-            "The bucket sessions has n_val=3, allow_mult=true, last_write_wins=false here and n_val=3, allow_mult=true, last_write_wins=true in fra: make them the same.\n", run.Error);
+            "The type kv is not active in fra: create it with n_val=3, allow_mult=true, last_write_wins=false, and activate it.\n"
+            + "The bucket sessions has what its type has here and n_val=3, allow_mult=true, last_write_wins=true in fra: make them the same.\n", run.Error);
         Assert.Equal(2, (await Run("link", "add", "a b", _there["node1"].Url)).ExitCode);
         foreach (var cluster in (EmbeddedCluster[])[_here, _there])
             Assert.Null((await cluster["node1"].Port.Membership()).Value!.Latest.Link);
@@ -70,8 +75,9 @@ public sealed class LinkCommandTests : IAsyncLifetime
         // Nobody is shown the number that lets one speak over the link.
         Assert.DoesNotContain(link.Id.ToString("x16"), (await Run("link", "--json")).Text + Encoding.UTF8.GetString(await Page("/admin/cluster")) + Encoding.UTF8.GetString(await Page("/admin/link")));
         await _there.DisposeAsync();
-        var run = await Run("link");
-        Assert.Equal(1, run.ExitCode);
+        ToolRun run = null!;
+        await Until(async () => (run = await Run("link")).ExitCode == 1);
+        Assert.Contains("If fra is gone for good: 'dynamo link remove fra'.", run.Text);
         Assert.Contains("! fra could not be asked: No node answers at ", run.Text);
         run = await Run("link", "remove", "fra");
         Assert.Equal((0, "The link with fra has ended on this side.\n"), (run.ExitCode, run.Text));

@@ -326,11 +326,50 @@ public sealed class LinkTests
         _here.Run(50 * Second);
         Assert.Single(_crossing.Kept);
         Assert.Contains(_here.Nodes, static node => node.Machine!.Link!.Problem
-            == "west refuses a key of the bucket carts: The value has 22 bytes; at most 10 are allowed.");
+            == "west does not take a key of the bucket carts: The value has 22 bytes; at most 10 are allowed.");
         Put(_here, "milk", WorkloadClient.TokenOf(put));
         _here.Run(Second);
         Assert.Equal(["milk"], Texts(Get(_there)));
         Assert.All(_here.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
+    }
+
+    [Fact]
+    public void A_side_that_is_heard_and_cannot_store_is_told_of_until_it_can()
+    {
+        (_here, _there) = Clusters(WithoutRounds, WithoutRounds);
+        Link(1);
+        foreach (var node in _there.Nodes.Skip(1)) _there.Kill(node);
+        _here.Run(20 * Second);
+        Put(_here, "milk");
+        _here.Run(20 * Second);
+        Assert.Contains(_here.Nodes, static node => node.Machine!.Link!.Problem.StartsWith("west does not take a key of the bucket carts", StringComparison.Ordinal));
+        foreach (var node in _there.Nodes) _there.Start(node);
+        _here.Run(30 * Second);
+        Assert.Equal(["milk"], Texts(Get(_there)));
+        Assert.All(_here.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
+    }
+
+    [Fact]
+    public void Keys_of_a_type_wait_until_the_other_side_has_it()
+    {
+        (_here, _there) = Clusters(WithoutRounds, WithoutRounds);
+        Link(1);
+        var key = Key.Of("kv", "carts", "alice");
+        Create(_here);
+        Put(_here, "milk", key: key);
+        _here.Run(5 * Second);
+        Assert.All(_here.Nodes, static node => Assert.StartsWith("The type kv is not active in west", node.Machine!.Link!.Problem));
+        Create(_there);
+        Assert.True(_here.Run(20 * Second, () => Texts(Get(_there, key)) is ["milk"]));
+
+        void Create(Simulator side)
+        {
+            foreach (var name in (string[])[TypedBucket.OfType("kv"), TypedBucket.ActivationOf("kv")])
+            {
+                side.SetProperties(side.Nodes[0], name, BucketProperties.Standard);
+                _here.Run(2 * Second);
+            }
+        }
     }
 
     private (Simulator Here, Simulator There) Clusters(NodeSettings settings, NodeSettings settingsThere)

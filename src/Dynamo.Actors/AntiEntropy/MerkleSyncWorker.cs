@@ -17,7 +17,7 @@ internal sealed class MerkleSyncWorker : MachineActor
     private readonly SyncWorker _worker;
 
     public MerkleSyncWorker(NodeWiring wiring)
-        : this(wiring, wiring.Machines.Sync(wiring.Backup, wiring.Keys.Contexts))
+        : this(wiring, wiring.Machines.Sync(wiring.Backup, () => wiring.Keys.Contexts))
     {
     }
 

@@ -88,12 +88,14 @@ internal static class LinkCommand
             using var here = new LinkedSide(node, session.Access(parse));
             using var there = new LinkedSide(
                 new NodeClient(parse.GetValue(address)!, access) { Advice = "It should be where a node of the other cluster serves HTTP, 8098 unless it was configured otherwise." }, access);
-            var (near, far) = (await here.Ask(cancel), await there.Ask(cancel));
+            var (near, far) = (await here.Ask(cancel), await there.AskAsOther(cancel));
             var called = parse.GetValue(name)!;
             if (near.Id == far.Id)
                 throw new CommandFailure(ExitCode.Failure, $"Both addresses are of the cluster {near.Name}, or both clusters were founded with the same configuration and cannot be told apart.");
-            if (Agreement.Compare(near.Partitions, near.Buckets, called, far.Partitions, far.Buckets) is { Length: > 0 } differs)
-                throw new CommandFailure(ExitCode.Failure, differs);
+            if (Agreement.ComparePartitions(near.Partitions, called, far.Partitions) is { Length: > 0 } differ)
+                throw new CommandFailure(ExitCode.Failure, differ);
+            if (Agreement.Differences(near.Buckets, called, far.Buckets).ToList() is { Count: > 0 } differences)
+                throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
 
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
             // Both are asked first: one that was linked for a moment would count as linked before.
@@ -193,12 +195,13 @@ internal static class LinkCommand
             return ExitCode.Success;
         }
 
-        var trouble = "";
+        var (trouble, isAsked) = ("", false);
         LinkDocument? back = null;
         try
         {
             using var there = await here.Other(access, cancel);
             await there.AskAll(cancel);
+            isAsked = true;
             back = there.Link?.Cluster == here.Cluster.Id ? there.Link : null;
             if (back is null) trouble = $"{link.Name} knows nothing of this link, or has ended it: 'dynamo link remove {link.Name}' ends it here as well.";
         }
@@ -219,16 +222,27 @@ internal static class LinkCommand
             terminal.Pretty.Write(table);
             if (link.Problem is not null) terminal.Text.WriteLine($"! {here.Cluster.Name}: {link.Problem}");
             if (back?.Problem is not null) terminal.Text.WriteLine($"! {link.Name}: {back.Problem}");
-            if (trouble.Length > 0) terminal.Text.WriteLine($"! {trouble}");
+            if (trouble.Length > 0) terminal.Text.WriteLine(isAsked || link.Problem is not null ? $"! {trouble}" : trouble);
+            if (!isAsked && link.Problem is not null && !link.Paused)
+                terminal.Text.WriteLine($"Both sides serve, and catch up by themselves when they hear each other. If {link.Name} is gone for good: 'dynamo link remove {link.Name}'.");
             if (here.Silent.Count > 0) terminal.Text.WriteLine($"! Not counted, since they do not answer: {string.Join(", ", here.Silent)}.");
 
             void Row(string from, string to, LinkDocument? of) => table.AddRow(
-                Markup.Escape(from), Markup.Escape(to), of is null ? "?" : of.BehindSeconds > 0 ? string.Create(CultureInfo.InvariantCulture, $"{of.BehindSeconds:0.0} s") : "-",
+                Markup.Escape(from), Markup.Escape(to), Behind(of),
                 of is null ? "?" : $"{of.BehindKeys}", of is null ? "?" : $"{of.PartitionsToCompare}");
         }
 
-        return link.Problem is null && back is { Problem: null } ? ExitCode.Success : ExitCode.Failure;
+        // Its HTTP port may be closed to this side while the link works.
+        return link.Problem is null && (!isAsked || back is { Problem: null }) ? ExitCode.Success : ExitCode.Failure;
     }
+
+    // What partitions that are still to be compared lack, and since when, nobody knows.
+    private static string Behind(LinkDocument? link) => link switch
+    {
+        null or { BehindSeconds: 0, PartitionsToCompare: > 0 } => "?",
+        { BehindSeconds: 0 } => "-",
+        _ => string.Create(CultureInfo.InvariantCulture, $"{link.BehindSeconds:0.0} s{(link.PartitionsToCompare > 0 ? " or more" : "")}"),
+    };
 
     private static Argument<string> Name(string description)
     {

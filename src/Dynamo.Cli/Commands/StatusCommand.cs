@@ -179,6 +179,8 @@ internal static class StatusActions
             if (Text(own["asking"]) is { Length: > 0 } asking) actions.Add($"{asking} Wait for the other nodes, or start them.");
         }
 
+        if (rows.Select(static r => Text(r.Own?["link_problem"])).OfType<string>().FirstOrDefault() is { } link)
+            actions.Add($"{link} 'dynamo link' says more.");
         var hints = rows.Sum(static r => (r.Own?["hints"] as JsonObject)?.Sum(static h => Number(h.Value) ?? 0) ?? 0);
         var tombstones = rows.Sum(static r => Number(r.Own?["tombstones"]) ?? 0);
         if (away.Count > 0 && hints + tombstones > 0)

@@ -9,7 +9,7 @@ namespace Dynamo.Cli.Http;
 /// <param name="Partitions">How many it has.</param>
 /// <param name="Addresses">Where its nodes listen for others.</param>
 /// <param name="Urls">Where they serve HTTP.</param>
-/// <param name="Buckets">What must agree of buckets that are not as usual.</param>
+/// <param name="Buckets">What must agree of types, and of buckets that are not as their type.</param>
 /// <param name="Link">The link; null when there is none.</param>
 internal sealed record LinkAnswer(
     string Self, string Name, string Id, int Partitions, IReadOnlyList<string> Addresses, IReadOnlyList<string> Urls,
@@ -39,9 +39,16 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
 
     /// <summary>Asks a node alone.</summary>
     /// <exception cref="CommandFailure">It does not answer, or knows no links.</exception>
-    public async Task<LinkAnswer> Ask(CancellationToken cancel)
+    public Task<LinkAnswer> Ask(CancellationToken cancel) => Ask(isOther: false, cancel);
+
+    /// <summary>The same of the other cluster, for which the token has another option.</summary>
+    public Task<LinkAnswer> AskAsOther(CancellationToken cancel) => Ask(isOther: true, cancel);
+
+    private async Task<LinkAnswer> Ask(bool isOther, CancellationToken cancel)
     {
         using var answer = await node.Ask(HttpMethod.Get, Path, "", cancel);
+        if (isOther && answer.StatusCode == System.Net.HttpStatusCode.Unauthorized)
+            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} asks for a token of its cluster: give it with --there-token-file.");
         if (answer.StatusCode == System.Net.HttpStatusCode.NotFound)
             throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} has a version that knows no links: upgrade its cluster first.");
         await answer.Check(cancel);
@@ -85,7 +92,7 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
             var side = new LinkedSide(new NodeClient(url, there, AnswerLimit) { Advice = "" }, there);
             try
             {
-                if ((await side.Ask(cancel)).Id == link.Cluster) return side;
+                if ((await side.AskAsOther(cancel)).Id == link.Cluster) return side;
                 trouble = $"{address} is answered by another cluster, {side.Cluster.Name}.";
             }
             catch (CommandFailure failure)

@@ -44,13 +44,13 @@ public sealed class SyncWorker : INodeMachine
     /// <param name="share">What <see cref="BackgroundPace"/> leaves to it; all of the rate when null.</param>
     public SyncWorker(
         NodeId self, NodeSettings settings, ulong entropy, INodeStore? backup = null, Func<double>? share = null)
-        : this(self, settings, entropy, backup, share, null!, default)
+        : this(self, settings, entropy, backup, share, null!, null!)
     {
     }
 
     // With the node's store, and with what this cluster's contexts are made with, for a linked one.
     internal SyncWorker(
-        NodeId self, NodeSettings settings, ulong entropy, INodeStore? backup, Func<double>? share, INodeStore store, ReadOnlyMemory<byte> contextKey)
+        NodeId self, NodeSettings settings, ulong entropy, INodeStore? backup, Func<double>? share, INodeStore store, Func<ContextCodec> contexts)
     {
         _share = share ?? (static () => 1);
         _self = self;
@@ -61,7 +61,7 @@ public sealed class SyncWorker : INodeMachine
         if (backup is not null) _restoration = new Restoration(self, backup, () => new RequestId(++_nextId));
         _isRestoring = backup is not null;
         Store = store;
-        _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contextKey);
+        _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contexts);
     }
 
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>

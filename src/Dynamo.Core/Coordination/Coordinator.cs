@@ -57,6 +57,9 @@ public sealed class Coordinator : INodeMachine
     /// <summary>Writes that wait in the node's store.</summary>
     public Func<int> Backlog { private get; init; } = static () => 0;
 
+    /// <summary>What reads the contexts of a linked cluster that has not been heard yet.</summary>
+    internal Func<ClusterLink, ContextCodec> Recall { private get; init; } = static link => ContextCodec.For(link.ClusterId);
+
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
     public Instant Deadline =>
         Instant.Min(Background.Deadline, _deadlines.TryPeek(out _, out var deadline) ? deadline : Instant.Never);
@@ -72,8 +75,8 @@ public sealed class Coordinator : INodeMachine
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         _node.View = view;
-        // Whoever comes from a cluster that is silent brings its contexts along.
-        _theirs = view.Rings?.AnyLink is { } link ? view.Abroad?.Contexts ?? _theirs ?? ContextCodec.For(link.ClusterId) : null;
+        // A client that comes from a cluster that is silent brings its contexts along.
+        _theirs = view.Rings?.AnyLink is { } link ? ContextCodec.Checking((view.Abroad?.ContextKeys ?? default).Span) ?? _theirs ?? Recall(link) : null;
         _node.Contexts = _theirs is { } theirs ? _own.TakingAlso(theirs) : _own;
         AwaitEarlier(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);

@@ -25,8 +25,8 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, Pro
     /// <summary>Why some keys or all do not go over the link, one sentence; "" when all do. Tombstones wait meanwhile.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>Reads the contexts that are made there; null when they are not known yet.</summary>
-    public ContextCodec? Contexts { get; init; }
+    /// <summary>What the contexts that are made there are checked with (<see cref="ContextCodec.ChecksumKeys"/>).</summary>
+    public ReadOnlyMemory<byte> ContextKeys { get; init; }
 
     /// <summary>Nodes there that do not answer the others.</summary>
     public ImmutableArray<NodeId> Away { get; init; } = [];
@@ -50,11 +50,12 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, Pro
 
     /// <summary>Whether a bucket is there as it is here, in all that must agree.</summary>
     public bool Agrees(ClusterView view, string bucket) =>
-        ReferenceEquals(Buckets, view.Buckets) || Agreement.Holds(view.PropertiesOf(bucket), Buckets.PropertiesOf(bucket));
+        ReferenceEquals(Buckets, view.Buckets) || (Agreement.Holds(view.PropertiesOf(bucket), Buckets.PropertiesOf(bucket))
+            && Agreement.Has(Buckets, TypedBucket.TypeOf(DataBucket.Bare(bucket))));
 
     /// <summary>Whether both know the same.</summary>
     public bool Equals(Abroad? other) => other is not null && Link == other.Link && RingDigest == other.RingDigest && IsAtRest == other.IsAtRest
-        && Problem == other.Problem && Contexts is null == other.Contexts is null && Away.SequenceEqual(other.Away);
+        && Problem == other.Problem && ContextKeys.Span.SequenceEqual(other.ContextKeys.Span) && Away.SequenceEqual(other.Away);
 
     /// <inheritdoc/>
     public override int GetHashCode() => (int)RingDigest;
@@ -68,7 +69,7 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, Pro
 /// </remarks>
 internal static class Agreement
 {
-    private static readonly string Usual = Words(BucketProperties.Standard);
+    private const string AtHome = "replicate=false", OfItsType = "what its type has";
 
     /// <summary>A number that is the same where everything agrees.</summary>
     public static ulong DigestOf(ClusterView view)
@@ -86,59 +87,55 @@ internal static class Agreement
     public static string ComparePartitions(int partitions, string name, int partitionsThere) => partitionsThere == partitions ? ""
         : $"{name} has {partitionsThere} partitions and this cluster {partitions}: they were fixed when the clusters were founded.";
 
-    /// <summary>The first bucket that differs, one sentence; "" when none does.</summary>
-    public static string Compare(PropertyTable here, string name, PropertyTable there)
-    {
-        if (ReferenceEquals(here, there)) return "";
-        foreach (var bucket in Named(here).Concat(Named(there)))
-            if (!Holds(here.PropertiesOf(bucket), there.PropertiesOf(bucket)))
-                return Sentence(Show(bucket), Words(here.PropertiesOf(bucket)), name, Words(there.PropertiesOf(bucket)));
-        return "";
-    }
+    /// <summary>Whether a type's buckets can be used in a cluster.</summary>
+    public static bool Has(PropertyTable table, string type) => type == TypedBucket.Default || table.Types.GetValueOrDefault(type) is { IsActive: true };
 
-    /// <summary>The first difference in what two clusters tell of themselves, one sentence; "" when there is none.</summary>
-    /// <param name="partitions">The partitions here.</param>
-    /// <param name="buckets">The buckets here, see <see cref="Of"/>.</param>
+    /// <summary>The first type or bucket that differs, one sentence; "" when none does.</summary>
+    public static string Compare(PropertyTable here, string name, PropertyTable there) =>
+        ReferenceEquals(here, there) ? "" : Differences(Of(here), name, Of(there)).FirstOrDefault("");
+
+    /// <summary>A sentence for each difference in what two clusters tell of themselves (<see cref="Of"/>); types first, since buckets follow them.</summary>
+    /// <param name="here">The types and buckets here.</param>
     /// <param name="name">What the other cluster is called.</param>
-    /// <param name="partitionsThere">The partitions there.</param>
-    /// <param name="bucketsThere">The buckets there.</param>
-    public static string Compare(
-        int partitions, IReadOnlyDictionary<string, string> buckets, string name, int partitionsThere, IReadOnlyDictionary<string, string> bucketsThere)
+    /// <param name="there">Those there.</param>
+    public static IEnumerable<string> Differences(IReadOnlyDictionary<string, string> here, string name, IReadOnlyDictionary<string, string> there)
     {
-        if (ComparePartitions(partitions, name, partitionsThere) is { Length: > 0 } differ) return differ;
-        // Types come first: their buckets follow them.
-        foreach (var what in buckets.Keys.Union(bucketsThere.Keys).OrderDescending(StringComparer.Ordinal))
+        foreach (var what in here.Keys.Union(there.Keys).OrderBy(static what => !IsType(what)).ThenBy(static what => what, StringComparer.Ordinal))
         {
-            var absent = what.StartsWith("type ", StringComparison.Ordinal) ? Usual : "what its type has";
-            var (mine, other) = (buckets.GetValueOrDefault(what, absent), bucketsThere.GetValueOrDefault(what, absent));
-            if (mine != other) return Sentence(what, mine, name, other);
-        }
+            var (mine, theirs) = (here.GetValueOrDefault(what), there.GetValueOrDefault(what));
+            if (mine == theirs) continue;
+            // What stays at home need not be there at all.
+            if (IsType(what) && (mine ?? theirs) == AtHome && (mine is null || theirs is null)) continue;
+            if (IsType(what) && (mine is null || theirs is null))
+            {
+                yield return $"The {what} is not active {(mine is null ? "here" : $"in {name}")}: create it with {mine ?? theirs}, and activate it.";
+                continue;
+            }
 
-        return "";
+            // It cannot be taken back.
+            var advice = mine == AtHome || theirs == AtHome ? "set replicate=false on both sides" : "make them the same";
+            yield return $"The {what} has {mine ?? OfItsType} here and {theirs ?? OfItsType} in {name}: {advice}.";
+        }
     }
 
-    /// <summary>What must agree of types that are not as usual, and of buckets that are not as their type: "bucket carts", "type sets".</summary>
+    /// <summary>What must agree of active types, and of buckets that are not as their type: "type sets", "bucket carts".</summary>
     public static ImmutableSortedDictionary<string, string> Of(PropertyTable table)
     {
         var own = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        foreach (var bucket in Named(table))
+        foreach (var type in table.Types.Keys.Append(TypedBucket.Default).Where(type => Has(table, type)))
+            own[$"type {type}"] = Words(table.PropertiesOf(TypedBucket.OfType(type)));
+        foreach (var bucket in table.Entries.Keys)
         {
-            var followed = TypedBucket.IsType(bucket) ? BucketProperties.Standard : table.OfType(bucket);
-            if (!Holds(table.PropertiesOf(bucket), followed)) own[Show(bucket)] = Words(table.PropertiesOf(bucket));
+            if (bucket == ClusterSettings.Bucket || TypedBucket.IsType(bucket) || TypedBucket.IsActivation(bucket)) continue;
+            if (!Holds(table.PropertiesOf(bucket), table.OfType(bucket))) own[$"bucket {TypedBucket.Show(bucket)}"] = Words(table.PropertiesOf(bucket));
         }
 
         return own.ToImmutable();
     }
 
-    private static IEnumerable<string> Named(PropertyTable table) =>
-        table.Entries.Keys.Where(static bucket => bucket != ClusterSettings.Bucket && !TypedBucket.IsActivation(bucket));
+    private static bool IsType(string what) => what.StartsWith("type ", StringComparison.Ordinal);
 
-    private static string Show(string bucket) => TypedBucket.IsType(bucket) ? $"type {TypedBucket.TypeOf(bucket)}" : $"bucket {TypedBucket.Show(bucket)}";
-
-    private static string Sentence(string what, string here, string name, string there) =>
-        $"The {what} has {here} here and {there} in {name}: make them the same.";
-
-    private static string Words(BucketProperties of) => !of.Replicate ? "replicate=false"
+    private static string Words(BucketProperties of) => !of.Replicate ? AtHome
         : $"n_val={of.NVal}, allow_mult={Word(of.AllowMult)}, last_write_wins={Word(of.LastWriteWins)}{(of.DataType is { } type ? $", datatype={type}" : "")}";
 
     private static string Word(bool flag) => flag ? "true" : "false";

@@ -13,7 +13,10 @@ public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string
     /// <summary>The most bytes of <see cref="Address"/>.</summary>
     internal const int MaxAddressBytes = 1024;
 
-    private const int MaxNameLength = 32, MaxIdBytes = 256;
+    /// <summary>The most bytes of <see cref="ClusterId"/>.</summary>
+    internal const int MaxIdBytes = 256;
+
+    private const int MaxNameLength = 32;
 
     /// <summary>Whether nothing goes over it for the time being.</summary>
     public bool IsPaused { get; init; }

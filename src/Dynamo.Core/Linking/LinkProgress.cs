@@ -32,7 +32,7 @@ public sealed record LinkStanding(ImmutableArray<string> Addresses)
     /// <summary>For how long the other cluster has lacked something that this node is to bring.</summary>
     public TimeSpan Behind { get; init; }
 
-    /// <summary>What must be the same in both clusters, of types that are not as usual and of buckets that are not as their type.</summary>
+    /// <summary>What must be the same in both clusters, of active types and of buckets that are not as their type.</summary>
     public ImmutableSortedDictionary<string, string> Buckets { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>That of a node.</summary>

@@ -17,7 +17,7 @@ namespace Dynamo.Core;
 /// <param name="nextId">Numbers questions.</param>
 internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPerSecond, Func<RequestId> nextId)
 {
-    private const int KeysAsked = 256, MostQuestions = 8, MostSent = 512, MostKeys = 200_000;
+    private const int KeysAsked = 256, MostQuestions = 8, MostSent = 512, MostKeys = 200_000, FailuresTold = 3, MostPauses = 8;
     private static readonly TimeSpan UntilDurable = TimeSpan.FromMilliseconds(20), AfterRefusal = TimeSpan.FromMinutes(1);
     private readonly Dictionary<Key, Waiting> _keys = [];
     private readonly Queue<Waiting> _queued = new();
@@ -41,9 +41,9 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>Since when the first of them waits; <see cref="Instant.Never"/> when none does.</summary>
     public Instant Since => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
 
-    /// <summary>What the other cluster will not take of them, and why; "" when it takes all.</summary>
-    public string Refusal => _keys.Values.FirstOrDefault(static key => key.Refusal is not null) is { } refused
-        ? $"a key of the bucket {TypedBucket.Show(refused.In.Key.Bucket)}: {refused.Refusal}" : "";
+    /// <summary>What the other cluster has refused of them, or failed to take again and again, and why; "" for nothing.</summary>
+    public string Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresTold || key.IsRefused) is { } failed
+        ? $"a key of the bucket {TypedBucket.Show(failed.In.Key.Bucket)}: {failed.Failure}" : "";
 
     /// <summary>When to call <see cref="GoOn"/> while the link is open.</summary>
     public Instant Deadline => Instant.Min(
@@ -59,7 +59,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         {
             known.ChangedAt = Instant.Min(known.ChangedAt, now);
             // It may be acceptable now.
-            if (known is { Refusal: not null, IsResting: true }) Queue(known);
+            if (known is { IsRefused: true, IsResting: true }) Queue(known);
             return true;
         }
 
@@ -79,7 +79,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         if (reply.Failed) peers.OnSilent(question.Owner, now);
         for (var i = 0; i < question.Keys.Count; i++)
         {
-            if (reply.Failed) Rest(question.Keys[i], now + LinkPeers.Again);
+            if (reply.Failed) Failed(question.Keys[i], $"{question.Owner} cannot read its store.", isRefused: false, now);
             else if (i < reply.Outlines.Length) _answered.Enqueue((question.Keys[i], question.Owner, reply.Outlines[i]));
             else Queue(question.Keys[i]);
         }
@@ -90,9 +90,8 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     {
         if (!_sent.Remove(reply.Id, out var sent)) return;
         _bytesUnderWay -= sent.Bytes;
-        sent.Key.Refusal = reply.Outcome is TooLarge or BadRequest ? reply.Outcome.Sentence : null;
         if (reply.Outcome.IsSuccess) Done(sent.Key);
-        else Rest(sent.Key, now + (sent.Key.Refusal is null || sent.Key.ChangedAt != Instant.Never ? LinkPeers.Again : AfterRefusal));
+        else Failed(sent.Key, reply.Outcome.Sentence, reply.Outcome is TooLarge or BadRequest, now);
     }
 
     /// <summary>Lets keys begin anew whose answer is overdue, or would have to come from a node that is away.</summary>
@@ -142,6 +141,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         _resting.Enqueue(key, until);
     }
 
+    // Each try sends the record again, so the pauses grow.
+    private void Failed(Waiting key, string why, bool isRefused, Instant now)
+    {
+        (key.Failure, key.IsRefused) = (why, isRefused);
+        var pause = LinkPeers.Again * Math.Min(++key.Failures, MostPauses);
+        Rest(key, now + (isRefused && key.ChangedAt == Instant.Never ? AfterRefusal : pause));
+    }
+
     private void Done(Waiting key)
     {
         if (key.ChangedAt == Instant.Never)
@@ -150,7 +157,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
             return;
         }
 
-        (key.Since, key.Refusal) = (key.ChangedAt, null);
+        (key.Since, key.Failures, key.IsRefused) = (key.ChangedAt, 0, false);
         Queue(key);
     }
 
@@ -251,8 +258,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         /// <summary>When it first changed after its record was last read; <see cref="Instant.Never"/> when it has not.</summary>
         public Instant ChangedAt { get; set; } = Instant.Never;
 
-        /// <summary>Why the other cluster did not take it the last time, and would not again; null for no such reason.</summary>
-        public string? Refusal { get; set; }
+        /// <summary>How often in a row the other cluster has not taken it.</summary>
+        public int Failures { get; set; }
+
+        /// <summary>Why not, the last time.</summary>
+        public string Failure { get; set; } = "";
+
+        /// <summary>Whether it would not again, as long as the record and its settings are the same.</summary>
+        public bool IsRefused { get; set; }
 
         public bool IsResting { get; set; }
     }

@@ -20,7 +20,7 @@ internal sealed class LinkWorker
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
     private readonly Prng _random;
-    private readonly ReadOnlyMemory<byte> _contextKey;
+    private readonly Func<ContextCodec> _contexts;
     private readonly INodeStore _store;
     private readonly LinkPeers _peers = new();
     private LinkSender _sender;
@@ -37,10 +37,10 @@ internal sealed class LinkWorker
     /// <param name="settings">Times and limits.</param>
     /// <param name="random">Chooses whom to ask, and where its numbers begin.</param>
     /// <param name="store">The node's store.</param>
-    /// <param name="contextKey">What this cluster's contexts are made with.</param>
-    public LinkWorker(NodeId self, NodeSettings settings, Prng random, INodeStore store, ReadOnlyMemory<byte> contextKey)
+    /// <param name="contexts">Answers what makes this cluster's contexts now.</param>
+    public LinkWorker(NodeId self, NodeSettings settings, Prng random, INodeStore store, Func<ContextCodec> contexts)
     {
-        (_self, _settings, _random, _store, _contextKey) = (self, settings, random, store, contextKey);
+        (_self, _settings, _random, _store, _contexts) = (self, settings, random, store, contexts);
         _nextId = (random.Next() >> 16) | RequestId.SyncBit | LinkBit;
         (_sender, _comparisons) = Begin();
     }
@@ -55,7 +55,7 @@ internal sealed class LinkWorker
     {
         Problem = _peers.Abroad is not { } abroad ? $"No node of {_link.Name} answers."
             : abroad.Problem.Length > 0 ? abroad.Problem
-            : _sender.Refusal is { Length: > 0 } refusal ? $"{_link.Name} refuses {refusal}"
+            : _sender.Failure is { Length: > 0 } failure ? $"{_link.Name} does not take {failure}"
             : "",
         Keys = _sender.Count,
         Pairs = _comparisons.Behind,
@@ -170,7 +170,7 @@ internal sealed class LinkWorker
             IsSettled = rings is { Next: null, Leaving.IsEmpty: true, Newcomers.IsEmpty: true },
             Partitions = view.Ring.PartitionCount,
             Properties = ask.Agreement == AgreementOf(view) ? null : view.Properties,
-            ContextKey = _contextKey,
+            ContextKeys = _contexts().ChecksumKeys(),
             Asked = ask.Shown,
             Shown = now,
         };
@@ -194,10 +194,12 @@ internal sealed class LinkWorker
         {
             IsAtRest = answer.IsSettled && answer.Away.IsEmpty,
             Away = [.. answer.Away.Select(node => Abroad.NameOf(link, node))],
-            Contexts = answer.ContextKey.IsEmpty ? null : new ContextCodec(answer.ContextKey.Span),
+            ContextKeys = answer.ContextKeys,
             IsOpen = stop.Length == 0,
             Problem = stop.Length > 0 ? stop : Agreement.Compare(view.Buckets, link.Name, buckets),
         };
+        if (known?.ContextKeys.Span.SequenceEqual(answer.ContextKeys.Span) != true)
+            effects.Write(new WriteId(++_nextId), [ContextsAbroad.Keep(link, answer.ContextKeys)]);
         See(abroad, effects);
         if (_sender.TakeAgreed(view) || known?.RingDigest != answer.RingDigest) _comparisons.HurryAll(now);
     }

@@ -122,6 +122,8 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
 /// <summary>Whether a bucket's properties can be set while members are there whose programs are older.</summary>
 internal static class PropertyChange
 {
+    private const string RemoveLinkFirst = "Remove the link first.";
+
     // Since this format level rw can be told.
     private const int LevelOfRw = 1;
 
@@ -134,6 +136,9 @@ internal static class PropertyChange
         Expiry.Refuse(properties, rings) ?? RefuseReplicate(bucket, properties, rings, known) ?? ClusterSettings.Refuse(bucket, rings)
             ?? RefuseRw(properties, rings) ?? BucketTypes.Refuse(bucket, properties, rings, known.Entries);
 
+    /// <summary>Whether it is no use to try again later what was refused with a sentence.</summary>
+    public static bool IsFinal(string refusal) => refusal.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
+
     // The other cluster may have values that were deleted here while the bucket stayed at home.
     private static string? RefuseReplicate(string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
     {
@@ -142,7 +147,7 @@ internal static class PropertyChange
         if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate) return null;
         var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.OfType(bucket));
         return after.Replicate
-            ? $"While {link.Name} is linked, replicate stays false: keys that were deleted here could return. Remove the link first." : null;
+            ? $"While {link.Name} is linked, replicate stays false: keys that were deleted here could return. {RemoveLinkFirst}" : null;
     }
 
     private static string? RefuseRw(BucketProperties? properties, RingState rings) =>

@@ -55,8 +55,8 @@ public sealed class StagedChanges
             error = $"{old} is reachable, and can hand over only when every node runs this version: upgrade them first, or force it, "
                 + $"and what only {old} has is lost.";
         if (error.Length == 0 && change is MembershipChange.Link { With: var with } && !force && ClusterLink.WasLinked(history, with))
-            error = $"The cluster was linked with {with.Name} before. What was deleted since on one side returns from the other: let one of them begin empty, "
-                + "or force it to accept that.";
+            error = $"The cluster was linked with {with.Name} before. What was deleted since on one side returns from the other, unless one "
+                + "of them has begun empty. Force it if one has, or if you accept that.";
         if (error.Length > 0) return false;
         Changes = Changes.Add(change);
         if (force) _forced.UnionWith(change.Names);

@@ -6,8 +6,6 @@ namespace Dynamo.Core;
 // Messages between linked clusters.
 public static partial class WireCodec
 {
-    private const int MaxContextKeyBytes = 4096;
-
     private static void WriteLink(WireWriter to, Message message)
     {
         switch (message)
@@ -29,7 +27,7 @@ public static partial class WireCodec
                 to.Count(m.Partitions);
                 to.Bool(m.Properties is not null);
                 if (m.Properties is not null) Properties(to, m.Properties);
-                to.Bytes(m.ContextKey.Span);
+                to.Bytes(m.ContextKeys.Span);
                 Time(to, m.Asked);
                 Time(to, m.Shown);
                 break;
@@ -60,7 +58,7 @@ public static partial class WireCodec
                     IsSettled = from.Bool(),
                     Partitions = from.Count(PartitionId.MaxCount),
                     Properties = from.Bool() ? Properties(ref from) : null,
-                    ContextKey = from.Bytes(MaxContextKeyBytes).ToArray(),
+                    ContextKeys = from.Bytes(ContextCodec.MaxChecksumKeysBytes).ToArray(),
                     Asked = Time(ref from),
                     Shown = Time(ref from),
                 };

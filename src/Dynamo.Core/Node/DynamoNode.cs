@@ -47,7 +47,7 @@ public sealed class DynamoNode
         _gate = Add(_fences = _machines.Gate());
         _ring = Add(_keeper = _machines.Ring());
         _coordinator = Add(_requests = _machines.Coordinator(contexts));
-        _sync = Add(_worker = _machines.Sync(backup, contexts));
+        _sync = Add(_worker = _machines.Sync(backup, () => contexts));
         _rehoming = Add(_machines.Rehoming());
         _reaper = Add(_machines.Reaper());
         _lister = Add(_machines.Lister());

@@ -30,7 +30,7 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
 
     /// <summary>Makes the coordinator of requests.</summary>
     public Coordinator Coordinator(ContextCodec contexts) =>
-        new(self, settings, contexts, entropy()) { Backlog = () => store.Backlog };
+        new(self, settings, contexts, entropy()) { Backlog = () => store.Backlog, Recall = link => ContextsAbroad.Recall(store, link) };
 
     /// <summary>Makes the replica of a partition.</summary>
     public Replica Replica(PartitionId partition) => new(self, partition, store, settings, entropy()) { Latest = View };
@@ -40,8 +40,8 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
 
     /// <summary>Makes the worker of anti-entropy.</summary>
     /// <param name="backup">The backup that the node is being restored from; null for none.</param>
-    /// <param name="contexts">Makes the cluster's contexts, which a linked cluster reads.</param>
-    public SyncWorker Sync(INodeStore? backup, ContextCodec contexts) => new(self, settings, entropy(), backup, Share, store, contexts.Key);
+    /// <param name="contexts">Answers what makes the cluster's contexts now, which a linked cluster reads.</param>
+    public SyncWorker Sync(INodeStore? backup, Func<ContextCodec> contexts) => new(self, settings, entropy(), backup, Share, store, contexts);
 
     /// <summary>Makes what finds a new home for hints.</summary>
     public HintRehoming Rehoming() => new(store, settings, entropy(), Share);

@@ -5,6 +5,10 @@ import { count } from "./format.js";
 const fact = (name, value) => h("div", null, h("dt", null, name), h("dd", null, value));
 const command = (words) => h("code", null, `dynamo link${words}`);
 
+// What partitions that are still to be compared lack, and since when, nobody knows.
+const behind = ({ behind_seconds: seconds, partitions_to_compare: left }) => (
+  seconds > 0 ? `${seconds.toFixed(1)} s${left > 0 ? " or more" : ""}` : left > 0 ? "not known yet" : "–");
+
 export function drawLink(link) {
   if (!link) {
     show($("link"), h("p", { class: "quiet" }, "The cluster is not linked with another one. ", command(" add NAME HOST:PORT"), " links it."));
@@ -14,7 +18,7 @@ export function drawLink(link) {
   show($("link"),
     h("dl", { class: "facts" },
       fact(`Writes on their way to ${link.name}`, h("span", { class: `chip ${kind}` }, word)),
-      fact("Behind", link.behind_seconds > 0 ? `${link.behind_seconds.toFixed(1)} s` : "–"),
+      fact("Behind", behind(link)),
       fact("Keys waiting", count(link.behind_keys)),
       fact("Partitions to compare", count(link.partitions_to_compare))),
     link.problem && h("p", { class: "wrong" }, link.problem),

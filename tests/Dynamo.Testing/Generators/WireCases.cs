@@ -57,7 +57,7 @@ internal static class WireCases
         r => new AbroadAsk(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
         r => new AbroadIs(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
         {
-            IsSettled = r.Chance(0.5), Partitions = r.Below(64), Properties = r.Chance(0.3) ? Properties(r) : null, ContextKey = Any.Bytes(r, r.Below(40)),
+            IsSettled = r.Chance(0.5), Partitions = r.Below(64), Properties = r.Chance(0.3) ? Properties(r) : null, ContextKeys = Any.Bytes(r, r.Below(40)),
             Asked = new Instant(r.Below(1 << 30)), Shown = new Instant(r.Below(1 << 30)),
         },
         r => new LinkKeys(Any.Many(r, 5, static x => new KeyIn(Any.Partition(x), Any.Key(x)))),
