@@ -39,8 +39,8 @@ internal static class LinkCommand
         clusters learn where the other one's nodes listen for nodes (dynamo.remote.port, 9001): that port must be open between
         them. With TLS each side must trust the other's certificates, and these bear the same name (docs/links.md).
 
-        The clusters must have different names, as many partitions, and buckets with the same n_val, allow_mult and
-        last_write_wins. Both keep what they have: keys that both know are merged.
+        The clusters must have different names, as many partitions, the same bucket types, and buckets with the same n_val,
+        allow_mult and last_write_wins. Both keep what they have: keys that both know are merged.
 
         Clusters that were linked before are linked again only if you accept, with --force, that what was deleted since on one side
         may return from the other. Let one side begin empty, and nothing can.
