@@ -60,7 +60,8 @@ public sealed class FallbackTests
         {
             Contacts = [ContactOf(here)],
             FallbackContacts = [ContactOf(there)],
-            NodeTimeout = TimeSpan.FromMilliseconds(300), Resend = ResendPolicy.Always,
+            NodeTimeout = TimeSpan.FromMilliseconds(300),
+            Resend = ResendPolicy.Always,
         });
         await client.Put("places", "k", "here"u8.ToArray());
         await here.Kill(1);
