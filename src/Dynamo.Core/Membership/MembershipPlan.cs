@@ -183,7 +183,7 @@ internal sealed class MembershipRoll
             case MembershipChange.Link { With: var with }:
                 if (with.ClusterId == _founding.ClusterId)
                     return $"{with.Name} was founded with the same configuration as this cluster, so the two cannot be told apart: found one with another name.";
-                if (Link is { } linked && linked.Id != with.Id) return $"The cluster is linked with {linked.Name} already, and can have one link.";
+                if (Link is { } linked && linked.Id != with.Id) return $"{with.Name} cannot be linked: the cluster is linked with {linked.Name} already, and can have one link.";
                 if (with.Equals(Link)) return $"{with.Name} is linked with this cluster already.";
                 Link = with;
                 return "";
