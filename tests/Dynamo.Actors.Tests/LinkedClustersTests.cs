@@ -139,11 +139,15 @@ public sealed class LinkedClustersTests
         var key = Key.Of("b", "k");
         var stored = Assert.IsType<Stored>(await there[1].Execute(Put(key, "v")));
         await Shows(here[1], key, "v");
+        var (set, members) = (Key.OfData(TypedBucket.Default, "b", "s"), DataPath.Root(DataKind.Set));
+        Assert.IsType<Stored>(await there[1].Execute(new DataUpdate(DataKind.Set).Add(members, "e"u8).ToRequest(set, default, PutOptions.None)));
+        var seen = Assert.IsType<Found>(await there[1].Execute(Get(set)));
         await there.Kill(1);
         await here.Kill(1);
         await here.Start(1);
         Assert.IsType<Stored>(await here[1].Execute(Put(key, "next", stored.Context)));
         await Shows(here[1], key, "next");
+        Assert.IsType<Stored>(await here[1].Execute(new DataUpdate(DataKind.Set).Remove(members, "e"u8).ToRequest(set, seen.Context, PutOptions.None)));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ public sealed class Coordinator : INodeMachine
     {
         _node.View = view;
         // A client that comes from a cluster that is silent brings its contexts along.
-        _theirs = view.Rings?.AnyLink is { } link ? ContextCodec.Checking((view.Abroad?.ContextKeys ?? default).Span) ?? _theirs ?? Recall(link) : null;
+        _theirs = view.Rings?.AnyLink is { } link ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _theirs ?? Recall(link) : null;
         _node.Contexts = _theirs is { } theirs ? _own.TakingAlso(theirs) : _own;
         AwaitEarlier(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);

@@ -25,7 +25,7 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, Pro
     /// <summary>Why some keys or all do not go over the link, one sentence; "" when all do. Tombstones wait meanwhile.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>What the contexts that are made there are checked with (<see cref="ContextCodec.ChecksumKeys"/>).</summary>
+    /// <summary>What the contexts that are made there are checked with (<see cref="ContextCodec.Keys"/>).</summary>
     public ReadOnlyMemory<byte> ContextKeys { get; init; }
 
     /// <summary>Nodes there that do not answer the others.</summary>

@@ -8,7 +8,7 @@ internal static class ContextsAbroad
 
     /// <summary>The change that keeps them.</summary>
     /// <param name="link">The link.</param>
-    /// <param name="keys">What that cluster has told, see <see cref="ContextCodec.ChecksumKeys"/>.</param>
+    /// <param name="keys">What that cluster has told, see <see cref="ContextCodec.Keys"/>.</param>
     public static StoreChange Keep(ClusterLink link, ReadOnlyMemory<byte> keys)
     {
         var writer = new WireWriter();
@@ -23,7 +23,7 @@ internal static class ContextsAbroad
         try
         {
             var reader = new WireReader(store.Cell(Cell) is { } cell ? cell.Span : default);
-            if (reader.Text(ClusterLink.MaxIdBytes) == link.ClusterId && ContextCodec.Checking(reader.Bytes(ContextCodec.MaxChecksumKeysBytes)) is { } known)
+            if (reader.Text(ClusterLink.MaxIdBytes) == link.ClusterId && ContextCodec.OfKeys(reader.Bytes(ContextCodec.MaxKeysBytes)) is { } known)
                 return known;
         }
         catch (StoreFailedException)

@@ -170,7 +170,7 @@ internal sealed class LinkWorker
             IsSettled = rings is { Next: null, Leaving.IsEmpty: true, Newcomers.IsEmpty: true },
             Partitions = view.Ring.PartitionCount,
             Properties = ask.Agreement == AgreementOf(view) ? null : view.Properties,
-            ContextKeys = _contexts().ChecksumKeys(),
+            ContextKeys = _contexts().Keys(),
             Asked = ask.Shown,
             Shown = now,
         };

@@ -27,7 +27,7 @@ internal sealed record AbroadIs(
     /// <summary>The properties of its buckets, where they do not agree with those asked with; else null.</summary>
     public ImmutableSortedDictionary<string, PropertyEntry>? Properties { get; init; }
 
-    /// <summary>What its cluster's contexts are checked with (<see cref="ContextCodec.ChecksumKeys"/>).</summary>
+    /// <summary>What its cluster's contexts are checked with (<see cref="ContextCodec.Keys"/>).</summary>
     public ReadOnlyMemory<byte> ContextKeys { get; init; }
 
     /// <summary>What the asking node's clock showed.</summary>

@@ -58,7 +58,7 @@ public static partial class WireCodec
                     IsSettled = from.Bool(),
                     Partitions = from.Count(PartitionId.MaxCount),
                     Properties = from.Bool() ? Properties(ref from) : null,
-                    ContextKeys = from.Bytes(ContextCodec.MaxChecksumKeysBytes).ToArray(),
+                    ContextKeys = from.Bytes(ContextCodec.MaxKeysBytes).ToArray(),
                     Asked = Time(ref from),
                     Shown = Time(ref from),
                 };

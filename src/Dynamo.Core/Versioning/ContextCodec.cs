@@ -21,8 +21,8 @@ public sealed class ContextCodec
     /// <summary>The longest token, in bytes; a longer one is refused unread.</summary>
     public const int MaxTokenBytes = 64 * 1024;
 
-    /// <summary>The most bytes of <see cref="ChecksumKeys"/>.</summary>
-    internal const int MaxChecksumKeysBytes = 4096;
+    /// <summary>The most bytes of <see cref="Keys"/>.</summary>
+    internal const int MaxKeysBytes = 16 * 1024;
 
     private const string OfRiak =
         "The context is Riak's, and says nothing here: read the key from this cluster, and give back the context of that answer.";
@@ -34,7 +34,6 @@ public sealed class ContextCodec
     private static WireWriter? t_scratch;
 
     private readonly byte[] _clusterKey;
-    private readonly byte[] _checksumKey;
     private readonly SipHash _checksum;
     private readonly ContextCodec[] _others = [];
 
@@ -44,32 +43,39 @@ public sealed class ContextCodec
     {
         if (clusterKey.IsEmpty) throw new ArgumentException("A cluster key must not be empty.", nameof(clusterKey));
         _clusterKey = clusterKey.ToArray();
-        _checksumKey = SHA256.HashData(clusterKey)[..SipHash.KeyBytes];
-        _checksum = new SipHash(_checksumKey);
+        _checksum = new SipHash(SHA256.HashData(clusterKey).AsSpan(0, SipHash.KeyBytes));
     }
 
-    // Without the cluster's key, so tokens of version 1 are not read.
-    private ContextCodec(byte[] checksumKey, ContextCodec[] others) =>
-        (_clusterKey, _checksumKey, _checksum, _others) = (checksumKey, checksumKey, new SipHash(checksumKey), others);
-
     private ContextCodec(ContextCodec own, ReadOnlySpan<ContextCodec> others) =>
-        (_clusterKey, _checksumKey, _checksum, _others) = (own._clusterKey, own._checksumKey, own._checksum, others.ToArray());
+        (_clusterKey, _checksum, _others) = (own._clusterKey, own._checksum, others.ToArray());
 
-    /// <summary>What a linked cluster needs to read the tokens that this one reads. The cluster's key, which lets nodes in, does not follow from it.</summary>
-    internal byte[] ChecksumKeys() =>
-        [.. _others.Prepend(this).Take(MaxChecksumKeysBytes / SipHash.KeyBytes).Select(static codec => codec._checksumKey)
-            .OrderBy(Convert.ToHexString, StringComparer.Ordinal).SelectMany(static key => key)];
+    /// <summary>The keys of all tokens that it reads, for a linked cluster; in an order that is the same on every node.</summary>
+    internal byte[] Keys()
+    {
+        var writer = new WireWriter();
+        foreach (var key in _others.Prepend(this).Select(static codec => codec._clusterKey).OrderBy(Convert.ToHexString, StringComparer.Ordinal))
+            if (writer.Length + sizeof(int) + key.Length <= MaxKeysBytes) writer.Bytes(key);
+        return writer.ToArray();
+    }
 
-    /// <summary>What reads the tokens of those whose <see cref="ChecksumKeys"/> these are; null when they are none.</summary>
-    internal static ContextCodec? Checking(ReadOnlySpan<byte> keys) =>
-        keys.Length % SipHash.KeyBytes == 0 && keys.ToArray().Chunk(SipHash.KeyBytes).ToArray() is [var first, .. var rest]
-            ? new ContextCodec(first, [.. rest.Select(static key => new ContextCodec(key, []))]) : null;
+    /// <summary>One that reads what one with these <see cref="Keys"/> reads; null when they are none.</summary>
+    internal static ContextCodec? OfKeys(ReadOnlySpan<byte> keys)
+    {
+        ContextCodec? all = null;
+        for (var reader = new WireReader(keys); reader.Position < keys.Length;)
+        {
+            if (reader.Bytes(MaxKeysBytes) is not { IsEmpty: false } key) return null;
+            all = all?.TakingAlso(new ContextCodec(key)) ?? new ContextCodec(key);
+        }
+
+        return all;
+    }
 
     /// <summary>One that makes the same tokens, and reads those of others as well: while a cluster's key is changed.</summary>
     public ContextCodec Taking(ReadOnlySpan<ContextCodec> others) => new(this, others);
 
-    /// <summary>The same, which reads all that another one reads as well.</summary>
-    internal ContextCodec TakingAlso(ContextCodec other) => new(this, [.. _others, other, .. other._others]);
+    /// <summary>The same, which reads those of one more.</summary>
+    internal ContextCodec TakingAlso(ContextCodec other) => new(this, [.. _others, other]);
 
     /// <summary>The codec of a cluster that has no key of its own configured: the cluster's id is the key.</summary>
     public static ContextCodec For(Founding founding) => For(founding.ClusterId);

@@ -66,6 +66,9 @@ internal sealed class LinkedClusters
         var (number, linksHere, linksThere) = (_random.Next() | 1, false, false);
         if (!Until(() => (linksHere |= Link(_here, _there, "west", number)) & (linksThere |= Link(_there, _here, "east", number))))
             return "The clusters could not be linked.";
+        // As the command that makes a link does.
+        if (!Until(() => Both.All(static side => side.Nodes.All(static node => node.Machine?.View?.Rings?.AnyLink is not null))))
+            return "Not every node has heard of the link.";
         _faultsHere.Start();
         _faultsThere.Start();
         PlanCut();

@@ -100,6 +100,11 @@ internal sealed class LinkedWorkload
         foreach (var checker in (Checker[])[new AcknowledgedValuesStay(), new ReplacedValuesStayAway(), new LatestWriteWins(), new RemovedPlacesStayAway()])
             checker.Check(History, verdict);
         CheckCount(History.Of(Visits), verdict);
+        // A refusal excuses the write for all other checkers, and clients give back only what a node has given them.
+        var outcomes = History.Operations.Select(static o => (Operation: $"{o}", o.Outcome))
+            .Concat(History.DataTypes.SelectMany(static data => data.Operations).Select(static o => (Operation: $"{o}", o.Outcome)));
+        foreach (var (operation, outcome) in outcomes.Where(static ended => ended.Outcome is BadContext))
+            verdict.Add(new ContextsCoverWhatWasRead(), $"{operation} was refused: {outcome!.Sentence}");
         foreach (var key in History.Keys)
         {
             var last = key.Operations.Where(static o => o is { AtTheEnd: true }).ToList();
