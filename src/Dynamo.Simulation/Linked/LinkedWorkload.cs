@@ -14,6 +14,7 @@ internal sealed class LinkedWorkload
     private readonly List<Key> _keys = [];
     private readonly List<(DataHistory History, UpdateDraw Updates)> _data = [];
     private readonly Dictionary<Key, List<ReadOnlyMemory<byte>>> _contexts = [];
+    private readonly List<string> _refusals = [];
     private int _begun, _open, _increments;
 
     public LinkedWorkload(Simulator here, Simulator there)
@@ -100,11 +101,7 @@ internal sealed class LinkedWorkload
         foreach (var checker in (Checker[])[new AcknowledgedValuesStay(), new ReplacedValuesStayAway(), new LatestWriteWins(), new RemovedPlacesStayAway()])
             checker.Check(History, verdict);
         CheckCount(History.Of(Visits), verdict);
-        // A refusal excuses the write for all other checkers, and clients give back only what a node has given them.
-        var outcomes = History.Operations.Select(static o => (Operation: $"{o}", o.Outcome))
-            .Concat(History.DataTypes.SelectMany(static data => data.Operations).Select(static o => (Operation: $"{o}", o.Outcome)));
-        foreach (var (operation, outcome) in outcomes.Where(static ended => ended.Outcome is BadContext))
-            verdict.Add(new ContextsCoverWhatWasRead(), $"{operation} was refused: {outcome!.Sentence}");
+        foreach (var refusal in _refusals) verdict.Add(new ContextsCoverWhatWasRead(), refusal);
         foreach (var key in History.Keys)
         {
             var last = key.Operations.Where(static o => o is { AtTheEnd: true }).ToList();
@@ -208,6 +205,7 @@ internal sealed class LinkedWorkload
         {
             if (operation.Ended is not null) return;
             _open--;
+            NoteRefusal(node, operation, outcome);
             operation.Outcome = outcome;
             operation.Ended = side.Now;
             operation.FastestClock = Math.Max(_here.Clocks.Fastest, _there.Clocks.Fastest);
@@ -238,6 +236,7 @@ internal sealed class LinkedWorkload
         {
             if (operation.Ended is not null) return;
             _open--;
+            NoteRefusal(node, operation, outcome);
             (operation.Outcome, operation.Ended) = (outcome, side.Now);
             if (outcome is Found or NotFound)
             {
@@ -247,6 +246,13 @@ internal sealed class LinkedWorkload
 
             ended();
         });
+    }
+
+    // A refusal excuses the write for all other checkers, and clients give back only what a node has given them. Every
+    // node knew of the link when they began: one that does not has lost that with its disk, and has not been told again.
+    private void NoteRefusal(SimulatedNode node, object operation, Outcome? outcome)
+    {
+        if (outcome is BadContext && node.Machine?.View?.Rings?.AnyLink is not null) _refusals.Add($"{operation} was refused: {outcome.Sentence}");
     }
 
     // Excused is a counter of which a fault has destroyed a copy.
