@@ -15,7 +15,13 @@ internal sealed class LinkFenceInWordOnly : Mutant
 
     public override Message? OnCross(NodeId from, Message message)
     {
-        if (message is ReapAsk { Stage: ReapStage.Fence } ask) _asked.Add(ask.Id);
+        if (message is ReapAsk { Stage: ReapStage.Fence } ask)
+        {
+            _asked.Add(ask.Id);
+            // The question itself would move the fence, so the node is asked something else.
+            return ask with { Stage = ReapStage.Idle };
+        }
+
         return message is ReapReply reply && _asked.Contains(reply.Id) ? reply with { Number = _number += 1000 } : message;
     }
 }
@@ -57,4 +63,11 @@ internal sealed class LinkBuryTombstones : Mutant
     public override Message? OnCross(NodeId from, Message message) =>
         message is ForwardMerge { Record: { Rows: null, IsDeleted: true } record } merge && Record.TryCreate(record.Clock, [], out var bare)
             ? merge with { Record = bare } : message;
+}
+
+/// <summary>A record crosses the link with the dots of its values, and without what they have replaced.</summary>
+internal sealed class LinkShortenClocks : Mutant
+{
+    public override Message? OnCross(NodeId from, Message message) =>
+        message is ForwardMerge { Record: { Rows: null, IsDeleted: false } record } merge ? merge with { Record = record.Shorten() } : message;
 }

@@ -166,6 +166,8 @@ public sealed class PlantedBug
             static _ => new LinkReplaceNotMerge()),
         new("link-bury-tombstones", FaultProfile.Linked, "a delete crosses the link without its tombstone",
             static _ => new LinkBuryTombstones()),
+        new("link-shorten-clocks", FaultProfile.Linked, "a value crosses the link without what it has replaced",
+            static _ => new LinkShortenClocks()),
         new("keep-index-rows", FaultProfile.Indexes, "the index goes on saying what a replaced version had in its fields",
             static _ => new KeepIndexRows()),
         new("index-without-end", FaultProfile.Indexes, "the index does not know when a value expires",
