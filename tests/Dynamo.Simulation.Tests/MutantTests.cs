@@ -10,7 +10,8 @@ public class MutantTests
     private static readonly Dictionary<string, ulong> First = new()
     {
         ["forget-membership"] = 140, ["count-repairs"] = 441, ["fence-in-word-only"] = 19, ["keep-generation"] = 37, ["conceal-emptiness"] = 38,
-        ["conceal-hints"] = 138, ["index-first-owner"] = 9,
+        ["conceal-hints"] = 138, ["index-first-owner"] = 9, ["conceal-failures"] = 79, ["drop-rows-early"] = 4, ["lose-commit"] = 15,
+        ["ignore-hint-stamp"] = 10,
     };
 
     public static TheoryData<string> Bugs => [.. PlantedBug.All.Select(static bug => bug.Name)];

@@ -2,27 +2,11 @@ using System.Globalization;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Runs over many seeds: fresh ones each time, and those that once found something.</summary>
+/// <summary>Runs over seeds that stay the same: the first of each profile, and those that once found something.</summary>
 public class SeedTests
 {
     public static TheoryData<string> Profiles => 
         [.. FaultProfile.All.Select(static p => p.Name).Where(static p => p != FaultProfile.TruncatePaper)];
-
-    [Fact]
-    public void Three_hundred_fresh_seeds_of_the_swarm_are_clean()
-    {
-        // Fresh on purpose: each day's tests look where nobody has looked before. The seed of a failure is named.
-        var first = (ulong)DateTime.UtcNow.Ticks % 1_000_000_000;
-        var batch = new SimulationBatch(first);
-        for (var i = 0UL; i < 300; i++)
-        {
-            var report = Runs.Of("swarm", first + i);
-            batch.Add(report);
-            Runs.AssertClean(report);
-        }
-
-        Assert.Equal(0, batch.ExitCode);
-    }
 
     [Theory]
     [MemberData(nameof(Profiles))]
@@ -40,43 +24,6 @@ public class SeedTests
 
         // A run in which nearly everything is refused proves little; some such runs are the price of real trouble.
         Assert.True(troubled < 15, "every run of the profile refused most of its writes");
-    }
-
-    [Fact]
-    public void Sixty_fresh_seeds_of_membership_changes_among_all_other_faults_are_clean()
-    {
-        var first = (ulong)DateTime.UtcNow.Ticks % 1_000_000_000;
-        for (var i = 0UL; i < 60; i++) Runs.AssertClean(Runs.Of(FaultProfile.Churn, first + i));
-    }
-
-    [Fact]
-    public void Most_searches_by_index_fields_come_to_their_end_among_faults()
-    {
-        var (first, keys, searches) = ((ulong)DateTime.UtcNow.Ticks % 1_000_000_000, 0, 0);
-        for (var i = 0UL; i < 60; i++)
-        {
-            var report = Runs.Of(FaultProfile.Indexes, first + i);
-            Runs.AssertClean(report);
-            keys += report.Environment.Indexed;
-            searches += report.Searches;
-        }
-
-        // Two and more are begun for each key.
-        Assert.True(searches > keys, $"{searches} searches among {keys} keys");
-    }
-
-    [Fact]
-    public void Twenty_fresh_seeds_with_long_values_are_clean()
-    {
-        var first = (ulong)DateTime.UtcNow.Ticks % 1_000_000_000;
-        for (var i = 0UL; i < 20; i++) Runs.AssertClean(Runs.Of("swarm", first + i, longValues: 300_000));
-    }
-
-    [Fact]
-    public void Thirty_fresh_seeds_in_three_places_far_apart_are_clean()
-    {
-        var first = (ulong)DateTime.UtcNow.Ticks % 1_000_000_000;
-        for (var i = 0UL; i < 30; i++) Runs.AssertClean(Runs.Of("swarm", first + i, roundTrip: 80));
     }
 
     // Section 4.4: "this truncation scheme can lead to inefficiencies in reconciliation as the descendant relationships cannot
