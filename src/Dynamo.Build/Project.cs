@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
@@ -177,10 +178,16 @@ internal static class DotNet
         : "dotnet";
 
     /// <summary>Runs <c>dotnet</c> in the checkout and waits for it.</summary>
-    public static DotNetRun Run(TimeSpan limit, params IEnumerable<string> arguments) => Run(limit, static _ => { }, arguments);
+    public static DotNetRun Run(TimeSpan limit, params IEnumerable<string> arguments) => Run(limit, static _ => { }, null, arguments);
+
+    /// <summary>The same, at a priority that the processes which it starts inherit.</summary>
+    public static DotNetRun Run(TimeSpan limit, ProcessPriorityClass? priority, IEnumerable<string> arguments) =>
+        Run(limit, static _ => { }, priority, arguments);
 
     /// <summary>The same; <paramref name="hear"/> is given each line when it is printed.</summary>
-    public static DotNetRun Run(TimeSpan limit, Action<string> hear, params IEnumerable<string> arguments)
+    public static DotNetRun Run(TimeSpan limit, Action<string> hear, params IEnumerable<string> arguments) => Run(limit, hear, null, arguments);
+
+    private static DotNetRun Run(TimeSpan limit, Action<string> hear, ProcessPriorityClass? priority, IEnumerable<string> arguments)
     {
         var start = new ProcessStartInfo(Host, arguments)
         {
@@ -206,6 +213,7 @@ internal static class DotNet
         process.OutputDataReceived += Keep;
         process.ErrorDataReceived += Keep;
         process.Start();
+        if (priority is { } wanted) Lower(process, wanted);
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         var ended = process.WaitForExit(limit);
@@ -213,6 +221,18 @@ internal static class DotNet
         // The overload without a limit also waits until both streams are read to their end.
         process.WaitForExit();
         lock (lines) return new DotNetRun(ended ? process.ExitCode : null, [.. lines]);
+    }
+
+    private static void Lower(Process process, ProcessPriorityClass priority)
+    {
+        try
+        {
+            process.PriorityClass = priority;
+        }
+        catch (Exception e) when (e is Win32Exception or InvalidOperationException)
+        {
+            // Under "nice" the process is lower already, and only root may raise it. Or it has ended.
+        }
     }
 }
 

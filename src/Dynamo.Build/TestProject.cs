@@ -12,7 +12,8 @@ internal static class TestProject
     /// <summary>Runs the tests; whatever goes wrong outside a test is one failure more.</summary>
     /// <param name="project">The project.</param>
     /// <param name="filter">An expression of <c>dotnet test --filter</c>, or null for every test.</param>
-    public static TestCounts Run(Project project, string? filter)
+    /// <param name="priority">That of the tests' processes, or null for this one's.</param>
+    public static TestCounts Run(Project project, string? filter, ProcessPriorityClass? priority)
     {
         var folder = Repository.Artifacts("test");
         var file = Path.Combine(folder, project.Name + ".trx");
@@ -26,7 +27,7 @@ internal static class TestProject
         ];
         if (filter is not null) arguments.AddRange(["--filter", filter]);
         var clock = Stopwatch.StartNew();
-        var run = DotNet.Run(Limit, arguments);
+        var run = DotNet.Run(Limit, priority, arguments);
         // With a filter that matches nothing in this project no file is written, and nothing is wrong.
         var counts = (File.Exists(file) ? Trx.Read(XDocument.Load(file)) : TestCounts.None) with { Took = clock.Elapsed };
         return Complaint(run, counts, filter is not null) is { } complaint

@@ -107,13 +107,17 @@ internal static class TestVerb
 {
     private const string Specs = "tests/Dynamo.MultiNode.Tests/Dynamo.MultiNode.Tests.csproj";
 
-    // What runs at the same time as what, in two lanes. Tests of processes wait for much of their time, so those run beside them that mind
-    // nothing: they ask for little, or their time is virtual. Clusters within a test's own process take half of two processors, and so do
-    // those of multi-node specs. What is named in no lane has the machine for itself.
+    // Their time is virtual, so they can wait: they run beside all others at a low priority, on what those leave of the processors.
+    private static readonly string[] Background = ["Dynamo.Simulation.Tests", "Dynamo.Core.Tests"];
+
+    // What runs at the same time as what, in two lanes. Tests of processes wait for much of their time, so those run beside them that ask
+    // for little. Clusters within a test's own process take half of two processors, and so do those of multi-node specs. What is named
+    // nowhere runs last and alone.
     private static readonly (string[] One, string[] Other)[] Lanes =
     [
-        (["Dynamo.Node.Tests", "Dynamo.Console.Tests", "Dynamo.Bench.Tests", "Dynamo.Storage.Tests", "Dynamo.Telemetry.Tests", "Dynamo.Docs.Tests"],
-        ["Dynamo.Build.Tests", "Dynamo.Chaos.Tests", "Dynamo.Cli.Tests", "Dynamo.Core.Tests", "Dynamo.Http.Tests", "Dynamo.Simulation.Tests"]),
+        (["Dynamo.Node.Tests", "Dynamo.Docs.Tests"],
+        ["Dynamo.Build.Tests", "Dynamo.Chaos.Tests", "Dynamo.Bench.Tests", "Dynamo.Storage.Tests", "Dynamo.Telemetry.Tests", "Dynamo.Http.Tests",
+            "Dynamo.Cli.Tests", "Dynamo.Console.Tests"]),
         (["Dynamo.Embedded.Tests", "Dynamo.Hosting.Tests", "Dynamo.Riak.Tests"], ["Dynamo.MultiNode.Tests", "Dynamo.Actors.Tests", "Dynamo.Client.Tests"]),
         (["Dynamo.Packages.Tests"], ["Dynamo.Hosts.Tests"]),
     ];
@@ -130,8 +134,12 @@ internal static class TestVerb
 
         var total = new Tally();
         var tests = Build(total);
+        var background = Task.Factory.StartNew(
+            () => RunEach(Named(Background, tests), filter, total, ProcessPriorityClass.BelowNormal), TaskCreationOptions.LongRunning);
         foreach (var (one, other) in Lanes) Parallel.Invoke(() => RunEach(Named(one, tests), filter, total), () => RunEach(Named(other, tests), filter, total));
-        RunEach(tests.Where(static p => !Lanes.Any(l => l.One.Contains(p.Name) || l.Other.Contains(p.Name))), filter, total);
+        background.Wait();
+        var named = Lanes.SelectMany(static lane => lane.One.Concat(lane.Other)).Concat(Background).ToHashSet();
+        RunEach(tests.Where(p => !named.Contains(p.Name)), filter, total);
         if (filter is not null && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");
         total.Print();
         return total.Failed == 0 ? 0 : 1;
@@ -139,9 +147,9 @@ internal static class TestVerb
 
     private static IEnumerable<Project> Named(string[] names, List<Project> tests) => names.SelectMany(name => tests.Where(p => p.Name == name));
 
-    private static void RunEach(IEnumerable<Project> projects, string? filter, Tally total)
+    private static void RunEach(IEnumerable<Project> projects, string? filter, Tally total, ProcessPriorityClass? priority = null)
     {
-        foreach (var project in projects) total.Add(project, TestProject.Run(project, filter));
+        foreach (var project in projects) total.Add(project, TestProject.Run(project, filter, priority));
     }
 
     private static bool TryParse(string[] args, out string? filter)
