@@ -56,6 +56,13 @@ public class SeedTests
     }
 
     [Fact]
+    public void A_failure_begins_with_the_command_that_repeats_it()
+    {
+        var failure = Assert.ThrowsAny<Exception>(static () => Runs.AssertClean(Runs.Of("partition", 3, nodes: 5, ops: 200, mutant: "drop-hint")));
+        Assert.StartsWith("dynamo simulate --profile partition --seed 3 --nodes 5 --ops 200 --mutant drop-hint ", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Swarm_draws_every_trouble_but_lying_disks_and_backups()
     {
         var drawn = Enumerable.Range(1, 200)
