@@ -122,7 +122,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
         new(Buffered, "stores are buffers that answer before they are durable, among a mixture of other troubles",
             Trouble.Loss | Trouble.Partition | Trouble.Asymmetric | Trouble.Crash | Trouble.Disk | Trouble.Wipe
                 | Trouble.Clock | Trouble.Slow | Trouble.Late | Trouble.Churn, Draws: true),
-        new("swarm", "each run draws its own mixture of all but lying disks",
+        new("swarm", "each run draws its own mixture of all but lying disks and restores",
             Trouble.Loss | Trouble.Partition | Trouble.Asymmetric | Trouble.Crash | Trouble.Disk | Trouble.Wipe
                 | Trouble.Clock | Trouble.Slow | Trouble.Late | Trouble.Churn, Draws: true),
         new(Expiry, "values expire by clocks that differ as much as they may, among a mixture of other troubles",

@@ -9,7 +9,7 @@ namespace Dynamo.Actors;
 
 /// <summary>Everything a node process is configured with, checked.</summary>
 /// <remarks>
-/// reference.conf, which is inside this assembly, documents every setting; nothing else has defaults.
+/// reference.conf, which is inside this assembly, documents every setting and has its default; <see cref="NodeSettings.Standard"/> has the same.
 /// </remarks>
 public sealed record NodeConfig
 {
