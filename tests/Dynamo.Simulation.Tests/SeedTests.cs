@@ -51,8 +51,13 @@ public class SeedTests
             .Where(static line => line.Length > 0 && !line.StartsWith('#')).ToList();
         Assert.NotEmpty(lines);
         foreach (var words in lines.Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
+        {
+            // A word that is passed over would make it another run.
+            Assert.All(words.Skip(2), static word => Assert.Matches("^(nodes|ops|long|trip)=[0-9]+$", word));
             Runs.AssertClean(Runs.Of(
-                words[0], ulong.Parse(words[1], CultureInfo.InvariantCulture), Number(words, "nodes="), Number(words, "ops="), longValues: Number(words, "long=") ?? 0));
+                words[0], ulong.Parse(words[1], CultureInfo.InvariantCulture), Number(words, "nodes="), Number(words, "ops="),
+                longValues: Number(words, "long=") ?? 0, roundTrip: Number(words, "trip=") ?? 0));
+        }
     }
 
     [Fact]
