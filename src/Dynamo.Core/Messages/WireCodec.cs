@@ -19,7 +19,7 @@ namespace Dynamo.Core;
 /// <see cref="ReplicaGetReply.IsUnfilled"/> in a reply, and on the length of a found context <see cref="Found.IsWithoutOwners"/>;
 /// programs that know of none of them read over it.
 /// To add a message: a tag, an arm in <c>Write</c> and one in <c>Read</c>, and a sample in the round-trip test, which
-/// names what is missing. Fields of an existing case change only with <see cref="Version"/>.
+/// names what is missing. A new field needs a <see cref="FormatLevel"/>; <see cref="Version"/> stays, as nodes read only their own.
 /// </remarks>
 public static partial class WireCodec
 {
