@@ -14,7 +14,8 @@ public sealed class MessagePurposeTests
         string[] ofRequests =
         [
             nameof(CoordinateWrite), nameof(CoordinateWriteReply), nameof(ForwardAccepted), nameof(ForwardIncrement), nameof(ForwardPut),
-            nameof(ForwardReply), nameof(IncrementTicket), nameof(ListPage), nameof(ListPageReply),
+            nameof(ForwardReply), nameof(IncrementTicket), nameof(IndexPage), nameof(IndexPageReply), nameof(ListPage), nameof(ListPageReply),
+            nameof(OutlineGet), nameof(OutlineGetReply),
             nameof(ReplicaDigest), nameof(ReplicaDigestReply), nameof(ReplicaGet), nameof(ReplicaGetReply), nameof(ReplicaPut), nameof(ReplicaPutReply),
             nameof(VersionAsk), nameof(VersionReply),
         ];
@@ -32,6 +33,8 @@ public sealed class MessagePurposeTests
         var id = new RequestId(7 | bit);
         Assert.Equal(isOfRequest, new ReplicaPutReply(id, true, WriteRefusal.None, default).IsOfRequest());
         Assert.Equal(isOfRequest, new ReplicaGetReply(id, StoreReadStatus.Missing, Core.Record.Empty).IsOfRequest());
+        Assert.Equal(isOfRequest, new OutlineGet(id, []).IsOfRequest());
+        Assert.Equal(isOfRequest, new OutlineGetReply(id, [], Failed: false).IsOfRequest());
     }
 
     [Theory]

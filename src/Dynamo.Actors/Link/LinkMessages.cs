@@ -148,7 +148,9 @@ internal static class MessagePurpose
         ReplicaPutReply reply => IsOfRequest(reply.Id),
         ForwardPut or ForwardIncrement or IncrementTicket or ForwardAccepted or ForwardReply => true,
         VersionAsk or VersionReply => true,
-        ListPage or ListPageReply => true,
+        ListPage or ListPageReply or IndexPage or IndexPageReply => true,
+        OutlineGet get => IsOfRequest(get.Id),
+        OutlineGetReply reply => IsOfRequest(reply.Id),
         // These two stay within their node.
         CoordinateWrite or CoordinateWriteReply => true,
         _ => false,
