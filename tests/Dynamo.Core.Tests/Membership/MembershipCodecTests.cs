@@ -8,7 +8,7 @@ namespace Dynamo.Core.Tests.Membership;
 public class MembershipCodecTests(ITestOutputHelper output)
 {
     // 'text' stands for its ASCII bytes. Must one of these change, nodes of two releases no longer share a history,
-    // and stored ones no longer load: that takes a new version, not a new expectation.
+    // and stored ones no longer load: that takes a new form under a format level, not a new expectation.
     private const string Who = "01'a' 04'root' 8080F9C0C1C48203";
 
     private const string Golden =

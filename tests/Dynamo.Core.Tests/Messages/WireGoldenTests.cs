@@ -6,7 +6,7 @@ namespace Dynamo.Core.Tests;
 /// <summary>
 /// Pins the bytes of format version 2, written by hand from the descriptions in WireCodec and RecordCodec. When one
 /// of these must change, nodes of two releases no longer understand each other, and stored records no longer load:
-/// that takes a new version, not a new expectation.
+/// that takes a new form under a format level, not a new expectation.
 /// </summary>
 public class WireGoldenTests
 {
