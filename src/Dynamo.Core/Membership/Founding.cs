@@ -36,6 +36,9 @@ public sealed record Founding
     /// <summary>32 hexadecimal digits that follow from everything above.</summary>
     public string ClusterId { get; }
 
+    /// <summary>The N to spread for: placement spreads for no more than <see cref="Placement.MaxTargetN"/>.</summary>
+    internal int Spread => Math.Min(TargetNVal, Placement.MaxTargetN);
+
     /// <summary>Checks and makes a founding; <paramref name="error"/> is one sentence when it returns false.</summary>
     public static bool TryCreate(
         string clusterName, int partitionCount, int targetNVal, IEnumerable<RingMember> members,
@@ -67,7 +70,7 @@ public sealed record Founding
     }
 
     /// <summary>The ring that every node computes from the founding.</summary>
-    public Ring ToRing() => new(Members, Placement.Assign(Members, PartitionCount, TargetNVal, []).Owners);
+    public Ring ToRing() => new(Members, Placement.Assign(Members, PartitionCount, Spread, []).Owners);
 
     /// <inheritdoc/>
     public bool Equals(Founding? other) => other is not null && ClusterId == other.ClusterId;
@@ -138,9 +141,6 @@ internal sealed record RingRecipe(
     /// <summary>The cluster that this one is linked with; null for none.</summary>
     public ClusterLink? Link { get; init; }
 
-    /// <summary>The N to spread for: placement spreads for no more than <see cref="Placement.MaxTargetN"/>.</summary>
-    private int Spread => Math.Min(Founding.TargetNVal, Placement.MaxTargetN);
-
     /// <summary>The recipe of the first ring.</summary>
     public static RingRecipe Of(Founding founding) =>
         new(founding, founding.Members.ToImmutableSortedDictionary(static m => m.Node, static m => m), [], SharesChanged: true);
@@ -152,12 +152,12 @@ internal sealed record RingRecipe(
         var owners = before is null ? [] : Owners(before);
         if (SharesChanged)
         {
-            var placed = Placement.Assign(members, Founding.PartitionCount, Spread, owners);
+            var placed = Placement.Assign(members, Founding.PartitionCount, Founding.Spread, owners);
             return new PlacedRing(new Ring(members, placed.Owners), placed.Violations);
         }
 
         // Placement would leave such a ring alone as far as anybody has seen; here it is promised.
-        var kept = new PlacementProblem(members, Founding.PartitionCount, Spread, owners);
+        var kept = new PlacementProblem(members, Founding.PartitionCount, Founding.Spread, owners);
         return new PlacedRing(new Ring(members, [.. owners]), PlacementAudit.Violations(kept, kept.Previous));
     }
 

@@ -1,0 +1,17 @@
+namespace Dynamo.Core.Tests.Membership;
+
+/// <summary>Every founding that is accepted has a ring.</summary>
+public class FoundingTests
+{
+    [Theory]
+    [InlineData(12)]
+    [InlineData(13)]
+    [InlineData(BucketProperties.MaxNVal)]
+    public void A_cluster_serves_whatever_N_it_spreads_for(int targetN)
+    {
+        var cluster = new VirtualCluster(3, partitions: 16, targetN: targetN);
+        var key = Key.Of("b", "k");
+        Assert.IsType<Stored>(cluster.Put(new NodeId("n01"), key, "v"));
+        Assert.Equal(["v"], VirtualCluster.Texts(cluster.Get(new NodeId("n02"), key)));
+    }
+}
