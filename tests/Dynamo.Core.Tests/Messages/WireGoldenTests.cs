@@ -39,6 +39,19 @@ public class WireGoldenTests
         new ReplicaPut(
             Id, new PartitionId(77), Key, SampleRecord(), new NodeId("node2"), PutReason.Handoff, new Fence(0xDEADBEEF, 9)));
 
+    // Computed by the assemblies of both releases. Nodes compare these numbers, and clients keep contexts through an upgrade.
+    [Fact]
+    public void Hashes_digests_and_contexts_are_those_of_the_releases()
+    {
+        var record = SampleRecord();
+        Assert.Equal(0x7303483C3427F59FUL, VersionsHash.Of(record));
+        Assert.Equal(0x58064E1740B24F13UL, VersionsHash.OfItem(Key, record));
+        Assert.Equal(0x98C5C8361C64EE70UL, RecordCodec.DigestOf(record));
+        Assert.Equal(
+            "0228B4450DBE2D9C0C00000100056E6F6465310102030405060708110E",
+            Convert.ToHexString(new ContextCodec("the cluster's key"u8).Encode(Key, new CausalContext(record.Clock))));
+    }
+
     [Fact]
     public void Values_that_expire_and_one_that_was_let_go_of()
     {
