@@ -82,7 +82,7 @@ public class ExpiryTests
 
         Assert.Equal(["v"], VirtualCluster.Texts(cluster.Get(Second, Key)));
         cluster.Put(First, Key, "v", context);
-        cluster.Run(TimeSpan.FromHours(1));
+        cluster.Run(TimeSpan.FromDays(1));
         Assert.Equal(["v"], VirtualCluster.Texts(cluster.Get(Second, Key)));
     }
 
