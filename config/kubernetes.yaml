@@ -7,7 +7,7 @@
 #   kubectl apply -f config/kubernetes.yaml
 #   kubectl exec dynamo-0 -- dotnet dynamo.dll status
 #
-# All of the secret can be changed while the pods serve, in the steps of docs/security.md: 'kubectl create secret ... --dry-run=client -o yaml |
+# All of the secret can be changed while the pods serve, in the steps of docs/operations/security.md: 'kubectl create secret ... --dry-run=client -o yaml |
 # kubectl apply -f -'. The pods have it a minute or two later.
 #
 # Clients ask https://dynamo-http:8098 and trust ca.crt.

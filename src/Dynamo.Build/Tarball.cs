@@ -9,8 +9,8 @@ namespace Dynamo.Build;
 /// <summary>Everything but .NET itself that a machine needs to run a node, in one file.</summary>
 /// <remarks>
 /// <code>
-///   dynamo-0.1.0/
-///     INSTALL.md      the page docs/install.md
+///   dynamo-0.4.0/
+///     INSTALL.md      the page docs/operations/install.md
 ///     bin/            dynamo and dynamo-node, which look for this machine's .NET
 ///     lib/            both programs
 ///     config/         examples, the systemd unit, rules for alerts, and reference.conf with every setting
@@ -66,8 +66,10 @@ internal static partial class Tarball
     private static IEnumerable<string> Above(string file) =>
         Enumerable.Range(0, file.Length).Where(at => file[at] == '/').Select(at => file[..(at + 1)]).Prepend("");
 
-    // The page lies one folder higher there than here.
-    private static string InstallPage() => LocalLink().Replace(File.ReadAllText(Repository.At("docs/install.md")), "](docs/");
+    // INSTALL.md is at the root of the tarball, so its relative links need the page's original directory as a prefix.
+    private static string InstallPage() => LocalLink()
+        .Replace(File.ReadAllText(Repository.At("docs/operations/install.md")), "](docs/operations/")
+        .Replace("](docs/operations/../", "](docs/", StringComparison.Ordinal);
 
     private static string Launcher(string program) => $"""
         #!/bin/sh

@@ -8,7 +8,7 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Http;
 
-/// <summary>GET /stats: Riak's names where the number exists, and ours. docs/stats.md explains each.</summary>
+/// <summary>GET /stats: Riak's names where the number exists, and ours. docs/reference/stats.md explains each.</summary>
 internal static class StatsEndpoint
 {
     // Clients ask for it and use what that version could: counters, and neither bucket types nor their data types.
@@ -99,7 +99,7 @@ internal static class StatsEndpoint
         .SetItem("link_request_frames_sent_total", reading.Link.RequestFrames)
         .SetItem("link_background_frames_sent_total", reading.Link.BackgroundFrames);
 
-    // Read off the buckets of a histogram, so they are estimates; see docs/stats.md.
+    // Read off the buckets of a histogram, so they are estimates; see docs/reference/stats.md.
     private static void Figures(Utf8JsonWriter json, string name, HistogramSnapshot values, double scale)
     {
         json.WriteNumber(name + "_mean", Whole(values.Mean));

@@ -6,7 +6,7 @@ using Dynamo.Platform;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>Every metric of a node: the one list from which /metrics and the meter are made. docs/metrics.md explains each.</summary>
+/// <summary>Every metric of a node: the one list from which /metrics and the meter are made. docs/reference/metrics.md explains each.</summary>
 public static class MetricCatalogue
 {
     /// <summary>Seconds from a client's request to its outcome.</summary>

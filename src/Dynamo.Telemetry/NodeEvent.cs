@@ -45,7 +45,7 @@ public enum LogFormat
     Json,
 }
 
-/// <summary>The names of all events; docs/logs.md says what each means.</summary>
+/// <summary>The names of all events; docs/reference/logs.md says what each means.</summary>
 public static class EventNames
 {
     /// <summary>Every name.</summary>

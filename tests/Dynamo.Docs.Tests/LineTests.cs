@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The lines of the table "More, a line each" of docs/hosting.md compile in a new web project that has the packages they name.</summary>
+/// <summary>The lines of the table "More, a line each" of docs/guide/hosting.md compile in a new web project that has the packages they name.</summary>
 public sealed partial class LineTests
 {
-    private static string Page { get; } = File.ReadAllText(Path.Combine(Sample.Repository, "docs", "hosting.md"));
+    private static string Page { get; } = File.ReadAllText(Path.Combine(Sample.Repository, "docs", "guide", "hosting.md"));
 
     /// <summary>Packages and code of each.</summary>
     public static TheoryData<string, string> Lines
@@ -40,7 +40,7 @@ public sealed partial class LineTests
             {{(line.StartsWith("akka.", StringComparison.Ordinal) ? $"services.AddAkka(\"shop\", (akka, _) => {line});" : line)}}
             """;
         var spaces = string.Concat(usings.Select(static name => $"namespace {name} {{ }}\n"));
-        SampleProgram.Compile(new Sample("docs/hosting.md", 0, code), ProjectReferences.To(packages.Split(", ")), code, spaces);
+        SampleProgram.Compile(new Sample("docs/guide/hosting.md", 0, code), ProjectReferences.To(packages.Split(", ")), code, spaces);
     }
 
     [GeneratedRegex(@"^\|[^|]+\| ([^|]+)\| `((?:services|akka)\.[^`]+)`", RegexOptions.Multiline)]

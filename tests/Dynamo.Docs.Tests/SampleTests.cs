@@ -46,7 +46,7 @@ public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
     }
 
     // See SpecTests.
-    private static bool IsSpec(Sample sample) => sample.Page == "docs/multi-node-specs.md";
+    private static bool IsSpec(Sample sample) => sample.Page == "docs/guide/multi-node-specs.md";
 
     private static bool IsWeb(Sample sample) => sample.Code.Contains("WebApplication.", StringComparison.Ordinal);
 

@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The project that docs/multi-node-specs.md prints, file by file: made, built and run as a reader would.</summary>
+/// <summary>The project that docs/guide/multi-node-specs.md prints, file by file: made, built and run as a reader would.</summary>
 public sealed partial class SpecTests
 {
     [KitFact]
     public async Task The_spec_of_the_page_is_green()
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Sample.Repository, "docs", "multi-node-specs.md"));
+        var page = await File.ReadAllTextAsync(Path.Combine(Sample.Repository, "docs", "guide", "multi-node-specs.md"));
         var folder = Directory.CreateTempSubdirectory("dynamo-specs");
         try
         {

@@ -1,13 +1,13 @@
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The test that docs/testing.md prints, with the application that docs/hosting.md prints.</summary>
+/// <summary>The test that docs/guide/testing.md prints, with the application that docs/guide/hosting.md prints.</summary>
 public sealed class TestingPageTests
 {
     [Fact]
     public async Task The_test_of_the_page_is_green()
     {
         var samples = Sample.All();
-        var application = samples.First(static s => s.Page == "docs/hosting.md");
+        var application = samples.First(static s => s.Page == "docs/guide/hosting.md");
         var page = samples.Single(static s => s.IsTest);
         var assembly = SampleProgram.Compile(page, application.Code, page.Code, "public partial class Program;").DeclaringType!.Assembly;
 

@@ -16,7 +16,7 @@ public sealed class DocumentedTests
     {
         await using var service = await Service.Start();
         var seen = 0;
-        foreach (var cell in Document("http-api.md").Where(static l => l.StartsWith("| `", StringComparison.Ordinal)).Select(static l => l.Split('|')[1]))
+        foreach (var cell in Document("reference/http-api.md").Where(static l => l.StartsWith("| `", StringComparison.Ordinal)).Select(static l => l.Split('|')[1]))
         {
             var words = Regex.Matches(cell, "`([^`]+)`").Select(static m => m.Groups[1].Value).ToList();
             if (words.Find(static w => w.Contains('/')) is not { } first || !char.IsAsciiLetterUpper(words[0][0])) continue;
@@ -41,7 +41,8 @@ public sealed class DocumentedTests
     public async Task Every_path_that_any_document_mentions_is_there()
     {
         await using var service = await Service.Start();
-        var mentioned = Directory.GetFiles(Folder(), "*.md").Append(Path.Combine(Folder(), "..", "README.md"))
+        var mentioned = ((string[])["guide", "operations", "reference"]).SelectMany(static section => Directory.GetFiles(Path.Combine(Folder(), section), "*.md"))
+            .Concat(Directory.GetFiles(Folder(), "*.md")).Append(Path.Combine(Folder(), "..", "README.md"))
             .SelectMany(static file => Regex.Matches(File.ReadAllText(file), @"(?:`(?:GET |PUT |POST |DELETE )?|:80(?:98|99)|:8100)(/(?:admin|health|stats|metrics|ping|mapred)[a-z/]*)")
                 .Select(m => (File: Path.GetFileName(file), Path: m.Groups[1].Value))).Distinct().ToList();
         Assert.True(mentioned.Count > 10, $"only {mentioned.Count} paths were found");
@@ -176,7 +177,7 @@ public sealed class DocumentedTests
     private static string Filler(int length) => new('x', length);
 
     // The cells of a table's rows, by how its head begins.
-    private static IEnumerable<string[]> Rows(string head) => Document("http-api.md")
+    private static IEnumerable<string[]> Rows(string head) => Document("reference/http-api.md")
         .SkipWhile(l => !l.StartsWith(head, StringComparison.Ordinal)).Skip(2).TakeWhile(static l => l.StartsWith('|'))
         .Select(static l => l.Split('|')[1..^1].Select(static c => c.Trim()).ToArray());
 

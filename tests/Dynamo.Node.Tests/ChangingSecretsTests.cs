@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Token, certificate and cluster key change while three nodes serve; docs/security.md has the same steps.</summary>
+/// <summary>Token, certificate and cluster key change while three nodes serve; docs/operations/security.md has the same steps.</summary>
 public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly int[] All = [0, 1, 2];

@@ -38,5 +38,5 @@ public sealed class ExitCodeTests
     }
 
     private static string Guide([CallerFilePath] string here = "") =>
-        File.ReadAllText(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "docs", "operators-guide.md"));
+        File.ReadAllText(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "docs", "operations", "running.md"));
 }

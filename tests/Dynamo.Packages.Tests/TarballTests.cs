@@ -18,9 +18,9 @@ public sealed class TarballTests(Outside outside) : IAsyncLifetime
     public async Task Its_node_and_command_start_through_links_and_it_brings_what_an_installation_needs()
     {
         if (OperatingSystem.IsWindows()) return;
-        foreach (var file in (string[])["INSTALL.md", "LICENSE", "config/production.conf", "config/dynamo.env", "config/prometheus-alerts.yml", "docs/security.md"])
+        foreach (var file in (string[])["INSTALL.md", "LICENSE", "config/production.conf", "config/dynamo.env", "config/prometheus-alerts.yml", "docs/operations/security.md"])
             Assert.True(File.Exists(Path.Combine(_installed, file)), file);
-        Assert.Contains("](docs/security.md)", await File.ReadAllTextAsync(Path.Combine(_installed, "INSTALL.md")), StringComparison.Ordinal);
+        Assert.Contains("](docs/operations/security.md)", await File.ReadAllTextAsync(Path.Combine(_installed, "INSTALL.md")), StringComparison.Ordinal);
 
         var port = FreePorts.NextRow(3);
         var (node, command) = (Link("dynamo-node"), Link("dynamo"));

@@ -55,7 +55,7 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
         load.Switch("grown", urls);
         await Go(load);
 
-        // docs/security.md, "Renew": both are good, then the new one comes first, then the old one goes out.
+        // docs/operations/security.md, "Renew": both are good, then the new one comes first, then the old one goes out.
         await Dynamo("certificates", "create", "--folder", _folder, "--force");
         Write("token", "old-token", "new-token");
         Write("key", "old-key", "new-key");

@@ -11,7 +11,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void Every_metric_is_documented_and_every_documented_one_is_there()
     {
-        var documented = Rows("docs/metrics.md", "## /metrics", "\0").Select(static cells => cells[1]).ToList();
+        var documented = Rows("docs/reference/metrics.md", "## /metrics", "\0").Select(static cells => cells[1]).ToList();
         Assert.True(documented.Count > 50, $"only {documented.Count} metrics were found in the document");
         Assert.Equal(node.MetricNames.Order(), documented.Select(static cell => cell.Trim('`')).Order());
     }
@@ -19,7 +19,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void The_document_has_each_metrics_type_and_labels()
     {
-        foreach (var cells in Rows("docs/metrics.md", "## /metrics", "\0"))
+        foreach (var cells in Rows("docs/reference/metrics.md", "## /metrics", "\0"))
         {
             var name = cells[1].Trim('`');
             Assert.Contains($"# TYPE {name} {cells[2]}", node.Metrics);
@@ -35,7 +35,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void Every_stat_is_documented_and_every_documented_one_is_there()
     {
-        var documented = Rows("docs/stats.md", "# /stats", "\0").SelectMany(static cells => Names(cells[1])).ToList();
+        var documented = Rows("docs/reference/stats.md", "# /stats", "\0").SelectMany(static cells => Names(cells[1])).ToList();
         Assert.True(documented.Count > 90, $"only {documented.Count} stats were found in the document");
         Assert.Equal(node.Stats.Order(), documented.Order());
     }
@@ -43,7 +43,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void Every_event_is_documented_and_every_documented_one_is_there()
     {
-        var documented = Rows("docs/logs.md", "| event |", "\0").Select(static cells => Regex.Match(cells[1], "`([a-z_]+)`").Groups[1].Value);
+        var documented = Rows("docs/reference/logs.md", "| event |", "\0").Select(static cells => Regex.Match(cells[1], "`([a-z_]+)`").Groups[1].Value);
         Assert.Equal(EventNames.All.Order(), documented.Order());
     }
 
@@ -70,7 +70,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     {
         var rules = Regex.Split(Repository.Text("config/prometheus-alerts.yml"), @"^      - alert: ", RegexOptions.Multiline)[1..];
         Assert.True(rules.Length >= 12, $"only {rules.Length} rules");
-        var sections = Repository.Text("docs/alerts.md");
+        var sections = Repository.Text("docs/operations/alerts.md");
         foreach (var rule in rules)
         {
             var name = rule.Split('\n')[0].Trim();
@@ -79,12 +79,12 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
             Assert.Matches(@"summary: "".{10,}""", rule);
             // Who reads the sentence takes its number for what is, and not for what is foretold.
             if (rule.Contains("$value", StringComparison.Ordinal)) Assert.DoesNotMatch(@"(^|\bor )\(?predict_linear", query);
-            var anchor = Regex.Match(rule, @"runbook: docs/alerts\.md#(alert-[a-z-]+)").Groups[1].Value;
+            var anchor = Regex.Match(rule, @"runbook: docs/operations/alerts\.md#(alert-[a-z-]+)").Groups[1].Value;
             Assert.Contains($"<a id=\"{anchor}\"></a>\n## {name}\n", sections, StringComparison.Ordinal);
         }
 
         Assert.Equal(rules.Length, Regex.Count(sections, "^## ", RegexOptions.Multiline));
-        var linked = Regex.Matches(Repository.Text("docs/metrics.md") + Repository.Text("docs/logs.md"), @"alerts\.md#(alert-[a-z-]+)");
+        var linked = Regex.Matches(Repository.Text("docs/reference/metrics.md") + Repository.Text("docs/reference/logs.md"), @"alerts\.md#(alert-[a-z-]+)");
         Assert.All(linked, link => Assert.Contains($"id=\"{link.Groups[1].Value}\"", sections, StringComparison.Ordinal));
     }
 

@@ -181,7 +181,7 @@ internal static class CompactCommand
         node, compact its folder as the user that it runs as, and start it. The other nodes keep what it misses meanwhile.
 
         It writes store.db anew, which takes as much room beside the old one as there is data. Where the disk has less, start the
-        node over an empty folder instead: the others fill it (docs/backups.md).
+        node over an empty folder instead: the others fill it (docs/operations/backup-restore.md).
 
         Examples:
           dynamo compact --data /var/lib/dynamo

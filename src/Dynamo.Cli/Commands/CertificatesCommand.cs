@@ -15,7 +15,7 @@ internal static class CertificatesCommand
         nodes trust.
 
         By themselves certificates only encrypt. To keep strangers out, set dynamo.remote.tls.verify-dialled and
-        verify-callers: docs/security.md.
+        verify-callers: docs/operations/security.md.
 
         Examples:
           dynamo certificates create

@@ -37,7 +37,7 @@ internal static class LinkCommand
     private const string AddLesson = """
         HOST:PORT is where a node of the other cluster serves HTTP, 8098 unless it was configured otherwise. From there both
         clusters learn where the other one's nodes listen for nodes (dynamo.remote.port, 9001): that port must be open between
-        them. With TLS each side must trust the other's certificates, and these bear the same name (docs/links.md).
+        them. With TLS each side must trust the other's certificates, and these bear the same name (docs/operations/cross-cluster-replication.md).
 
         The clusters must have different names, as many partitions, the same bucket types, and buckets with the same n_val,
         allow_mult and last_write_wins. Both keep what they have: keys that both know are merged.

@@ -134,7 +134,7 @@ internal sealed record StandingDocument(
 
     /// <summary>What to do about a node that is missing.</summary>
     public static string ToStart(string name) =>
-        $"Start it (docs/grow.md says how; 'dynamo up' does it when it is started again), or take its join back: 'dynamo cluster remove {name}', then commit.";
+        $"Start it (docs/operations/membership.md says how; 'dynamo up' does it when it is started again), or take its join back: 'dynamo cluster remove {name}', then commit.";
 }
 
 /// <summary>A change that is staged.</summary>
