@@ -61,6 +61,8 @@ internal sealed class EmbeddedNode : IDisposable
         // All nodes of a new cluster are this program, so nobody need be asked what he can read.
         if (store.Cell(Membership.Cell) is null && store.Partitions().Count == 0)
             store.Enqueue([Membership.Begun(options.Settings.FormatLevel)], static _ => { });
+        if (StoreInfo.Of(store).Id is null)
+            store.Enqueue([StoreInfo.Assign(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)), 0)], static _ => { });
         var entropy = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
         _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, options.Settings, entropy, _backup);
         Telemetry = new NodeTelemetry(

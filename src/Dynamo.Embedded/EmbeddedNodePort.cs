@@ -93,6 +93,7 @@ internal sealed class EmbeddedNodePort(
             inFlight,
             node.Telemetry.Counters())
         {
+            Store = StoreInfo.Of(node.Store),
             DiskFree = DiskSpace.FreeFor(node.Store),
             Absence = view?.Rings?.Absence ?? "",
             ClockDoubt = view?.Clock.Doubt ?? "",

@@ -80,6 +80,8 @@ internal static class AdminEndpoints
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
             json.WriteString("clock_doubt", status.ClockDoubt.Length == 0 ? null : status.ClockDoubt);
+            json.WriteString("store_id", status.Store.Id);
+            json.WriteBoolean("refilling", status.Store.IsRefilling);
             if (OpenFiles.Limit is { } files) json.WriteNumber("max_open_files", files);
             json.WriteStartArray("refused");
             foreach (var refused in status.Refused)

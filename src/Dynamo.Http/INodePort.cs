@@ -139,6 +139,9 @@ public sealed record NodeStatus(
     /// <summary>Bytes free on the disk that holds the node's data; null in memory, and where the system does not say.</summary>
     public long? DiskFree { get; init; }
 
+    /// <summary>The id and refill state of the node's store.</summary>
+    public StoreInfo Store { get; init; } = new(null, IsRefilling: false);
+
     /// <summary>Who says that it is a node of this cluster, and is refused here.</summary>
     public IReadOnlyList<RefusedNode> Refused { get; init; } = [];
 

@@ -57,6 +57,7 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
             [.. view.Everybody.Select(n => new NodeReachability(n, view.IsReachable(n), node.HttpUrlOf(n)) { RoundTrip = view.WayTo(n) })],
             node.RequestsInFlight, node.Counters())
         {
+            Store = StoreInfo.Of(store),
             DiskFree = DiskSpace.FreeFor(store),
             Refused = node.Refused,
             Absence = view.Rings?.Absence ?? "",

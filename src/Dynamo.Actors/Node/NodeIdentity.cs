@@ -7,11 +7,11 @@ namespace Dynamo.Actors;
 /// <summary>
 /// Who this process is under its node's name: the identity of its data folder and the number of its start.
 /// </summary>
-/// <param name="Identity">Drawn when the folder was new; the same for every process over it.</param>
+/// <param name="Identity">The store id (<see cref="StoreInfo"/>), generated at random for an empty store.</param>
 /// <param name="Incarnation">Higher with each start over the same folder.</param>
 internal sealed record NodeIdentity(ulong Identity, ulong Incarnation)
 {
-    private const string Cell = "identity", FoundingCell = "founding";
+    private const string FoundingCell = "founding";
 
     /// <summary>Reads the identity out of the store, or draws one, and makes the new incarnation durable.</summary>
     /// <param name="store">The node's store.</param>
@@ -22,20 +22,18 @@ internal sealed record NodeIdentity(ulong Identity, ulong Incarnation)
     public static async Task<NodeIdentity> Take(IStorageEngine store, Founding founding, Instant now)
     {
         CheckFounding(store, founding);
-        var reader = new WireReader(store.Cell(Cell) is { } cell ? cell.Span : default);
+        var reader = new WireReader(store.Cell(StoreInfo.IdCell) is { } cell ? cell.Span : default);
         var identity = reader.Fixed64();
         var last = reader.Fixed64();
         if (reader.Failed) (identity, last) = (NodeWiring.Entropy(), 0);
         // The clock alone would do but for clocks that are set back; the counter alone would do but for lost folders.
         var taken = new NodeIdentity(identity, Math.Max((ulong)now.Microseconds, last + 1));
-        var writer = new WireWriter();
-        writer.Fixed64(taken.Identity);
-        writer.Fixed64(taken.Incarnation);
         var written = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var cluster = new WireWriter();
         founding.Write(cluster);
         store.Enqueue(
-            [new StoreChange.PutCell(Cell, writer.ToArray()), new StoreChange.PutCell(FoundingCell, cluster.ToArray())], written.SetResult);
+            [StoreInfo.Assign(taken.Identity, taken.Incarnation), new StoreChange.PutCell(FoundingCell, cluster.ToArray())],
+            written.SetResult);
         var result = await written.Task.ConfigureAwait(false);
         return result.Ok ? taken : throw new StoreFailedException(result.Error!);
     }

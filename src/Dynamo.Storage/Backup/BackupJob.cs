@@ -100,8 +100,8 @@ public sealed class BackupJob : IDisposable
             draft.Begin();
             var store = Path.Combine(draft.Folder, SqliteEngine.FileName);
             DatabaseCopy.Run(Path.Combine(folder, SqliteEngine.FileName), store, rate, (done, all) => Note(done, all, true, ""), _stop.Token);
-            var (records, hints) = BackupStore.Finish(store, mark);
-            BackupManifest.Of(draft.Folder, mark, _runtime, records, hints).Save(draft.Folder);
+            var contents = BackupStore.Finish(store, mark);
+            BackupManifest.Of(draft.Folder, mark, _runtime, contents).Save(draft.Folder);
             draft.Finish();
             var bytes = new FileInfo(Path.Combine(target, SqliteEngine.FileName)).Length;
             Note(bytes, bytes, false, "");

@@ -36,6 +36,12 @@ public sealed record BackupManifest
     /// <summary>The cluster's id.</summary>
     public required string Cluster { get; init; }
 
+    /// <summary>The id of the store that was backed up; null in manifests written before version 0.4.0.</summary>
+    public string? StoreId { get; init; }
+
+    /// <summary>Whether the node was still refilling, so that the backup may lack data.</summary>
+    public bool Refilling { get; init; }
+
     /// <summary>When the copy was begun, by the node's clock, UTC.</summary>
     public required DateTime TakenAt { get; init; }
 
@@ -55,11 +61,12 @@ public sealed record BackupManifest
     public required IReadOnlyList<BackupFile> Files { get; init; }
 
     /// <summary>The manifest of what lies in a folder.</summary>
-    internal static BackupManifest Of(string folder, BackupMark mark, string runtime, long records, long hints) => new()
+    internal static BackupManifest Of(string folder, BackupMark mark, string runtime, BackupContents contents) => new()
     {
         Node = mark.Node.Name, Runtime = runtime, Cluster = mark.ClusterId, Ring = $"{mark.Ring:x16}",
         TakenAt = DateTime.UnixEpoch.AddTicks(mark.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
-        Records = records, Hints = hints, LinkedWith = mark.LinkedWith,
+        Records = contents.Records, Hints = contents.Hints, LinkedWith = mark.LinkedWith,
+        StoreId = contents.Store.Id, Refilling = contents.Store.IsRefilling,
         Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
     };
 
@@ -110,6 +117,9 @@ public sealed record BackupManifest
     }
 }
 
+/// <summary>The record and hint counts of a backup, and the state of the store it was copied from.</summary>
+internal sealed record BackupContents(long Records, long Hints, StoreInfo Store);
+
 /// <summary>Makes a copied store into a backup, and a backup into a store again.</summary>
 internal static class BackupStore
 {
@@ -117,7 +127,7 @@ internal static class BackupStore
     private const int OpeningsSkipped = 1000;
 
     /// <summary>Marks a copy: it bears no lease, so no dot is ever drawn from it again; returns how many records and hints it holds.</summary>
-    public static (long Records, long Hints) Finish(string path, BackupMark mark)
+    public static BackupContents Finish(string path, BackupMark mark)
     {
         using var copy = Open(path);
         var cell = mark.ToBytes().ToArray();
@@ -128,7 +138,25 @@ internal static class BackupStore
         }
 
         copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpeningsSkipped}; PRAGMA journal_mode = DELETE");
-        return (copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"));
+        return new BackupContents(
+            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), InfoOf(copy));
+    }
+
+    /// <summary>Returns the store id of a backup, or null if it has none or cannot be read.</summary>
+    /// <remarks>Older manifests have no id, but their stores do unless an embedded cluster wrote them.</remarks>
+    public static string? IdOf(string folder, BackupManifest? manifest)
+    {
+        if (manifest?.StoreId is { } recorded) return recorded;
+        try
+        {
+            using var store = new Connection(
+                Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder }, readOnly: true);
+            return InfoOf(store).Id;
+        }
+        catch (SqliteFailure)
+        {
+            return null;
+        }
     }
 
     /// <summary>What is wrong with a copy's pages; "" when nothing is.</summary>
@@ -146,6 +174,13 @@ internal static class BackupStore
         using var copy = Open(path);
         copy.Execute($"DELETE FROM cell WHERE name = '{BackupMark.Cell}'; PRAGMA journal_mode = DELETE");
     }
+
+    private static StoreInfo InfoOf(Connection store) => StoreInfo.Of(name =>
+    {
+        using var cell = new Statement(store.Handle, "SELECT bytes FROM cell WHERE name = ?1");
+        cell.Bind(1, name);
+        return cell.Step() ? cell.Bytes(0).ToArray() : default(ReadOnlyMemory<byte>?);
+    });
 
     private static Connection Open(string path) =>
         new(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false);

@@ -65,8 +65,8 @@ internal sealed class GatheredBackup : IDisposable
     {
         _store.SetLength(bytes);
         Dispose();
-        var (records, hints) = Check(_store.Name, mark);
-        var manifest = BackupManifest.Of(_part, mark, runtime, records, hints);
+        var contents = Check(_store.Name, mark);
+        var manifest = BackupManifest.Of(_part, mark, runtime, contents);
         manifest.Save(_part);
         Directory.CreateDirectory(Path.GetDirectoryName(_old)!);
         if (Directory.Exists(_whole)) Directory.Move(_whole, _old);
@@ -95,7 +95,7 @@ internal sealed class GatheredBackup : IDisposable
         }
     }
 
-    private (long Records, long Hints) Check(string store, BackupMark mark)
+    private BackupContents Check(string store, BackupMark mark)
     {
         string damage;
         try

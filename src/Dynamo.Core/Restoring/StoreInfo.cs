@@ -1,0 +1,34 @@
+namespace Dynamo.Core;
+
+/// <summary>The identity and refill state of a node's store, as recorded in its metadata entries.</summary>
+/// <remarks>
+/// Node names and the cluster id come from the configuration, so they survive the loss of a disk. The store id does
+/// not: it is generated at random for every empty store, which lets tools tell a wiped node from the one they knew.
+/// </remarks>
+/// <param name="Id">The store id as 16 hexadecimal digits, or null if the store has none yet.</param>
+/// <param name="IsRefilling">Whether the store started empty and may still lack data that other replicas hold.</param>
+public sealed record StoreInfo(string? Id, bool IsRefilling)
+{
+    /// <summary>The metadata entry that holds the id, followed by the number of the node's latest start.</summary>
+    internal const string IdCell = "identity";
+
+    /// <summary>Returns the state of a store.</summary>
+    public static StoreInfo Of(INodeStore store) => Of(store.Cell);
+
+    /// <summary>Returns the state of a store whose metadata entries are read through <paramref name="cell"/>.</summary>
+    public static StoreInfo Of(Func<string, ReadOnlyMemory<byte>?> cell)
+    {
+        var reader = new WireReader(cell(IdCell) is { } bytes ? bytes.Span : default);
+        var id = reader.Fixed64();
+        return new StoreInfo(reader.Failed ? null : $"{id:x16}", cell(Membership.UnfilledCell) is { Length: > 0 });
+    }
+
+    /// <summary>Returns the change that records a store id and the number of the node's latest start.</summary>
+    internal static StoreChange.PutCell Assign(ulong id, ulong incarnation)
+    {
+        var writer = new WireWriter();
+        writer.Fixed64(id);
+        writer.Fixed64(incarnation);
+        return new StoreChange.PutCell(IdCell, writer.ToArray());
+    }
+}
