@@ -11,7 +11,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void Every_metric_is_documented_and_every_documented_one_is_there()
     {
-        var documented = Rows("docs/reference/metrics.md", "## /metrics", "\0").Select(static cells => cells[1]).ToList();
+        var documented = Rows("docs/reference/metrics.md", "## Prometheus metrics", "\0").Select(static cells => cells[1]).ToList();
         Assert.True(documented.Count > 50, $"only {documented.Count} metrics were found in the document");
         Assert.Equal(node.MetricNames.Order(), documented.Select(static cell => cell.Trim('`')).Order());
     }
@@ -19,7 +19,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void The_document_has_each_metrics_type_and_labels()
     {
-        foreach (var cells in Rows("docs/reference/metrics.md", "## /metrics", "\0"))
+        foreach (var cells in Rows("docs/reference/metrics.md", "## Prometheus metrics", "\0"))
         {
             var name = cells[1].Trim('`');
             Assert.Contains($"# TYPE {name} {cells[2]}", node.Metrics);
@@ -35,7 +35,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void Every_stat_is_documented_and_every_documented_one_is_there()
     {
-        var documented = Rows("docs/reference/stats.md", "# /stats", "\0").SelectMany(static cells => Names(cells[1])).ToList();
+        var documented = Rows("docs/reference/stats.md", "# Riak-compatible statistics", "\0").SelectMany(static cells => Names(cells[1])).ToList();
         Assert.True(documented.Count > 90, $"only {documented.Count} stats were found in the document");
         Assert.Equal(node.Stats.Order(), documented.Order());
     }
@@ -43,7 +43,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     [Fact]
     public void Every_event_is_documented_and_every_documented_one_is_there()
     {
-        var documented = Rows("docs/reference/logs.md", "| event |", "\0").Select(static cells => Regex.Match(cells[1], "`([a-z_]+)`").Groups[1].Value);
+        var documented = Rows("docs/reference/logs.md", "| Event |", "\0").Select(static cells => Regex.Match(cells[1], "`([a-z_]+)`").Groups[1].Value);
         Assert.Equal(EventNames.All.Order(), documented.Order());
     }
 
