@@ -88,7 +88,7 @@ public sealed class DocumentedTests
         open.Node.Instead = static _ => throw new InvalidOperationException("planted");
         given.Add((await open.Ask("GET", Target)).Status);
 
-        var documented = Rows("| status |").SelectMany(static cells => cells[0].Split(", ")).Select(int.Parse).ToList();
+        var documented = Rows("| Status |").SelectMany(static cells => cells[0].Split(", ")).Select(int.Parse).ToList();
         // A slow client is refused after seconds, for which no test waits.
         Assert.Equal(given.Append(408).Order(), documented.Order());
     }
@@ -97,14 +97,14 @@ public sealed class DocumentedTests
     public async Task The_limits_in_the_document_are_those_that_a_server_has()
     {
         await using var service = await Service.Start();
-        var rows = Rows("| what | at most |").ToList();
+        var rows = Rows("| Item | Maximum |").ToList();
         Assert.Equal(11, rows.Count);
         foreach (var cells in rows)
         {
             var most = int.Parse(Regex.Match(cells[1], "[0-9,]+").Value, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
             var refused = int.Parse(cells[2]);
             // Kestrel reads headers line by line and counts what it has read a little differently.
-            var margin = cells[0] == "headers together" ? 100 : 0;
+            var margin = cells[0] == "Total header size" ? 100 : 0;
             foreach (var size in (int[])[most - margin, most + 1 + margin])
             {
                 var answer = await RawHttp.Send(service.Port, Request(cells[0], size));
@@ -121,41 +121,41 @@ public sealed class DocumentedTests
         var type = "text/plain";
         switch (what)
         {
-            case "bucket":
+            case "Bucket name":
                 target = $"/buckets/{Filler(size)}/keys/k";
                 break;
-            case "key":
+            case "Key":
                 target = $"/buckets/b/keys/{Filler(size)}";
                 break;
-            case var _ when what.StartsWith("value", StringComparison.Ordinal):
+            case var _ when what.StartsWith("Value", StringComparison.Ordinal):
                 body = Filler(size);
                 break;
-            case var _ when what.StartsWith("metadata entries", StringComparison.Ordinal):
+            case var _ when what.StartsWith("Metadata entries", StringComparison.Ordinal):
                 headers.AddRange(Enumerable.Range(2, size - 2).Select(static i => $"X-Riak-Meta-{i}: x"));
                 headers.AddRange(["Link: </buckets/b/keys/x>; riaktag=\"t\"", "X-Riak-Index-a_int: 1"]);
                 break;
-            case var _ when what.StartsWith("all metadata", StringComparison.Ordinal):
+            case var _ when what.StartsWith("Total metadata size", StringComparison.Ordinal):
                 headers.Add($"X-Riak-Meta-a: {Filler(size - 1)}");
                 break;
             case var _ when what.StartsWith("`Content-Type`", StringComparison.Ordinal):
                 type = $"a/{Filler(size - 2)}";
                 headers.Add($"Content-Encoding: {Filler(size)}");
                 break;
-            case "context":
+            case "Context":
                 return Contextual(size);
             case "`timeout`":
                 target = $"{Target}?timeout={size}";
                 break;
-            case "request line":
+            case "Request line":
                 // With the line break.
                 return $"GET /ping?{Filler(size - "GET /ping? HTTP/1.1\r\n".Length)} HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n";
-            case "headers together":
+            case "Total header size":
                 const string rest = "Host: h\r\nConnection: close\r\nX: \r\n\r\n";
                 return $"GET /ping HTTP/1.1\r\n{rest[..^4]}{Filler(size - rest.Length)}\r\n\r\n";
-            case "headers":
+            case "Number of headers":
                 return $"GET /ping HTTP/1.1\r\nHost: h\r\nConnection: close\r\n{string.Concat(Enumerable.Range(2, size - 2).Select(static i => $"X{i}: x\r\n"))}\r\n";
             default:
-                Assert.Fail($"Nobody has tried the limit of {what}.");
+                Assert.Fail($"No test request exists for the limit on {what}.");
                 break;
         }
 
