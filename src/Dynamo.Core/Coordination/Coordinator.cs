@@ -5,14 +5,14 @@ namespace Dynamo.Core;
 /// <summary>All requests that one node is coordinating: a table of small machines, one a request, and one deadline for all.</summary>
 /// <remarks>
 /// Single-threaded. Any number of requests share it; each ends in exactly one <see cref="Effect.Reply"/>. What a request
-/// does is decided by its kind (<see cref="RequestUnderWay"/>); here it is let in, found again, and answered.
+/// does is decided by its kind (<see cref="InFlightRequest"/>); here it is let in, found again, and answered.
 /// </remarks>
 public sealed class Coordinator : INodeMachine
 {
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
     private readonly CoordinatingNode _node;
-    private readonly Dictionary<RequestId, RequestUnderWay> _underWay = [];
+    private readonly Dictionary<RequestId, InFlightRequest> _inFlight = [];
     private readonly PriorityQueue<RequestId, Instant> _deadlines = new();
     private readonly RecentForwards _forwards = new();
     private readonly IncrementTickets _tickets;
@@ -43,7 +43,7 @@ public sealed class Coordinator : INodeMachine
     public ClusterView? View => _node.View;
 
     /// <summary>Requests under way, those included that are answered and still repair or hint.</summary>
-    public int InFlight => _underWay.Count;
+    public int InFlight => _inFlight.Count;
 
     /// <summary>Requests that nobody has been answered yet; listings, which may last for minutes, are not among them.</summary>
     public int Open { get; private set; }
@@ -80,8 +80,8 @@ public sealed class Coordinator : INodeMachine
         _node.Contexts = _theirs is { } theirs ? _own.TakingAlso(theirs) : _own;
         AwaitEarlier(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);
-        GoOnWithHeld(now, effects);
-        foreach (var request in _underWay.Values.ToArray())
+        StartHeld(now, effects);
+        foreach (var request in _inFlight.Values.ToArray())
         {
             request.OnView(view, now, effects);
             Advance(request, now, effects);
@@ -102,7 +102,7 @@ public sealed class Coordinator : INodeMachine
     }
 
     /// <summary>Whether a request for a key is under way, so that a record of it may be held in memory here; one for a data type is for all its rows.</summary>
-    public bool IsBusyWith(Key key) => _underWay.Values.Any(request => request is { Held: null, Key: { } own }
+    public bool IsBusyWith(Key key) => _inFlight.Values.Any(request => request is { Held: null, Key: { } own }
         && (key.Equals(own) || (key.IsData && key.IsRowOf(own))));
 
     /// <summary>Takes a message of another node's coordinator or of a replica.</summary>
@@ -154,26 +154,26 @@ public sealed class Coordinator : INodeMachine
     /// <summary>The node stops: whoever waits is answered, and told when a write may still take effect.</summary>
     public void Stop(Instant now, Effects effects)
     {
-        foreach (var request in _underWay.Values.Where(static r => !r.IsAnswered).OrderBy(static r => r.Origin.Id.Value).ToList())
+        foreach (var request in _inFlight.Values.Where(static r => !r.IsAnswered).OrderBy(static r => r.Origin.Id.Value).ToList())
             Answer(request, request.Abandon(), now, effects);
-        _underWay.Clear();
+        _inFlight.Clear();
     }
 
     /// <summary>Throws when a rule of a machine is broken.</summary>
     public void CheckInvariants()
     {
-        foreach (var request in _underWay.Values) request.CheckInvariants();
+        foreach (var request in _inFlight.Values) request.CheckInvariants();
     }
 
     private RequestId NextId() => new(++_nextId);
 
-    private RequestUnderWay? Find(RequestId id) => _underWay.GetValueOrDefault(id);
+    private InFlightRequest? Find(RequestId id) => _inFlight.GetValueOrDefault(id);
 
     // Puts a request forward after any input: answers it when its outcome is known, removes it when nothing is waited for, and
     // queues its next deadline.
-    private void Advance(RequestUnderWay request, Instant now, Effects effects)
+    private void Advance(InFlightRequest request, Instant now, Effects effects)
     {
-        var outcome = request.IsAnswered ? null : request.GoOn(now, effects);
+        var outcome = request.IsAnswered ? null : request.Advance(now, effects);
         if (request.TakeLag() is { } lag)
         {
             Admission.OnLag(lag, Open, now);
@@ -183,7 +183,7 @@ public sealed class Coordinator : INodeMachine
         if (outcome is not null) Answer(request, outcome, now, effects);
         if (request.IsFinished)
         {
-            _underWay.Remove(request.Origin.Id);
+            _inFlight.Remove(request.Origin.Id);
             ForgetDeadlines();
             if (request.IsEarlier && --_earlier == 0) ReportEnded(effects);
             return;
@@ -198,10 +198,10 @@ public sealed class Coordinator : INodeMachine
     // Nobody need be woken for a request that has ended: almost every one ends long before its deadline.
     private void ForgetDeadlines()
     {
-        while (_deadlines.TryPeek(out var first, out _) && !_underWay.ContainsKey(first)) _deadlines.Dequeue();
+        while (_deadlines.TryPeek(out var first, out _) && !_inFlight.ContainsKey(first)) _deadlines.Dequeue();
     }
 
-    private void Answer(RequestUnderWay request, Outcome outcome, Instant now, Effects effects)
+    private void Answer(InFlightRequest request, Outcome outcome, Instant now, Effects effects)
     {
         request.IsAnswered = true;
         if (request.IsOpen) Open--;
@@ -232,9 +232,9 @@ public sealed class Coordinator : INodeMachine
     {
         if (stamp <= _awaited) return;
         _awaited = stamp;
-        foreach (var request in _underWay.Values)
+        foreach (var request in _inFlight.Values)
         {
-            if (request.IsEarlier || request is ListingUnderWay or FindUnderWay || request.Held is not null) continue;
+            if (request.IsEarlier || request is InFlightListing or InFlightFind || request.Held is not null) continue;
             request.IsEarlier = true;
             _earlier++;
         }
@@ -256,7 +256,7 @@ public sealed class Coordinator : INodeMachine
     public int DoorLimit => HasRoom ? Admission.Limit : 0;
 
     // Those that are answered and still repair or hint take memory too.
-    private bool HasRoom => _underWay.Count < _settings.MaxRequestsInFlight;
+    private bool HasRoom => _inFlight.Count < _settings.MaxRequestsInFlight;
 
     private string AskingSentence => RingState.AskingSentence(_self);
 
@@ -279,7 +279,7 @@ public sealed class Coordinator : INodeMachine
             return;
         }
 
-        _underWay.Add(origin.Id, request);
+        _inFlight.Add(origin.Id, request);
         if (request.IsOpen = asked is not ListRequest) Open++;
         request.Limit(now, remaining);
         // By a ring that is no more it would find nothing, and write where nobody looks. Another node's it hands back at once.
@@ -292,30 +292,30 @@ public sealed class Coordinator : INodeMachine
     private bool IsAdmitted(ClientRequest asked, ReplyAddress from) =>
         HasRoom && (asked is ListRequest || Open < (from.IsOwnClient ? Admission.Limit : Admission.ForwardedLimit));
 
-    private RequestUnderWay KindOf(ClientRequest request, RequestOrigin origin) => request switch
+    private InFlightRequest KindOf(ClientRequest request, RequestOrigin origin) => request switch
     {
-        GetRequest get => new GetUnderWay(_node, origin, get),
-        OwnerReadRequest read => new OwnerReadUnderWay(_node, origin, read),
-        UpdateRequest update => new UpdateUnderWay(_node, origin, update),
-        PutRequest put => new PutUnderWay(_node, origin, "put", put),
-        DeleteRequest { Context.IsEmpty: true } delete => new DeleteUnderWay(_node, origin, delete),
+        GetRequest get => new InFlightGet(_node, origin, get),
+        OwnerReadRequest read => new InFlightOwnerRead(_node, origin, read),
+        UpdateRequest update => new InFlightUpdate(_node, origin, update),
+        PutRequest put => new InFlightPut(_node, origin, "put", put),
+        DeleteRequest { Context.IsEmpty: true } delete => new InFlightDelete(_node, origin, delete),
         DeleteRequest delete =>
-            new PutUnderWay(_node, origin, "delete", new PutRequest(delete.Key, delete.Context, null, delete.Options)),
+            new InFlightPut(_node, origin, "delete", new PutRequest(delete.Key, delete.Context, null, delete.Options)),
         IncrementRequest add =>
-            new PutUnderWay(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
-        MergeRequest merge => new MergeUnderWay(_node, origin, merge),
-        ListRequest list => new ListingUnderWay(_node, origin, list),
+            new InFlightPut(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
+        MergeRequest merge => new InFlightMerge(_node, origin, merge),
+        ListRequest list => new InFlightListing(_node, origin, list),
         // Its pages are told one by one before it gets here.
-        ReadListing read => new ListingUnderWay(_node, origin, new ListRequest(read.Bucket)),
-        FindRequest find => new FindUnderWay(_node, origin, find),
+        ReadListing read => new InFlightListing(_node, origin, new ListRequest(read.Bucket)),
+        FindRequest find => new InFlightFind(_node, origin, find),
         _ => throw new UnreachableException(),
     };
 
     // The ring to work by is known now.
-    private void GoOnWithHeld(Instant now, Effects effects)
+    private void StartHeld(Instant now, Effects effects)
     {
         if (View!.Rings is { IsAsking: true }) return;
-        foreach (var request in _underWay.Values.Where(static r => r.Held is not null).OrderBy(static r => r.Origin.Id.Value).ToList())
+        foreach (var request in _inFlight.Values.Where(static r => r.Held is not null).OrderBy(static r => r.Origin.Id.Value).ToList())
         {
             var asked = request.Release(now);
             if (Refuse(asked) is { } refusal)
@@ -369,7 +369,7 @@ public sealed class Coordinator : INodeMachine
             case RecentForwards.State.Ended:
                 effects.Send(from, new ForwardReply(forward.Id, ended!));
                 return;
-            case RecentForwards.State.UnderWay:
+            case RecentForwards.State.InFlight:
                 effects.Send(from, new ForwardAccepted(forward.Id));
                 return;
         }
@@ -399,7 +399,7 @@ public sealed class Coordinator : INodeMachine
     /// <summary>A listing's last page was read, and the next is wanted; nothing when it has ended.</summary>
     public void ReadOn(RequestId listing, Instant now, Effects effects)
     {
-        if (Find(listing) is not ListingUnderWay list) return;
+        if (Find(listing) is not InFlightListing list) return;
         list.OnRead(now, effects);
         Advance(list, now, effects);
     }
@@ -407,7 +407,7 @@ public sealed class Coordinator : INodeMachine
     /// <summary>Nobody reads a listing any more; nothing when it has ended.</summary>
     public void Leave(RequestId listing, Instant now, Effects effects)
     {
-        if (Find(listing) is not ListingUnderWay { IsAnswered: false } list) return;
+        if (Find(listing) is not InFlightListing { IsAnswered: false } list) return;
         // All that was asked for was given.
         Answer(list, new Listing(null, [], Last: true), now, effects);
         Advance(list, now, effects);
@@ -417,7 +417,7 @@ public sealed class Coordinator : INodeMachine
 
     /// <summary>A line for each request under way.</summary>
     public IEnumerable<string> Describe() =>
-        _underWay.OrderBy(static r => r.Key.Value).Select(static r => $"{r.Key} {r.Value.Describe()}");
+        _inFlight.OrderBy(static r => r.Key.Value).Select(static r => $"{r.Key} {r.Value.Describe()}");
 
     private static RequestId RequestOf(Message message) => message switch
     {

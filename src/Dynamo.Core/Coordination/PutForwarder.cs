@@ -1,13 +1,12 @@
 namespace Dynamo.Core;
 
-/// <summary>One put at a node that may not coordinate it: handed to the best coordinator, then to the next when that one is silent.</summary>
+/// <summary>The state machine that forwards a write to another coordinator, trying each candidate in turn.</summary>
 /// <remarks>
-/// When all candidates are silent this node coordinates in their place, as a fallback.
-/// A node that has said it accepts is waited for, since trying another could write twice; only when it is found
-/// unreachable is the next one tried, and then both writes may appear, as siblings of the same value.
-/// An increment that was written twice would count twice, so it is handed over only once a node has given a ticket
-/// for it (<see cref="ForwardIncrement"/>), and from then on nobody else is asked unless that node says that it could not
-/// begin: silence ends as a time-out that may take effect, never as an acknowledged double count.
+/// A candidate that has accepted a put is waited for, since trying another could write twice. The next one is tried
+/// only if it becomes unreachable, and then both writes may appear as siblings with the same value.
+/// A duplicate increment would count twice, so an increment is sent only to a node that has issued a ticket for it
+/// (<see cref="ForwardIncrement"/>). After that no other node is tried unless that node declines, and no response
+/// ends as a timeout that may take effect.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.5 and 6.4.
 /// </remarks>
 public sealed class PutForwarder
@@ -21,8 +20,7 @@ public sealed class PutForwarder
     private readonly long? _increment;
     private Instant _acceptDeadline;
     private NodeId _current;
-    private bool _accepted;
-    private bool _handedOver;
+    private ForwardState _state = ForwardState.Offered;
     private Overloaded? _overload;
     private int _answered;
 
@@ -49,17 +47,35 @@ public sealed class PutForwarder
         _acceptDeadline = Instant.Never;
     }
 
-    /// <summary>How the put ended; null while undecided.</summary>
+    private enum ForwardState
+    {
+        /// <summary>Waiting for the current candidate to accept the put, or to issue a ticket for the increment.</summary>
+        Offered,
+
+        /// <summary>The current candidate is coordinating the put.</summary>
+        Accepted,
+
+        /// <summary>The increment has been sent with the current candidate's ticket.</summary>
+        IncrementSent,
+
+        /// <summary>No candidate is left. One that timed out may still respond.</summary>
+        Exhausted,
+
+        /// <summary>Final: the write has an outcome.</summary>
+        Finished,
+    }
+
+    /// <summary>The outcome of the write, or null while it is undecided.</summary>
     public Outcome? Outcome { get; private set; }
 
-    /// <summary>Whether every candidate stayed silent or could not begin: whoever is left may coordinate now.</summary>
-    public bool IsExhausted { get; private set; }
+    /// <summary>Whether every candidate has timed out or declined, so that this node may coordinate as a fallback.</summary>
+    public bool IsExhausted => _state == ForwardState.Exhausted || (_state == ForwardState.Finished && _current.IsNone);
 
     /// <summary>Those asked so far.</summary>
     public List<NodeId> Asked { get; } = [];
 
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline => Outcome is not null ? Instant.Never : Instant.Min(_acceptDeadline, _deadline);
+    public Instant Deadline => _state == ForwardState.Finished ? Instant.Never : Instant.Min(_acceptDeadline, _deadline);
 
     /// <summary>Hands the put to the best candidate.</summary>
     public void Start(Instant now, Effects effects) => TryNext(now, effects);
@@ -67,16 +83,16 @@ public sealed class PutForwarder
     /// <summary>A node says that it coordinates the put.</summary>
     public void OnAccepted(NodeId from)
     {
-        if (from != _current) return;
-        _accepted = true;
+        if (_state != ForwardState.Offered || from != _current) return;
+        _state = ForwardState.Accepted;
         _acceptDeadline = Instant.Never;
     }
 
     /// <summary>A node lets the increment be handed to it; only the one asked last gets it, and only once.</summary>
     public void OnTicket(NodeId from, ulong ticket, Instant now, Effects effects)
     {
-        if (Outcome is not null || _increment is null || _handedOver || from != _current || now >= _deadline) return;
-        _handedOver = true;
+        if (_state != ForwardState.Offered || _increment is null || from != _current || now >= _deadline) return;
+        _state = ForwardState.IncrementSent;
         _acceptDeadline = Instant.Never;
         effects.Send(from, Increment(ticket, now));
     }
@@ -84,12 +100,12 @@ public sealed class PutForwarder
     /// <summary>A node says how the put ended; the first to say so, whoever it is, is believed.</summary>
     public void OnReply(NodeId from, Outcome outcome, Instant now, Effects effects)
     {
-        if (Outcome is not null) return;
+        if (_state == ForwardState.Finished) return;
         // A node that could not begin says so with nothing written, so the next one may be tried without harm. Said twice,
         // it is not the word of the one that is being tried now.
         if (outcome is not (NotReady or Overloaded))
         {
-            Outcome = outcome;
+            Finish(outcome);
         }
         else if (from == _current)
         {
@@ -102,37 +118,38 @@ public sealed class PutForwarder
     /// <summary>The view changed: an accepting node that has become unreachable is given up.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
-        if (Outcome is null && _accepted && !view.IsReachable(_current)) TryNext(now, effects);
+        if (_state == ForwardState.Accepted && !view.IsReachable(_current)) TryNext(now, effects);
     }
 
     /// <summary>Tells the time.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        if (Outcome is not null) return;
-        var may = _increment is null ? Asked.Count > 0 : _handedOver;
-        if (now >= _deadline) Outcome = new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: may);
+        if (_state == ForwardState.Finished) return;
+        var may = _increment is null ? Asked.Count > 0 : _state == ForwardState.IncrementSent;
+        if (now >= _deadline) Finish(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: may));
         else if (now >= _acceptDeadline) TryNext(now, effects);
     }
 
     private void TryNext(Instant now, Effects effects)
     {
-        _accepted = _handedOver = false;
         if (!_candidates.TryDequeue(out _current))
         {
-            // Whoever was asked last may still answer before the deadline.
             _acceptDeadline = Instant.Never;
-            IsExhausted = true;
-            // This node could write a hint for an owner that is there and has too much to do, which is more work for both.
-            if (_overload is not null && _answered == Asked.Count) Outcome = _overload;
+            _state = ForwardState.Exhausted;
+            // Writing a hint for an overloaded owner would add work for both nodes.
+            if (_overload is not null && _answered == Asked.Count) Finish(_overload);
             return;
         }
 
+        _state = ForwardState.Offered;
         Asked.Add(_current);
         _acceptDeadline = now + _acceptTimeout;
         effects.Observe(new Observation.Forwarded(_id, _current));
         effects.Send(
             _current, _increment is null ? new ForwardPut(_id, _request, _deadline - now) : Increment(ticket: 0, now));
     }
+
+    private void Finish(Outcome outcome) => (_state, Outcome) = (ForwardState.Finished, outcome);
 
     private ForwardIncrement Increment(ulong ticket, Instant now) =>
         new(_id, ticket, new IncrementRequest(_request.Key, _increment!.Value, _request.Options) { Update = _request.Value }, _deadline - now);
@@ -182,14 +199,14 @@ internal sealed class RecentForwards
     public enum State
     {
         New,
-        UnderWay,
+        InFlight,
         Ended,
     }
 
     /// <summary>Notes a forwarded put and says whether it was noted before.</summary>
     public State Seen(ReplyAddress address, out Outcome? outcome)
     {
-        if (_seen.TryGetValue(address, out outcome)) return outcome is null ? State.UnderWay : State.Ended;
+        if (_seen.TryGetValue(address, out outcome)) return outcome is null ? State.InFlight : State.Ended;
         if (_order.Count == Limit) _seen.Remove(_order.Dequeue());
         _seen.Add(address, null);
         _order.Enqueue(address);

@@ -1,9 +1,9 @@
 namespace Dynamo.Core;
 
-/// <summary>One put at a node that is no owner of its key: it asks an owner for the version's name, and after a silence the next.</summary>
+/// <summary>The state machine that requests a dot for a put from the key's owners, trying each in turn.</summary>
 /// <remarks>
-/// Nothing is written meanwhile, so nobody can write it twice: the first name is taken, and later ones are names of nothing.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: there an owner carries out what another node was asked.
+/// Nothing is written meanwhile, so the put cannot be written twice: the first dot is used and later ones are ignored.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper forwards the whole put to an owner.
 /// </remarks>
 public sealed class VersionAsking
 {
@@ -16,6 +16,7 @@ public sealed class VersionAsking
     private NodeId _current;
     private Overloaded? _overload;
     private int _answered;
+    private DotRequestState _state = DotRequestState.Requesting;
 
     /// <summary>A question that nobody has been asked yet.</summary>
     /// <param name="ask">The question.</param>
@@ -32,14 +33,29 @@ public sealed class VersionAsking
         _patience = patience;
     }
 
-    /// <summary>The answer; null while there is none.</summary>
+    private enum DotRequestState
+    {
+        /// <summary>Waiting for the current candidate.</summary>
+        Requesting,
+
+        /// <summary>No candidate is left. One that timed out may still respond.</summary>
+        Exhausted,
+
+        /// <summary>Final: an owner has issued the dot.</summary>
+        Issued,
+
+        /// <summary>Final: the put has failed without writing anything.</summary>
+        Failed,
+    }
+
+    /// <summary>The response with the dot, or null while there is none.</summary>
     public VersionReply? Version { get; private set; }
 
     /// <summary>How the put ends where nothing can be written; null otherwise.</summary>
     public Outcome? Outcome { get; private set; }
 
-    /// <summary>Whether everybody was asked in vain.</summary>
-    public bool IsExhausted { get; private set; }
+    /// <summary>Whether every candidate has timed out or declined.</summary>
+    public bool IsExhausted => _state == DotRequestState.Exhausted || (IsOver && _current.IsNone);
 
     /// <summary>Those asked so far.</summary>
     public List<NodeId> Asked { get; } = [];
@@ -47,7 +63,7 @@ public sealed class VersionAsking
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
     public Instant Deadline => IsOver ? Instant.Never : Instant.Min(_nextAt, _deadline);
 
-    private bool IsOver => Version is not null || Outcome is not null;
+    private bool IsOver => _state is DotRequestState.Issued or DotRequestState.Failed;
 
     /// <summary>Asks the best candidate.</summary>
     public void Start(Instant now, Effects effects) => AskNext(now, effects);
@@ -59,10 +75,10 @@ public sealed class VersionAsking
         switch (reply.Refusal)
         {
             case WriteRefusal.None:
-                Version = reply;
+                (_state, Version) = (DotRequestState.Issued, reply);
                 return;
             case WriteRefusal.TooManySiblings or WriteRefusal.TooLarge:
-                Outcome = new TooLarge(reply.Reason);
+                Fail(new TooLarge(reply.Reason));
                 return;
             case WriteRefusal.Overloaded:
                 _overload = new Overloaded(reply.Reason);
@@ -84,19 +100,19 @@ public sealed class VersionAsking
     public void OnTime(Instant now, Effects effects)
     {
         if (IsOver) return;
-        if (now >= _deadline) Outcome = new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: false);
+        if (now >= _deadline) Fail(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: false));
         else if (now >= _nextAt) AskNext(now, effects);
     }
+
+    private void Fail(Outcome outcome) => (_state, Outcome) = (DotRequestState.Failed, outcome);
 
     private void AskNext(Instant now, Effects effects)
     {
         if (!_candidates.TryDequeue(out _current))
         {
-            // This node could write a hint for an owner that is there and has too much to do, which is more work for both.
-            if (_overload is not null && _answered == Asked.Count) Outcome = _overload;
-            // Whoever was asked may still answer before the deadline.
-            _nextAt = Instant.Never;
-            IsExhausted = true;
+            (_state, _nextAt) = (DotRequestState.Exhausted, Instant.Never);
+            // Writing a hint for an overloaded owner would add work for both nodes.
+            if (_overload is not null && _answered == Asked.Count) Fail(_overload);
             return;
         }
 

@@ -2,14 +2,14 @@ namespace Dynamo.Core;
 
 /// <summary>One request that this node carries out, from its arrival until nothing is waited for. Each kind is a class of its own.</summary>
 /// <remarks>
-/// The coordinator gives it what comes in and then lets it <see cref="GoOn"/>, which tells the client's answer as soon as
+/// The coordinator gives it what comes in and then lets it <see cref="Advance"/>, which tells the client's answer as soon as
 /// there is one. It may stay in the table after that, to repair what is stale or to leave hints.
 /// </remarks>
 /// <param name="node">The node.</param>
 /// <param name="origin">Where the request comes from.</param>
 /// <param name="operation">What it is called in counters and traces.</param>
 /// <param name="timeout">How long it may take; the node's setting when null.</param>
-internal abstract class RequestUnderWay(CoordinatingNode node, RequestOrigin origin, string operation, TimeSpan? timeout)
+internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin origin, string operation, TimeSpan? timeout)
 {
     // A data type has many rows to read, so its replicas are taken for silent later.
     private const int RowsTimeoutFactor = 4;
@@ -21,7 +21,7 @@ internal abstract class RequestUnderWay(CoordinatingNode node, RequestOrigin ori
     /// <summary>Where it comes from.</summary>
     public RequestOrigin Origin => origin;
 
-    /// <inheritdoc cref="RequestUnderWay(CoordinatingNode, RequestOrigin, string, TimeSpan?)" path="/param[@name='operation']"/>
+    /// <inheritdoc cref="InFlightRequest(CoordinatingNode, RequestOrigin, string, TimeSpan?)" path="/param[@name='operation']"/>
     public string Operation => operation;
 
     /// <summary>What is to begin when the node knows the ring to work by; null once it has begun.</summary>
@@ -104,7 +104,7 @@ internal abstract class RequestUnderWay(CoordinatingNode node, RequestOrigin ori
 
     /// <summary>Takes the next stage after any input, as long as its client waits.</summary>
     /// <returns>What the client is told; null while that is open.</returns>
-    public abstract Outcome? GoOn(Instant now, Effects effects);
+    public abstract Outcome? Advance(Instant now, Effects effects);
 
     /// <summary>What the client is told when the node stops.</summary>
     public virtual Outcome Abandon() => new NotReady($"{node.Self} is stopping.");

@@ -1,8 +1,8 @@
 namespace Dynamo.Core;
 
 /// <summary>A get.</summary>
-internal sealed class GetUnderWay(CoordinatingNode node, RequestOrigin origin, GetRequest request)
-    : RequestUnderWay(node, origin, "get", request.Options.Timeout)
+internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, GetRequest request)
+    : InFlightRequest(node, origin, "get", request.Options.Timeout)
 {
     private GetCoordinator? _get;
 
@@ -34,7 +34,7 @@ internal sealed class GetUnderWay(CoordinatingNode node, RequestOrigin origin, G
 
     public override void OnView(ClusterView view, Instant now, Effects effects) => _get?.OnView(view, effects);
 
-    public override Outcome? GoOn(Instant now, Effects effects)
+    public override Outcome? Advance(Instant now, Effects effects)
     {
         if (_get?.Result is not { } read) return Refusal;
         if (request.Options.PlainContext) read = read with { Fastest = default };
@@ -48,8 +48,8 @@ internal sealed class GetUnderWay(CoordinatingNode node, RequestOrigin origin, G
 }
 
 /// <summary>A listing, which may last for minutes and holds nothing that anybody relies on.</summary>
-internal sealed class ListingUnderWay(CoordinatingNode node, RequestOrigin origin, ListRequest request)
-    : RequestUnderWay(node, origin, "list", request.Timeout)
+internal sealed class InFlightListing(CoordinatingNode node, RequestOrigin origin, ListRequest request)
+    : InFlightRequest(node, origin, "list", request.Timeout)
 {
     private ListCoordinator? _list;
 
@@ -73,7 +73,7 @@ internal sealed class ListingUnderWay(CoordinatingNode node, RequestOrigin origi
 
     public override void OnView(ClusterView view, Instant now, Effects effects) => _list?.OnView(view);
 
-    public override Outcome? GoOn(Instant now, Effects effects)
+    public override Outcome? Advance(Instant now, Effects effects)
     {
         if (_list is not { } list) return null;
         foreach (var page in list.TakePages()) effects.Reply(Origin.ReplyTo.Request, page);
@@ -82,8 +82,8 @@ internal sealed class ListingUnderWay(CoordinatingNode node, RequestOrigin origi
 }
 
 /// <summary>A search by an index field.</summary>
-internal sealed class FindUnderWay(CoordinatingNode node, RequestOrigin origin, FindRequest request)
-    : RequestUnderWay(node, origin, "find", request.Timeout)
+internal sealed class InFlightFind(CoordinatingNode node, RequestOrigin origin, FindRequest request)
+    : InFlightRequest(node, origin, "find", request.Timeout)
 {
     private IndexCoordinator? _search;
 
@@ -101,12 +101,12 @@ internal sealed class FindUnderWay(CoordinatingNode node, RequestOrigin origin, 
 
     public override void OnView(ClusterView view, Instant now, Effects effects) => _search?.OnView(view, now, effects);
 
-    public override Outcome? GoOn(Instant now, Effects effects) => _search?.Outcome;
+    public override Outcome? Advance(Instant now, Effects effects) => _search?.Outcome;
 }
 
 /// <summary>This node's part in a get that the client coordinates.</summary>
-internal sealed class OwnerReadUnderWay(CoordinatingNode node, RequestOrigin origin, OwnerReadRequest request)
-    : RequestUnderWay(node, origin, "owner_get", request.Options.Timeout)
+internal sealed class InFlightOwnerRead(CoordinatingNode node, RequestOrigin origin, OwnerReadRequest request)
+    : InFlightRequest(node, origin, "owner_get", request.Options.Timeout)
 {
     private OwnerReader? _read;
 
@@ -130,5 +130,5 @@ internal sealed class OwnerReadUnderWay(CoordinatingNode node, RequestOrigin ori
 
     public override void OnTime(Instant now, Effects effects) => _read?.OnTime(now);
 
-    public override Outcome? GoOn(Instant now, Effects effects) => Refusal ?? _read?.Outcome;
+    public override Outcome? Advance(Instant now, Effects effects) => Refusal ?? _read?.Outcome;
 }

@@ -1,0 +1,356 @@
+using static Dynamo.Core.WriteState;
+
+namespace Dynamo.Core;
+
+/// <summary>The state machine that decides which node issues a write's dot and which node coordinates it.</summary>
+/// <remarks>
+/// <code>
+///   NotStarted    -> Coordinating                    this node is an owner
+///   NotStarted    -> RequestingDot or Forwarding     it is not
+///   RequestingDot -> Coordinating                    an owner issued the dot, or none responded (as a fallback)
+///   Forwarding    -> Coordinating                    no candidate took the write (as a fallback)
+///   Coordinating  -> RequestingDot or Forwarding     the local replica declined
+/// </code>
+/// Requesting only the dot leaves one node in charge, so that one request creates one version. The whole write is
+/// forwarded only for increments, which an owner must apply, and for owners too old to issue dots on request.
+/// </remarks>
+internal abstract class InFlightWrite(
+    CoordinatingNode node, RequestOrigin origin, string operation, TimeSpan? timeout, long? delta = null)
+    : InFlightRequest(node, origin, operation, timeout)
+{
+    private WriteQuorum _quorum;
+    private bool _lastWriteWins;
+
+    // The CRDT update to write, or null for a plain value.
+    private DataUpdate? _update;
+
+    // What earlier states have left behind: the nodes that failed to coordinate, this node's own error if it is one
+    // of them, and whether one of the others may still apply a forwarded write.
+    private NodeId[] _failed = [];
+    private Outcome? _localError;
+    private bool _mayTakeEffectElsewhere;
+
+    public override int Bytes => Write?.Value?.Body.Length ?? (int)Math.Min(_update?.Bytes ?? 0, int.MaxValue);
+
+    public override RequestTally Tally
+    {
+        get
+        {
+            var (replicas, forwards) = State switch
+            {
+                RequestingDot(var request) => (0, request.Asked.Count),
+                Forwarding(var forwarder) => (0, forwarder.Asked.Count),
+                Coordinating(var put, var dotRequests) => (put.Asked, dotRequests),
+                _ => (0, 0),
+            };
+            foreach (var node in _failed)
+                if (node != Node.Self) forwards++;
+            return new RequestTally(_quorum.N, 0, _quorum.W, replicas, forwards);
+        }
+    }
+
+    protected WriteState State { get; private set; } = Initial;
+
+    /// <summary>The write, or null until it has been validated.</summary>
+    protected PutRequest? Write { get; private set; }
+
+    /// <summary>The record after the write; empty until then, and if another node coordinates.</summary>
+    protected Record WrittenRecord => State is Coordinating(var put, _) ? put.Result.Record : Record.Empty;
+
+    protected override bool IsAtRest => State is not Coordinating { Put.IsFinished: false };
+
+    protected override Instant NextDeadline => State switch
+    {
+        RequestingDot(var request) => request.Deadline,
+        Forwarding(var forwarder) => forwarder.Deadline,
+        Coordinating(var put, _) => put.Deadline,
+        _ => Instant.Never,
+    };
+
+    private bool HasFailedLocally => _failed.Contains(Node.Self);
+
+    public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        switch (State, message)
+        {
+            case (Coordinating(var put, _), CoordinateWriteReply reply):
+                put.OnCoordinated(reply, now, effects);
+                // The store's write queue counts towards the request's queueing delay.
+                if (reply.Copy != CopyState.Issued) Passed(now);
+                break;
+            case (Coordinating(var put, _), ReplicaPutReply reply):
+                put.OnReply(from, reply, effects);
+                break;
+            case (RequestingDot(var request), VersionReply reply):
+                request.OnReply(from, reply, now, effects);
+                break;
+            case (Forwarding(var forwarder), IncrementTicket ticket):
+                forwarder.OnTicket(from, ticket.Ticket, now, effects);
+                break;
+            case (Forwarding(var forwarder), ForwardAccepted):
+                forwarder.OnAccepted(from);
+                break;
+            case (Forwarding(var forwarder), ForwardReply reply):
+                forwarder.OnReply(from, reply.Outcome, now, effects);
+                break;
+        }
+    }
+
+    public override void OnTime(Instant now, Effects effects)
+    {
+        switch (State)
+        {
+            case RequestingDot(var request):
+                request.OnTime(now, effects);
+                break;
+            case Forwarding(var forwarder):
+                forwarder.OnTime(now, effects);
+                break;
+            case Coordinating(var put, _):
+                put.OnTime(now, effects);
+                break;
+        }
+    }
+
+    public override void OnView(ClusterView view, Instant now, Effects effects)
+    {
+        switch (State)
+        {
+            case RequestingDot(var request):
+                request.OnView(view, now, effects);
+                break;
+            case Forwarding(var forwarder):
+                forwarder.OnView(view, now, effects);
+                break;
+            case Coordinating(var put, _):
+                put.OnView(view);
+                break;
+        }
+    }
+
+    public override Outcome? Advance(Instant now, Effects effects)
+    {
+        while (Transition(now, effects) is { } next) State = next;
+        return State switch
+        {
+            Rejected(var error) => error,
+            RequestingDot(var request) => request.Outcome,
+            // This node declined and there was no other to ask.
+            Forwarding({ IsExhausted: true, Outcome: null, Asked.Count: 0 }) => _localError,
+            Forwarding(var forwarder) => forwarder.Outcome,
+            Coordinating({ Outcome: Stored } put, _) => Acknowledge(put, now),
+            Coordinating({ Outcome: Unavailable error }, _) when _mayTakeEffectElsewhere => error with { MayTakeEffect = true },
+            Coordinating(var put, _) => put.Outcome,
+            _ => null,
+        };
+    }
+
+    public override Outcome Abandon() => State is Coordinating or Forwarding
+        ? new Unavailable(QuorumKind.W, _quorum.W, 0, MayTakeEffect: true)
+        : base.Abandon();
+
+    public override string Describe() =>
+        State is Coordinating(var put, _) ? put.Describe() : $"{Operation} {State.GetType().Name}";
+
+    public override void CheckInvariants() => (State as Coordinating)?.Put.CheckInvariants();
+
+    /// <summary>Validates the write and leaves <see cref="NotStarted"/>.</summary>
+    protected void StartWrite(PutRequest write, Instant now, Effects effects, DataUpdate? update = null)
+    {
+        _update = update;
+        State = Route(write, now, effects);
+    }
+
+    /// <summary>Starts replicating a version that already has its dot.</summary>
+    protected void StartMerge(PutRequest write, Record version, Instant now, Effects effects)
+    {
+        var view = Node.View!;
+        var bucket = view.PropertiesOf(write.Key.Bucket);
+        (Write, _lastWriteWins) = (write, bucket.IsLastWriteWins);
+        _quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length, out _);
+        Passed(now);
+        var put = NewCoordinator(CausalContext.Empty, TargetsFor(view, _quorum), now);
+        put.Start(version, VersionVector.Empty, Record.Empty, now, effects);
+        State = new Coordinating(put);
+    }
+
+    // Returns the next state, or null if the current one has not ended.
+    private WriteState? Transition(Instant now, Effects effects)
+    {
+        switch (State)
+        {
+            // A forwarded write is returned to its sender instead, which tries the next candidate.
+            case Coordinating({ ShouldMoveOn: true } put, _) when Origin.ReplyTo.IsOwnClient && !HasFailedLocally:
+                _localError = put.Outcome;
+                _failed = [.. _failed, Node.Self];
+                return Route(Write!, now, effects);
+            case RequestingDot({ Version: { } version } request):
+                return Replicate(version, request.Asked.Count, now, effects);
+            case RequestingDot({ IsExhausted: true, Outcome: null } request) when !HasFailedLocally:
+                _failed = [.. _failed, .. request.Asked];
+                return Route(Write!, now, effects, isLastResort: true);
+            case Forwarding({ IsExhausted: true, Outcome: null } forwarder) when !HasFailedLocally:
+                // An unresponsive candidate may apply a put later. An increment is never left with one.
+                _mayTakeEffectElsewhere = delta is null;
+                _failed = [.. _failed, .. forwarder.Asked];
+                return Route(Write!, now, effects, isLastResort: true);
+            default:
+                return null;
+        }
+    }
+
+    // Chooses the node that issues the dot, among those that have not failed yet.
+    private WriteState Route(PutRequest write, Instant now, Effects effects, bool isLastResort = false)
+    {
+        var view = Node.View!;
+        if (DecodeContext(write, out var context) is { } invalid) return invalid;
+        var bucket = view.PropertiesOf(write.Key.Bucket);
+        if (delta is not null && bucket.IsLastWriteWins) return new Rejected(new BadRequest(IncrementRequest.NeedsSiblings));
+        var quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length, out var error);
+        if (error.Length > 0) return new Rejected(new BadRequest(error));
+
+        (Write, _quorum, _lastWriteWins) = (write, quorum, bucket.IsLastWriteWins);
+        var targets = TargetsFor(view, quorum);
+        if (HasFailedLocally || !(isLastResort || targets.IsCoordinator(Node.Self) || !Origin.ReplyTo.IsOwnClient))
+        {
+            List<NodeId> candidates = [.. targets.Coordinators().Where(other => !_failed.Contains(other))];
+            // Until the cluster's protocol level is known, a put is not forwarded, since it could be written twice.
+            var mustNotForward = delta is null && !view.KnowsLevel && DotIssuers(candidates).Count == 0;
+            if (HasFailedLocally || (candidates.Count > 0 && !mustNotForward))
+                return Delegate(context, targets, candidates, now, effects);
+        }
+
+        Queue(now);
+        var put = NewCoordinator(context, targets, now);
+        put.Start(effects);
+        return new Coordinating(put);
+    }
+
+    private WriteState Delegate(
+        CausalContext context, ReplicaTargets targets, List<NodeId> candidates, Instant now, Effects effects)
+    {
+        // Prefer the owner that responded first to the read that produced the context (section 5 of the paper),
+        // unless that read happened far from here.
+        var (view, write, fastest) = (Node.View!, Write!, context.FastestReplica);
+        if (targets.ReachablePrimaries > 0 && candidates.Count > 0 && view.WayTo(fastest) <= view.WayTo(candidates[0])
+            && candidates.Remove(fastest)) candidates.Insert(0, fastest);
+        Passed(now);
+        if (delta is null && DotIssuers(candidates) is { Count: > 0 } issuers)
+        {
+            var request = new VersionAsking(
+                DotRequest(context, targets.Partition), _quorum.W, issuers, Ends,
+                Node.Settings.ReplicaTimeout + targets.MorePatience);
+            request.Start(now, effects);
+            return new RequestingDot(request);
+        }
+
+        var forwarder = new PutForwarder(
+            Origin.Id, _update is null ? write : write with { Value = _update.ToValue() }, _quorum.W, candidates,
+            now, Ends - now, TimeoutFor(targets), delta);
+        forwarder.Start(now, effects);
+        return new Forwarding(forwarder);
+    }
+
+    private WriteState Replicate(VersionReply version, int dotRequests, Instant now, Effects effects)
+    {
+        if (DecodeContext(Write!, out var context) is { } invalid) return invalid;
+        var put = NewCoordinator(context, TargetsFor(Node.View!, _quorum), now);
+        if (version.Name is { } name)
+            put.Start(name.Of(context.Vector, Write!.Value), context.Vector.With(name.Claim), version.Record, now, effects);
+        else
+            put.Start(version.Record, VersionVector.Empty, Record.Empty, now, effects);
+        return new Coordinating(put, dotRequests);
+    }
+
+    private Rejected? DecodeContext(PutRequest write, out CausalContext context)
+    {
+        context = CausalContext.Empty;
+        return write.Context.IsEmpty || Node.Contexts.TryDecode(write.Key, write.Context.Span, out context, out var error)
+            ? null
+            : new Rejected(new BadContext(error));
+    }
+
+    private PutCoordinator NewCoordinator(CausalContext context, ReplicaTargets targets, Instant now)
+    {
+        var (view, write) = (Node.View!, Write!);
+        var bucket = view.PropertiesOf(write.Key.Bucket);
+        return new PutCoordinator(
+            Origin.Id, write, context, _quorum, _lastWriteWins, targets, Node.Self,
+            now, Ends - now, TimeoutFor(targets), delta, OtherGroup(bucket))
+        {
+            Ttl = Expiry.TtlOf(write, bucket),
+            Update = _update,
+            HearsNobody = view.HearsNobody,
+        };
+    }
+
+    // During an upgrade only some owners can issue dots on request.
+    private List<NodeId> DotIssuers(List<NodeId> candidates) => Node.View is { SpokenLevel: < VersionAsk.Level, Rings: var rings }
+        ? candidates.FindAll(other => rings?.NamesVersions.Contains(other) == true)
+        : candidates;
+
+    private VersionAsk DotRequest(CausalContext context, PartitionId partition) =>
+        new(Origin.Id, partition, Write!.Key, context.Vector, context.Timestamp)
+        {
+            Ttl = Expiry.TtlOf(Write, Node.View!.PropertiesOf(Write.Key.Bucket)),
+            Bytes = Bytes,
+            LastWriteWins = _lastWriteWins,
+            Shows = Write.Options.ReturnBody,
+            Update = _update?.ToValue(),
+        };
+
+    private TimeSpan TimeoutFor(ReplicaTargets targets) => Node.Settings.TimeoutFor(Bytes) + targets.MorePatience;
+
+    // During a membership change a write must meet its quorum on both rings.
+    private WriteGroup? OtherGroup(BucketProperties bucket)
+    {
+        if (Node.View!.Other is not { } other) return null;
+        var quorum = WriteQuorum.Resolve(bucket, Write!.Options, other.Ring.Nodes.Length, out _);
+        return new WriteGroup(TargetsFor(other, quorum), quorum);
+    }
+
+    // Nodes that failed to coordinate count as unreachable for this request, unless that leaves too few for the
+    // quorum: a node that timed out may only be busy.
+    private ReplicaTargets TargetsFor(ClusterView view, WriteQuorum quorum)
+    {
+        var partition = view.Ring.PartitionOf(Write!.Key);
+        var left = view.Without(_failed).TargetsOf(partition, quorum.N);
+        return _failed.Length == 0 || new WriteGroup(left, quorum).Refusal is null ? left : view.TargetsOf(partition, quorum.N);
+    }
+
+    private Stored Acknowledge(PutCoordinator put, Instant now)
+    {
+        var (record, written) = put.Result;
+        var returnsBody = Write!.Options.ReturnBody;
+        // An increment or CRDT update did not read the key, so it has no context to return.
+        if ((delta is not null && !returnsBody) || _update is not null) return new Stored(ReadOnlyMemory<byte>.Empty, []);
+        var context = new CausalContext(returnsBody ? record.Clock : written, Timestamp: record.LatestTimestamp);
+        return new Stored(Node.Contexts.Encode(Write.Key, context), returnsBody ? record.Visible(_lastWriteWins, now) : []);
+    }
+}
+
+/// <summary>A put, a delete with a context, or an increment.</summary>
+/// <param name="node">The coordinating node.</param>
+/// <param name="origin">The origin of the request.</param>
+/// <param name="operation">The operation's name in metrics and traces.</param>
+/// <param name="put">The write.</param>
+/// <param name="delta">The amount to add to a counter, or null for other writes.</param>
+internal sealed class InFlightPut(CoordinatingNode node, RequestOrigin origin, string operation, PutRequest put, long? delta = null)
+    : InFlightWrite(node, origin, operation, put.Options.Timeout, delta)
+{
+    public override Key Key => put.Key;
+
+    public override void Start(Instant now, Effects effects) => StartWrite(put, now, effects);
+}
+
+/// <summary>A write of versions that already have their dots, from a remote cluster or a migration.</summary>
+internal sealed class InFlightMerge(CoordinatingNode node, RequestOrigin origin, MergeRequest merge)
+    : InFlightWrite(node, origin, "merge", timeout: null)
+{
+    public override Key Key => merge.Key;
+
+    public override int Bytes => (int)merge.Record.BodyBytes;
+
+    public override void Start(Instant now, Effects effects) =>
+        StartMerge(new PutRequest(merge.Key, default, null, PutOptions.None), merge.Record, now, effects);
+}
