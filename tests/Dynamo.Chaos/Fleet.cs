@@ -209,22 +209,6 @@ internal sealed class Fleet : IDisposable
         }, $"{Bed.NameOf(node)} has not been compared with all other owners", cancel);
     }
 
-    /// <summary>How many peers a node reaches by the slower way alone; null when it does not answer.</summary>
-    public async Task<int?> Detours(int node)
-    {
-        const string metric = "dynamo_link_detours{";
-        try
-        {
-            var all = await _http.GetStringAsync(new Uri(_bed.Url(node) + "/metrics"));
-            return all.Split('\n').Where(static line => line.StartsWith(metric, StringComparison.Ordinal))
-                .Sum(static line => int.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
-        {
-            return null;
-        }
-    }
-
     /// <summary>A node's answer to a GET; null while there is none.</summary>
     public async Task<JsonElement?> Ask(int node, string path)
     {

@@ -84,7 +84,6 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
         using var stranger = ActorSystem.Create("stranger", Settings("none"));
         var address = ((ExtendedActorSystem)shop).Provider.DefaultAddress;
         Assert.Equal("127.0.0.1", address.Host);
-        Assert.False(shop.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.lanes", true), "JSON could come by lane.");
         var cart = stranger.ActorSelection($"{address}/user/cart");
         cart.Tell(new Order("bread", 2));
         Assert.Equal(new Order("milk", 1), await cart.Ask<Order>("what is in it?", Patience));

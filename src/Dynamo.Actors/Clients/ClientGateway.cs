@@ -24,7 +24,6 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly Dictionary<IActorRef, Batch> _batches = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
-    private readonly Lanes _lanes = Lanes.Of(Context.System);
     private readonly RemoteListings _listings;
     private readonly Action _flush;
     private ulong _transfers;
@@ -158,7 +157,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     {
         if (_writer.Length <= Chunks.MaxBytes)
         {
-            _lanes.Tell(client, new ClientReplies(_writer.ToArray()) { MayBePassed = hasPages }, Self);
+            client.Tell(new ClientReplies(_writer.ToArray()) { MayBePassed = hasPages }, Self);
             return;
         }
 

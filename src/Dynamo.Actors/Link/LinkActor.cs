@@ -39,8 +39,6 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     private readonly Effects _effects = new();
     private readonly Refusals _refusals;
     private readonly LinkTraffic _traffic;
-    private readonly Lanes _lanes = Lanes.Of(Context.System);
-    private readonly Detours _detours;
     private readonly Reception _reception;
     private readonly TimeSpan _reportEvery, _silence;
     private readonly string _address;
@@ -59,7 +57,6 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         _refusals = new Refusals(wiring, "dynamo.link");
         _traffic = wiring.Telemetry.Link;
         _book = new AddressBook(wiring, _system);
-        _detours = new Detours(wiring, _system);
         _reception = new Reception(wiring);
         _gate = wiring.Machines.Gate();
         _address = _system.Provider.DefaultAddress.ToString();
@@ -135,7 +132,6 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
                 _assembler.Expire(_wiring.Clock.Now);
                 if (_reception.MayGreet())
                     foreach (var peer in _peers.Values) Greet(peer, wantsReply: _reception.IsQuiet);
-                _detours.Check(_peers.Values);
                 if (_reception.Check())
                     foreach (var peer in _peers.Values) Disconnect(peer);
                 break;
@@ -195,9 +191,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         _writer.Written.CopyTo(bytes);
         messages.CopyTo(bytes.AsSpan(_writer.Length));
         if (bytes.Length <= Chunks.MaxBytes) Send(peer, new LinkFrame(bytes));
-        else if (bytes.Length > Lanes.MostLongBytes || !_lanes.TryTellLong(peer.Link, new LinkFrame(bytes), ActorRefs.NoSender))
-            SendChunks(peer, bytes.AsMemory(_head.Length));
-        else _traffic.CountFrame(peer.HoldsRequests);
+        else SendChunks(peer, bytes.AsMemory(_head.Length));
         return true;
     }
 
@@ -216,8 +210,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
 
     private void Send(Peer peer, object frame)
     {
-        if (frame is ILaneMessage light) _lanes.Tell(peer.Link, light, ActorRefs.NoSender);
-        else peer.Link.Tell(frame, ActorRefs.NoSender);
+        peer.Link.Tell(frame, ActorRefs.NoSender);
         _traffic.CountFrame(peer.HoldsRequests);
     }
 
@@ -226,8 +219,8 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
             _announced.Process, _announced.Island, _wiring.HttpUrl, wantsReply, Hears(peer), Whereabouts()).Write)),
         ActorRefs.NoSender);
 
-    // Greetings alone tell of the association: frames have lanes beside it.
-    private bool Hears(Peer peer) => _wiring.Clock.Now - peer.Greeted < HelloEvery * 2;
+    // A hello can wait behind large values, so any accepted message shows that the association works.
+    private bool Hears(Peer peer) => _wiring.Clock.Now - peer.LastHeard < HelloEvery * 2;
 
     private byte[] Headed(Action<WireWriter> body)
     {
@@ -266,7 +259,6 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
             return;
         }
 
-        peer.Greeted = _wiring.Clock.Now;
         if (!peer.IsMember) return;
         _reception.OnGreeting(peer.Node, hello.HearsYou);
         foreach (var (node, address) in hello.Whereabouts)
@@ -463,6 +455,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
                 break;
         }
 
+        peer.LastHeard = now;
         if (!peer.IsMember || now - peer.Reported < _reportEvery) return peer;
         peer.Reported = now;
         _wiring.RingActor.Tell(new Heard(peer.Node));

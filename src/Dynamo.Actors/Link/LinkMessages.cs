@@ -109,7 +109,7 @@ internal sealed record PeerHello(NodeId Node, string Address, Hello Hello) : INo
 internal sealed record Announce(string Process, string Island) : INoSerializationVerificationNeeded;
 
 /// <summary>A head and a frame of Core's wire codec: what travels between the links of two nodes.</summary>
-internal sealed record LinkFrame(ReadOnlyMemory<byte> Bytes) : ILaneMessage;
+internal sealed record LinkFrame(ReadOnlyMemory<byte> Bytes);
 
 /// <summary>A head and a chunk of a frame that is too large to travel at once.</summary>
 internal sealed record LinkChunk(ReadOnlyMemory<byte> Bytes);

@@ -138,9 +138,9 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
 ///   in answer:        "DYNL" | 2
 ///   then, each way:   length, 4 bytes, little-endian | kind, 1 byte | the message
 /// </code>
-/// The kind is what <see cref="ClientSerializer"/> calls the message. It begins as the greeting of a lane does (<see
-/// cref="LaneFormat"/>), and has its length: who knows lanes alone, or Akka's frames alone, closes the connection at
-/// once. The line's end makes an HTTP server answer, so that a wrong port can be named.
+/// The kind is what <see cref="ClientSerializer"/> calls the message. A server that does not support this
+/// handshake closes the connection at once (see <see cref="ConnectionSorter"/>). The line ending makes an HTTP server
+/// respond, so that a wrong port can be reported.
 /// </remarks>
 internal static class LineFormat
 {
@@ -156,7 +156,7 @@ internal static class LineFormat
     public static ReadOnlySpan<byte> Greeting => "DYNL\u0002\r\n"u8;
 
     /// <summary>What a node answers.</summary>
-    public static ReadOnlySpan<byte> Answer => Greeting[..LaneFormat.AnswerBytes];
+    public static ReadOnlySpan<byte> Answer => Greeting[..^2];
 
     /// <summary>
     /// What is behind a port, going by what it answered to the greeting; null when it is no port of a node, and nothing

@@ -163,8 +163,7 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
         private void Tell(ActorSystem system, IActorRef relay, object message)
         {
             if (_gateway.IsNobody()) _gateway = GatewayAt(system, addresses[0]);
-            if (message is ILaneMessage batch) Lanes.Of(system).Tell(_gateway, batch, relay);
-            else _gateway.Tell(message, relay);
+            _gateway.Tell(message, relay);
             if (message is not RingRequest) return;
             foreach (var other in addresses[1..]) GatewayAt(system, other).Tell(message, relay);
         }
@@ -188,8 +187,6 @@ internal sealed class ReleasedProvider : RemoteActorRefProvider
     // serializers it takes the last, so these are one.
     private const string Own = """
         dynamo-client.released-provider = on
-        # What comes by lane is read by no actor, and HomeJson would take it for the application's own.
-        akka.remote.dot-netty.tcp.lanes = off
         akka.actor.serializers {
           json = "Dynamo.Client.HomeJson, Dynamo.Client"
           proto = "Dynamo.Client.HomeJson, Dynamo.Client"

@@ -137,11 +137,13 @@ public static class ClientCodec
 /// travels as <see cref="ClientChunk"/>s.
 /// </remarks>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
+#pragma warning disable CS0618 // Released programs pass these two messages to Lanes.Tell.
 public sealed record ClientRequests(ReadOnlyMemory<byte> Bytes) : ILaneMessage;
 
 /// <summary>A batch of outcomes on its way back.</summary>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
 public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes) : ILaneMessage, IDeadLetterSuppression
+#pragma warning restore CS0618
 {
     /// <inheritdoc cref="ClientChunk.MayBePassed"/>
     public bool MayBePassed { get; init; }

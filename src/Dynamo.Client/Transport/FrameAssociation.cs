@@ -48,6 +48,15 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         static (listener, self) => ((FrameAssociation)self!).Begin(listener.Result),
         this, default, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
 
+    /// <summary>Like <see cref="Begin()"/>, but waits and reads on the calling thread; see <see cref="InboundStream"/>.</summary>
+    public void ReadOnThisThread()
+    {
+        var listener = ReadHandlerSource.Task;
+        Task.WaitAny(listener, _closed.Task);
+        if (listener.IsCompletedSuccessfully) Begin(listener.Result);
+        else Begin();
+    }
+
     /// <inheritdoc/>
     public override bool Write(ByteString payload) => _sender.Write(default, payload.Span);
 

@@ -11,29 +11,36 @@ using Dynamo.Platform;
 
 namespace Dynamo.Client;
 
-/// <summary>TCP for Akka.Remote that wakes one thread for a frame that comes and none for one that goes.</summary>
+/// <summary>An Akka.Remote TCP transport that wakes one thread per received frame and none per sent frame.</summary>
 /// <remarks>
-/// On the wire it is Akka's own transport (DotNetty's): frames with four bytes of length before them, so systems with either talk to each other.
-/// Akka's hands every frame from the thread that polls sockets to one of the pool, from there to an event loop and then to an
-/// actor's; and every frame that leaves to an event loop as well. Here a frame leaves on the thread that writes it, and where
-/// <c>akka.remote.use-dispatcher</c> names a dispatcher of <see cref="RequestThreads"/>, as <see cref="ClientProtocol.Hocon"/> does, the thread that has
-/// read one carries out what it asks for. It takes the place of Akka's, and reads the settings of that:
+/// It is wire-compatible with Akka's DotNetty transport: each frame has a four-byte length prefix. That transport hands
+/// a received frame from the socket event thread to a pool thread, an event loop and an actor's thread. Here a frame is
+/// sent by the thread that writes it, and each accepted association is read by a dedicated thread
+/// (<see cref="InboundStream"/>). If <c>akka.remote.use-dispatcher</c> names a dispatcher of
+/// <see cref="RequestThreads"/>, as <see cref="ClientProtocol.Hocon"/> does, that thread also runs the receiving actors.
 /// <code>
 /// akka.remote.dot-netty.tcp.transport-class = "Dynamo.Client.SocketTransport, Dynamo.Client"
 /// </code>
-/// These are hostname, port, public-hostname, public-port, dns-use-ipv6, connection-timeout, maximum-frame-size, send- and receive-buffer-size,
-/// write-buffer-high-water-mark, backlog, tcp-nodelay and tcp-keepalive, enable-ssl with what <see cref="TlsHandshake"/> reads, and one of its own, lanes (on), see <see cref="Lanes"/>.
+/// It reads these settings of that section: hostname, port, public-hostname, public-port, dns-use-ipv6,
+/// connection-timeout, maximum-frame-size, send-buffer-size, receive-buffer-size, write-buffer-high-water-mark, backlog,
+/// tcp-nodelay, tcp-keepalive, enable-ssl with the settings of <see cref="TlsHandshake"/>, and its own
+/// tcp-user-timeout. The obsolete setting lanes is accepted and ignored.
 /// </remarks>
 public sealed class SocketTransport : Transport
 {
     // Whoever starts, stops or is busy ends a connection now and then before TLS has begun; who speaks none ends each.
     private const int EndsThatTell = 20, MostEnding = 1024;
+
+    // Connections beyond this number are read asynchronously.
+    private const int MaxReaderThreads = 512;
+
+    // IPPROTO_TCP and TCP_USER_TIMEOUT on Linux.
+    private const int TcpLevel = 6, TcpUserTimeout = 18;
     private static readonly TimeSpan AcceptAgainAfter = TimeSpan.FromMilliseconds(10), CheckEvery = TimeSpan.FromSeconds(1);
     private readonly SocketTransportSettings _settings;
     private readonly ConcurrentDictionary<FrameAssociation, byte> _open = new();
-    private readonly ConcurrentDictionary<Socket, byte> _lanes = new();
+    private readonly ConcurrentDictionary<Socket, byte> _clients = new();
     private readonly ConcurrentDictionary<Address, int> _ending = new();
-    private readonly ConnectionSorter _sorter;
     private readonly Turnstile _turnstile;
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _dispatcher;
@@ -41,6 +48,7 @@ public sealed class SocketTransport : Transport
     private Address? _local;
     private Socket? _server;
     private Timer? _looking;
+    private int _readerThreads;
     private volatile bool _isShut;
 
     /// <summary>A transport of an actor system; Akka.Remote makes it.</summary>
@@ -54,7 +62,6 @@ public sealed class SocketTransport : Transport
         _dispatcher = system.Settings.Config.GetString("akka.remote.use-dispatcher", "");
         _settings = SocketTransportSettings.Read(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!));
         _turnstile = new Turnstile(system);
-        _sorter = new ConnectionSorter(this, _settings.ConnectTimeout, _settings.MostFrameBytes, Welcome, socket => _ = Serve(socket, new NetworkStream(socket)));
         MaximumPayloadBytes = _settings.MostFrameBytes;
         SchemeIdentifier = _settings.Tls is null ? "tcp" : "ssl.tcp";
     }
@@ -96,10 +103,13 @@ public sealed class SocketTransport : Transport
             var socket = await Connect(remoteAddress).ConfigureAwait(false);
             var local = AddressOf(_settings.Host, (IPEndPoint)socket.LocalEndPoint!, port: null);
             Prepare(socket);
+            SetUserTimeout(socket);
             Stream stream = _settings.Tls is { } tls
                 ? await tls.Call(socket, remoteAddress.Host, _settings.ConnectTimeout).ConfigureAwait(false) : new NetworkStream(socket, ownsSocket: true);
             _ending.TryRemove(remoteAddress, out _);
-            return Open(new FrameAssociation(this, stream, local, remoteAddress, hasCalled: true));
+            var association = Open(new FrameAssociation(this, stream, local, remoteAddress, hasCalled: true));
+            association.Begin();
+            return association;
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {
@@ -123,8 +133,7 @@ public sealed class SocketTransport : Transport
         _isShut = true;
         _server?.Dispose();
         _looking?.Dispose();
-        Lanes.Of(System).Close();
-        foreach (var (lane, _) in _lanes) lane.Dispose();
+        foreach (var (client, _) in _clients) client.Dispose();
         var closing = _open.Keys.Select(static association => association.Close()).ToArray();
         return Task.WhenAll(closing).ContinueWith(
             static all => all.IsCompletedSuccessfully, default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
@@ -140,39 +149,18 @@ public sealed class SocketTransport : Transport
 
     internal void Forget(FrameAssociation association) => _open.TryRemove(association, out _);
 
-    /// <summary>
-    /// Closes a lane's connection, or a client's, with the transport; false when that has been shut down, and then it is
-    /// closed.
-    /// </summary>
-    internal bool Keep(Socket lane)
-    {
-        lane.NoDelay = true;
-        LostPeer.Notice(lane);
-        _lanes.TryAdd(lane, 0);
-        if (_isShut) Forget(lane);
-        return !_isShut;
-    }
-
-    internal void Forget(Socket lane)
-    {
-        _lanes.TryRemove(lane, out _);
-        lane.Dispose();
-    }
-
-    /// <summary>The address that others know this system by, from <see cref="Listen"/> on.</summary>
-    internal Address OwnAddress => _local!.WithProtocol($"akka.{SchemeIdentifier}");
-
     /// <summary>The longest frame, in bytes, its length not counted.</summary>
     internal int MostFrameBytes => _settings.MostFrameBytes;
 
-    /// <summary>Bytes that may wait for another system before whoever writes must look for another way.</summary>
+    /// <summary>Bytes that may be queued for a peer before writes are rejected and Akka.Remote backs off.</summary>
     internal int MostPending => _settings.MostPending;
 
-    /// <summary>Starts a thread for a connection; tests do without.</summary>
-    internal Action<ThreadStart> StartThread { get; set; } = static run => new Thread(run) { IsBackground = true, Name = "dynamo-lane" }.Start();
+    /// <summary>Starts the reader thread of a connection; tests replace it.</summary>
+    internal Action<ThreadStart> StartThread { get; set; } =
+        static run => new Thread(run) { IsBackground = true, Name = "dynamo-remote-reader" }.Start();
 
     /// <summary>Connects to another system, at whichever of its host's addresses takes the connection.</summary>
-    internal async Task<Socket> Connect(Address remote)
+    private async Task<Socket> Connect(Address remote)
     {
         ObjectDisposedException.ThrowIf(_isShut, this);
         using var limit = new CancellationTokenSource(_settings.ConnectTimeout);
@@ -220,7 +208,6 @@ public sealed class SocketTransport : Transport
     {
         // Nobody can be told of a connection before.
         await _listener.Task.ConfigureAwait(false);
-        if (_settings.HasLanes) Lanes.Of(System).Open(this);
         for (var hasFailed = false; !_isShut;)
         {
             Socket? socket = null;
@@ -230,9 +217,7 @@ public sealed class SocketTransport : Transport
                 if (hasFailed) await Task.Delay(AcceptAgainAfter).ConfigureAwait(false);
                 hasFailed = false;
                 socket = await server.AcceptAsync().ConfigureAwait(false);
-                if (!_turnstile.Passes(socket, _local)) continue;
-                if (_settings.HasLanes) _sorter.Admit(socket);
-                else _ = Welcome(socket);
+                if (_turnstile.Passes(socket, _local) && !TryStartReader(socket)) _ = Admit(socket, reader: null);
             }
 #pragma warning disable CA1031 // Whoever stopped here would be reached by nobody any more, and not know it.
             catch (Exception fault)
@@ -245,40 +230,61 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    // A connection that Akka.Remote is to have, and what was read of it already.
-    private void Welcome(Socket socket, byte[] first)
+    private bool TryStartReader(Socket socket)
     {
+        var isStarted = false;
         try
         {
-            Prepare(socket);
-            Introduce(new NetworkStream(socket, ownsSocket: true), RemoteOf(socket), first);
+            if (Interlocked.Increment(ref _readerThreads) > MaxReaderThreads) return false;
+            StartThread(() =>
+            {
+                // Returns when an association has ended, or when a client's connection has become asynchronous.
+                _ = Admit(socket, Thread.CurrentThread);
+                Interlocked.Decrement(ref _readerThreads);
+            });
+            return isStarted = true;
         }
-        catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
+        catch (Exception fault) when (fault is OutOfMemoryException or ThreadStartException)
         {
-            socket.Dispose();
+            return false;
+        }
+        finally
+        {
+            if (!isStarted) Interlocked.Decrement(ref _readerThreads);
         }
     }
 
-    // Where there are no lanes: a client's connection, or one that Akka.Remote is to have.
-    private async Task Welcome(Socket socket)
+    private async Task Admit(Socket socket, Thread? reader)
     {
-        if (!_settings.HasClients && _settings.Tls is null)
-        {
-            Welcome(socket, []);
-            return;
-        }
-
         try
         {
             Prepare(socket);
-            var remote = RemoteOf(socket);
-            Stream stream = _settings.Tls is { } tls
-                ? await tls.Answer(socket, _settings.ConnectTimeout).ConfigureAwait(false) : new NetworkStream(socket, ownsSocket: true);
-            var first = _settings.HasClients ? await ConnectionSorter.FirstBytes(stream, _settings.ConnectTimeout).ConfigureAwait(false) : [];
-            if (LineFormat.Greeting.SequenceEqual(first)) await Serve(socket, stream).ConfigureAwait(false);
-            else Introduce(stream, remote, first);
+            var (remote, timeout) = (RemoteOf(socket), _settings.ConnectTimeout);
+            var inbound = new InboundStream(socket, reader);
+            Stream stream = _settings.Tls is { } tls ? await tls.Answer(inbound, timeout).ConfigureAwait(false) : inbound;
+            var first = _settings.HasClients
+                ? await ConnectionSorter.FirstBytes(stream, timeout).ConfigureAwait(false)
+                : [];
+            switch (ConnectionSorter.KindOf(first))
+            {
+                case ConnectionKind.Association:
+                    SetUserTimeout(socket);
+                    var association = Open(new FrameAssociation(this, stream, _local!, remote, hasCalled: false, first));
+                    (await _listener.Task.ConfigureAwait(false)).Notify(new InboundAssociation(association));
+                    if (inbound.IsOnReaderThread) association.ReadOnThisThread();
+                    else association.Begin();
+                    break;
+                case ConnectionKind.Client:
+                    // A node may have thousands of clients, too many for a thread each.
+                    inbound.ReleaseThread();
+                    await Serve(socket, stream).ConfigureAwait(false);
+                    break;
+                default:
+                    await stream.DisposeAsync().ConfigureAwait(false);
+                    break;
+            }
         }
-#pragma warning disable CA1031 // Whatever a stranger brings about here, it concerns this connection alone.
+#pragma warning disable CA1031 // Whatever an unknown peer causes here concerns this connection only.
         catch (Exception)
         {
             socket.Dispose();
@@ -290,21 +296,22 @@ public sealed class SocketTransport : Transport
     {
         try
         {
-            if (Keep(socket)) await ClientDoor.Of(System).Serve(socket, stream, Deliver).ConfigureAwait(false);
+            socket.NoDelay = true;
+            LostPeer.Notice(socket);
+            _clients.TryAdd(socket, 0);
+            if (!_isShut) await ClientDoor.Of(System).Serve(socket, stream, Deliver).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is IOException or SocketException or ObjectDisposedException)
         {
-            // It was over before it began.
+            // The client disconnected during the handshake.
         }
         finally
         {
-            Forget(socket);
+            _clients.TryRemove(socket, out _);
+            socket.Dispose();
             await stream.DisposeAsync().ConfigureAwait(false);
         }
     }
-
-    private void Introduce(Stream stream, Address remote, byte[] first) => _listener.Task.Result.Notify(
-        new InboundAssociation(Open(new FrameAssociation(this, stream, _local!, remote, hasCalled: false, first))));
 
     private Address RemoteOf(Socket socket) => AddressOf("", (IPEndPoint)socket.RemoteEndPoint!, port: null);
 
@@ -316,10 +323,17 @@ public sealed class SocketTransport : Transport
         if (_settings.ReceiveBuffer is { } receive) socket.ReceiveBufferSize = receive;
     }
 
+    // TCP doubles its retransmission interval during a partition. A new connection recovers sooner once it heals.
+    private void SetUserTimeout(Socket socket)
+    {
+        if (!OperatingSystem.IsLinux() || _settings.UserTimeout <= TimeSpan.Zero) return;
+        var milliseconds = (int)Math.Min(_settings.UserTimeout.TotalMilliseconds, int.MaxValue);
+        socket.SetRawSocketOption(TcpLevel, TcpUserTimeout, BitConverter.GetBytes(milliseconds));
+    }
+
     private FrameAssociation Open(FrameAssociation association)
     {
         _open.TryAdd(association, 0);
-        association.Begin();
         if (_isShut) _ = association.Close();
         return association;
     }

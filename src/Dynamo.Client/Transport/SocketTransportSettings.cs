@@ -52,8 +52,9 @@ internal sealed record SocketTransportSettings
     /// <summary>How connections are encrypted; null for plain text.</summary>
     public required TlsHandshake? Tls { get; init; }
 
-    /// <summary>Whether there are lanes, see <see cref="Lanes"/>; not with TLS, nor with <c>applied-adapters</c>, which they would go past.</summary>
-    public required bool HasLanes { get; init; }
+    /// <summary>The time that sent data may remain unacknowledged before Linux closes an association.</summary>
+    /// <remarks>Zero keeps the kernel's default.</remarks>
+    public required TimeSpan UserTimeout { get; init; }
 
     /// <summary>Whether clients may connect, see <see cref="ClientDoor"/>; not with <c>applied-adapters</c>, which they would go past.</summary>
     public required bool HasClients { get; init; }
@@ -101,7 +102,7 @@ internal sealed record SocketTransportSettings
             Backlog = config.GetInt("backlog", 4096),
             NoDelay = config.GetBoolean("tcp-nodelay", true),
             Tls = tls,
-            HasLanes = tls is null && config.GetBoolean("lanes", true) && !hasAdapters,
+            UserTimeout = config.GetTimeSpan("tcp-user-timeout", TimeSpan.Zero),
             HasClients = !hasAdapters,
             KeepAlive = config.GetBoolean("tcp-keepalive", true),
         };

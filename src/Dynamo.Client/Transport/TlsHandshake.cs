@@ -59,7 +59,7 @@ internal sealed class TlsHandshake
     {
         var own = _own.Now();
         return Shake(
-            socket, patience,
+            new NetworkStream(socket, ownsSocket: true), patience,
             (stream, cancel) => stream.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
@@ -74,11 +74,11 @@ internal sealed class TlsHandshake
 
     /// <summary>Encrypts a connection that has come.</summary>
     /// <inheritdoc cref="Call" path="/exception"/>
-    public Task<SslStream> Answer(Socket socket, TimeSpan patience)
+    public Task<SslStream> Answer(NetworkStream connection, TimeSpan patience)
     {
-        var own = _own.Now();
+        var (own, socket) = (_own.Now(), connection.Socket);
         return Shake(
-            socket, patience,
+            connection, patience,
             (stream, cancel) => stream.AuthenticateAsServerAsync(
                 new SslServerAuthenticationOptions
                 {
@@ -106,9 +106,10 @@ internal sealed class TlsHandshake
         };
     }
 
-    private static async Task<SslStream> Shake(Socket socket, TimeSpan patience, Func<SslStream, CancellationToken, Task> authenticate)
+    private static async Task<SslStream> Shake(
+        NetworkStream connection, TimeSpan patience, Func<SslStream, CancellationToken, Task> authenticate)
     {
-        var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
+        var stream = new SslStream(connection);
         try
         {
             using var limit = new CancellationTokenSource(patience);

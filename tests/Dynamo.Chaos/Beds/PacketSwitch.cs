@@ -1,7 +1,4 @@
-using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Numerics;
 using Dynamo.Core;
 
 namespace Dynamo.Chaos.Beds;
@@ -10,8 +7,7 @@ namespace Dynamo.Chaos.Beds;
 /// <param name="Loss">The share that is lost, 0..1; 1 cuts the direction.</param>
 /// <param name="Delay">How long the others take.</param>
 /// <param name="Jitter">Up to how much longer; packets may so overtake each other.</param>
-/// <param name="HasLanes">Whether packets pass that belong to lanes, the connections that nodes have beside Akka.Remote's.</param>
-internal sealed record Line(double Loss, TimeSpan Delay, TimeSpan Jitter, bool HasLanes = true)
+internal sealed record Line(double Loss, TimeSpan Delay, TimeSpan Jitter)
 {
     public static readonly Line Good = new(0, TimeSpan.Zero, TimeSpan.Zero);
     public static readonly Line Cut = Good with { Loss = 1 };
@@ -36,7 +32,6 @@ internal sealed class PacketSwitch : IDisposable
     private readonly Line[,] _lines;
     private readonly long[,] _bytes;
     private readonly List<Thread> _threads = [];
-    private readonly ConcurrentDictionary<(int From, int To, uint Ports), byte> _lanes = new();
     private volatile bool _closing;
     private long _carried, _lost;
 
@@ -58,9 +53,6 @@ internal sealed class PacketSwitch : IDisposable
 
     /// <summary>How many packets were carried and how many lost on purpose.</summary>
     public (long Carried, long Lost) Counts => (Interlocked.Read(ref _carried), Interlocked.Read(ref _lost));
-
-    /// <summary>How many lanes were seen, counted by direction.</summary>
-    public int Lanes => _lanes.Count;
 
     /// <summary>Bytes of the packets that were carried from one node to another, with their headers.</summary>
     public long Bytes(int from, int to) => Interlocked.Read(ref _bytes[from, to]);
@@ -120,7 +112,7 @@ internal sealed class PacketSwitch : IDisposable
         var to = packet[DestinationAt] - 1;
         if (to < 0 || to >= _files.Length) return;
         var line = Volatile.Read(ref _lines[from, to]);
-        if ((line.Loss > 0 && random.Chance(line.Loss)) || (IsOfLane(from, to, packet) && !line.HasLanes))
+        if (line.Loss > 0 && random.Chance(line.Loss))
         {
             Interlocked.Increment(ref _lost);
             return;
@@ -130,21 +122,5 @@ internal sealed class PacketSwitch : IDisposable
         Interlocked.Add(ref _bytes[from, to], packet.Length);
         var jitter = TimeSpan.FromMilliseconds(random.Below(1 + (int)line.Jitter.TotalMilliseconds));
         delayed.Enqueue((to, packet.ToArray()), Stopwatch.GetTimestamp() + (long)((line.Delay + jitter).TotalSeconds * Stopwatch.Frequency));
-    }
-
-    // A lane is a connection of TCP whose first words are its greeting; what comes back on it belongs to it as well.
-    private bool IsOfLane(int from, int to, ReadOnlySpan<byte> packet)
-    {
-        const int protocolAt = 9, tcp = 6, offsetAt = 12, word = 4;
-        var segment = packet[Math.Min(packet.Length, (packet[0] & 15) * word)..];
-        if (packet[protocolAt] != tcp || segment.Length < MinHeader) return false;
-        var ports = BinaryPrimitives.ReadUInt32BigEndian(segment);
-        if (segment[Math.Min(segment.Length, (segment[offsetAt] >> 4) * word)..].StartsWith("DYNL"u8))
-        {
-            _lanes[(from, to, ports)] = 0;
-            _lanes[(to, from, BitOperations.RotateLeft(ports, 16))] = 0;
-        }
-
-        return _lanes.ContainsKey((from, to, ports));
     }
 }

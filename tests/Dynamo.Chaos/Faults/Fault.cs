@@ -17,7 +17,6 @@ internal abstract class Fault
         new("one-way", "one node hears the others and is not heard", (fleet, random) => new CutFault(Some(fleet, random, 1), bothWays: false), Network: true),
         new("loss", "one packet in ten to or from two nodes is lost", (fleet, random) => new SlowFault(Some(fleet, random, 2), 0.1, 0, 0), Network: true),
         new("delay", "packets to or from two nodes take 40 to 80 ms", (fleet, random) => new SlowFault(Some(fleet, random, 2), 0, 40, 40), Network: true),
-        new("lanes", "the quick connections of two nodes are cut, and Akka.Remote's are not", (fleet, random) => new LanesFault(Some(fleet, random, 2)), Network: true),
         new("full-disk", "one node's disk is full", (fleet, random) => new FullDiskFault(Some(fleet, random, 1)[0]), Disk: true),
         new("link", "no packet passes between two linked clusters", static (fleet, _) => new CutFault(fleet.Clusters[1], bothWays: true), Network: true, Link: true, Times: 2),
         new("link-pause", "the link of two clusters is paused, and goes on", static (_, _) => new LinkPauseFault(), Link: true),

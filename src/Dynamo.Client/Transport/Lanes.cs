@@ -1,0 +1,51 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+
+namespace Dynamo.Client;
+
+/// <summary>An extension kept for compatibility. It sends every message through Akka.Remote.</summary>
+[Obsolete(Replacement)]
+[SuppressMessage("Performance", "CA1822", Justification = "The released members are instance members.")]
+public sealed class Lanes : IExtension
+{
+    /// <summary>The former size limit of <see cref="TryTellLong"/>, in bytes.</summary>
+    public const int MostLongBytes = (4 << 20) - (16 << 10);
+
+    internal const string Replacement = "All messages travel over Akka.Remote. Use IActorRef.Tell.";
+
+    /// <summary>Returns the extension of an actor system.</summary>
+    public static Lanes Of(ActorSystem system)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        return system.WithExtension<Lanes, LanesProvider>();
+    }
+
+    /// <summary>Sends a message with <see cref="ICanTell.Tell"/>.</summary>
+    public void Tell(IActorRef to, ILaneMessage message, IActorRef? sender)
+    {
+        ArgumentNullException.ThrowIfNull(to);
+        to.Tell(message, sender);
+    }
+
+    /// <summary>Sends nothing and returns false. The caller must split a message that exceeds the frame size.</summary>
+    public bool TryTellLong(IActorRef to, ILaneMessage message, IActorRef? sender)
+    {
+        ArgumentNullException.ThrowIfNull(to);
+        return false;
+    }
+
+    /// <summary>Returns false.</summary>
+    public bool LeadTo(Address address) => false;
+}
+
+/// <summary>The provider of the <see cref="Lanes"/> extension.</summary>
+[Obsolete(Lanes.Replacement)]
+public sealed class LanesProvider : ExtensionIdProvider<Lanes>
+{
+    /// <inheritdoc/>
+    public override Lanes CreateExtension(ExtendedActorSystem system) => new();
+}
+
+/// <summary>A marker for the messages that <see cref="Lanes"/> accepts. It has no effect on delivery.</summary>
+[Obsolete(Lanes.Replacement)]
+public interface ILaneMessage;
