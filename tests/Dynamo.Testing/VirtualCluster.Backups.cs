@@ -6,11 +6,12 @@ namespace Dynamo.Testing;
 // Copies of stores, by hand and as the runtimes take them.
 public sealed partial class VirtualCluster
 {
-    /// <summary>Everything a node's store holds of the records and leases, as a copy of its folder would.</summary>
+    /// <summary>Everything a node's store holds of the records, leases and refill state, as a copy of its folder would.</summary>
     public IReadOnlyList<StoreChange> Backup(NodeId node)
     {
         var changes = new List<StoreChange>();
         var store = _nodes[node].Store;
+        if (store.Cell(StoreInfo.RefillCell) is { } refill) changes.Add(new StoreChange.PutCell(StoreInfo.RefillCell, refill));
         foreach (var partition in store.Partitions())
         {
             if (store.Lease(partition) is { } lease) changes.Add(new StoreChange.PutLease(partition, lease));

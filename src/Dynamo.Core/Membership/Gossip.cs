@@ -323,7 +323,8 @@ public sealed class Gossip
     private readonly SortedDictionary<NodeId, (int First, int Last)> _gossips = [];
     private int _turn;
 
-    private bool HasSettings => Properties.ContainsKey(ClusterSettings.Bucket);
+    /// <summary>Whether the cluster's settings are known. A peer sends them after all bucket properties.</summary>
+    internal bool HasSettings => Properties.ContainsKey(ClusterSettings.Bucket);
 
     private bool IsFirstMember => _founding.Members.Any(member => member.Node == _self);
 
@@ -345,7 +346,9 @@ public sealed class Gossip
     {
         if (HasSettings)
         {
-            Tell([from], Enumerable.Range(0, PropertyParts.Count).SelectMany(_parts.BucketsOf), effects);
+            // The settings go last, because a wiped node starts serving as soon as it has them.
+            var buckets = Enumerable.Range(0, PropertyParts.Count).SelectMany(_parts.BucketsOf);
+            Tell([from], buckets.OrderBy(static bucket => bucket == ClusterSettings.Bucket), effects);
             return false;
         }
 

@@ -43,7 +43,8 @@ public sealed partial class Membership
         _isBehind = _level > _settings.FormatLevel;
         _spoken = _level;
         // Who lost its disk may have heard of the rings and died before anybody told it the level.
-        _knowsLevel = (_hasHeard && !_isUnfilled) || _level > 0 || _settings.FormatLevel == 0;
+        var beganEmpty = _isUnfilled && (_stay.IsNew || _store.Cell(UnfilledCell) is not null);
+        _knowsLevel = (_hasHeard && !beganEmpty) || _level > 0 || _settings.FormatLevel == 0;
     }
 
     private bool OnLevel(NodeId from, FormatLevel said, Effects effects)

@@ -55,7 +55,7 @@ public sealed partial class Membership
         _self = self;
         _store = store;
         _stay = new StoreStay(self, store);
-        _isUnfilled = store.Cell(UnfilledCell) is null ? _stay.IsNew : IsUnfilled(store);
+        _isUnfilled = IsUnfilled(store);
         _settings = settings;
         _random = new Prng(entropy);
         History = MembershipHistory.Of(founding);
@@ -387,7 +387,8 @@ public sealed partial class Membership
     //
     //   a new store     unfilled, written before anything else      an exchange with each other owner, or all gains held  ->  filled
     //
-    // A store that says nothing about it is one of an earlier version, and filled.
+    // A store without this entry counts as unfilled even if it has rows: an earlier release may have started it empty,
+    // or it is a restored backup. It is compared once, and the result is recorded.
 
     /// <summary>The name of the cell that says it.</summary>
     internal const string UnfilledCell = "unfilled";
@@ -396,8 +397,8 @@ public sealed partial class Membership
     private bool _isUnfilled, _hasLostFilling;
     private WriteId _fillingWrite;
 
-    /// <summary>Whether a store says so of itself.</summary>
-    internal static bool IsUnfilled(INodeStore store) => store.Cell(UnfilledCell) is { Length: > 0 };
+    /// <summary>Returns true unless the store records that it has been compared with the other owners.</summary>
+    internal static bool IsUnfilled(INodeStore store) => store.Cell(UnfilledCell) is not { Length: 0 };
 
     /// <summary>What the store of a new cluster's node may begin with where nobody can have anything yet: it lacks nothing.</summary>
     public static StoreChange.PutCell Filled => Filling(isUnfilled: false);

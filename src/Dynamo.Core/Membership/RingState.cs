@@ -36,6 +36,11 @@ public sealed record RingState(
     /// <summary>The same, with a reason beside the membership why the node takes no requests; "" is none, and the membership's goes before.</summary>
     internal RingState OrAbsent(string absence) => absence.Length == 0 || Absence.Length > 0 ? this : this with { Absence = absence };
 
+    /// <summary>Returns a state that holds requests while a refilling member lacks the bucket properties.</summary>
+    /// <remarks>With the default n_val it would read from nodes that are not owners, and refill the wrong replicas.</remarks>
+    internal RingState OrAwaitingProperties(bool hasProperties) =>
+        hasProperties || !IsUnfilled || Absence.Length > 0 ? this : this with { IsAsking = true };
+
     /// <summary>Whether this node remembers nothing and has heard nobody yet: its ring may long be another one, so requests wait.</summary>
     public bool IsAsking { get; init; }
 

@@ -67,7 +67,8 @@ internal sealed class RingKeeper : INodeMachine
         Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline), Instant.Min(_detector.Deadline, _gossip.Deadline)));
 
     // What the membership says of this node, else what the members do, else their clocks.
-    private RingState Rings => Membership.State.OrAbsent(Refusal).OrAbsent(_clocks.Verdict.Absence);
+    private RingState Rings =>
+        Membership.State.OrAbsent(Refusal).OrAbsent(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
 
     /// <inheritdoc/>
     public void Start(Instant now, Effects effects)

@@ -9,6 +9,9 @@ namespace Dynamo.Core;
 /// <param name="IsRefilling">Whether the store started empty and may still lack data that other replicas hold.</param>
 public sealed record StoreInfo(string? Id, bool IsRefilling)
 {
+    /// <summary>The name of the metadata entry that holds the refill state.</summary>
+    public const string RefillCell = Membership.UnfilledCell;
+
     /// <summary>The metadata entry that holds the id, followed by the number of the node's latest start.</summary>
     internal const string IdCell = "identity";
 
@@ -20,7 +23,7 @@ public sealed record StoreInfo(string? Id, bool IsRefilling)
     {
         var reader = new WireReader(cell(IdCell) is { } bytes ? bytes.Span : default);
         var id = reader.Fixed64();
-        return new StoreInfo(reader.Failed ? null : $"{id:x16}", cell(Membership.UnfilledCell) is { Length: > 0 });
+        return new StoreInfo(reader.Failed ? null : $"{id:x16}", cell(RefillCell) is { Length: > 0 });
     }
 
     /// <summary>Returns the change that records a store id and the number of the node's latest start.</summary>
