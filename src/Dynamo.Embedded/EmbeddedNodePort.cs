@@ -114,6 +114,7 @@ internal sealed class EmbeddedNodePort(
     {
         if (_node is not { View: { } view } node) return Down().Reason;
         var mark = await node.Ask((_, now) => BackupMark.Of(view, founding, now)).ConfigureAwait(false);
+        await BackupJob.Flush(node.Store).ConfigureAwait(false);
         return node.Backups.Begin(folder, bytesPerSecond ?? BackupJob.StandardRate, mark);
     }
 
@@ -121,8 +122,11 @@ internal sealed class EmbeddedNodePort(
     {
         if (_node is not { View: { } view } node) return (null, Down().Reason);
         var mark = await node.Ask((_, now) => BackupMark.Of(view, founding, now)).ConfigureAwait(false);
+        await BackupJob.Flush(node.Store).ConfigureAwait(false);
         return (node.Backups.OpenImage(mark, out var refusal), refusal);
     }
+
+    public bool IsRefilling => _node is { } node && StoreInfo.Of(node.Store).IsRefilling;
 
     public BackupProgress? LastBackup => _node?.Backups.Progress;
 

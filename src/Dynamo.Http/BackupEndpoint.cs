@@ -35,6 +35,7 @@ internal static class BackupEndpoint
                 return;
             }
 
+            if (!await RefillGuard.Admit(x).ConfigureAwait(false)) return;
             if (await x.Node.Backup(folder, rate).ConfigureAwait(false) is { Length: > 0 } refusal)
             {
                 await Answer.Text(x, 409, refusal).ConfigureAwait(false);
@@ -132,6 +133,7 @@ internal static class ImageEndpoint
             return;
         }
 
+        if (!await RefillGuard.Admit(x).ConfigureAwait(false)) return;
         var (image, refusal) = await x.Node.OpenImage().ConfigureAwait(false);
         if (image is null)
         {

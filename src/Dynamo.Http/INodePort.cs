@@ -68,6 +68,9 @@ public interface INodePort
     /// <summary>Opens the node's database, to be read for a backup elsewhere while the node runs; null, and one sentence, when it cannot be.</summary>
     Task<(IStoreImage? Image, string Refusal)> OpenImage() => Task.FromResult<(IStoreImage?, string)>((null, $"{Self} cannot be backed up here."));
 
+    /// <inheritdoc cref="StoreInfo.IsRefilling"/>
+    bool IsRefilling => false;
+
     /// <summary>How the last backup stands; null when none was asked for since the node's process started.</summary>
     BackupProgress? LastBackup => null;
 

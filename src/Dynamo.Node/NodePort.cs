@@ -72,12 +72,19 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
         return Task.FromResult(NodeStatus.Reason(view.Rings?.Absence ?? "", AskingOf(view), _node.Store.Error));
     }
 
-    public Task<string> Backup(string folder, long? bytesPerSecond) =>
-        Task.FromResult(backups.Begin(folder, bytesPerSecond ?? BackupJob.StandardRate, _node.MarkBackup()));
+    public async Task<string> Backup(string folder, long? bytesPerSecond)
+    {
+        await BackupJob.Flush(_node.Store).ConfigureAwait(false);
+        return backups.Begin(folder, bytesPerSecond ?? BackupJob.StandardRate, _node.MarkBackup());
+    }
 
-    public Task<(IStoreImage? Image, string Refusal)> OpenImage() =>
-        Task.FromResult((backups.OpenImage(_node.MarkBackup(), out var refusal), refusal));
+    public async Task<(IStoreImage? Image, string Refusal)> OpenImage()
+    {
+        await BackupJob.Flush(_node.Store).ConfigureAwait(false);
+        return (backups.OpenImage(_node.MarkBackup(), out var refusal), refusal);
+    }
 
+    public bool IsRefilling => StoreInfo.Of(_node.Store).IsRefilling;
     public BackupProgress? LastBackup => backups.Progress;
     public Task<RestoreProgress?> Restore() => Task.FromResult(_node.Restore);
 

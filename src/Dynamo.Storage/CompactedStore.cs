@@ -1,3 +1,5 @@
+using Dynamo.Platform;
+
 namespace Dynamo.Storage;
 
 /// <summary>Gives the disk back what deletes have left free in the store of a node that is stopped.</summary>
@@ -20,6 +22,7 @@ public static class CompactedStore
         try
         {
             File.Delete(draft);
+            PrivateFiles.TryCreateEmpty(draft);
             Copy(path, draft);
             var before = new FileInfo(path).Length;
             File.Move(draft, path, overwrite: true);

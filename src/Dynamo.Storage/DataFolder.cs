@@ -1,4 +1,5 @@
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -31,12 +32,10 @@ public static class DataFolder
         string[] wanted = [$"runtime={runtime}", $"node={node.Name}", $"cluster={clusterId}"];
         try
         {
-            Directory.CreateDirectory(path);
+            PrivateFiles.CreateDirectory(path);
             if (!File.Exists(marker))
             {
-                var draft = marker + ".new";
-                File.WriteAllLines(draft, wanted);
-                File.Move(draft, marker);
+                PrivateFiles.WriteAllText(marker, string.Join(Environment.NewLine, wanted) + Environment.NewLine);
                 return;
             }
 
@@ -46,6 +45,10 @@ public static class DataFolder
                 throw new StorageOpenException($"The data folder {path} belongs to another node: {owner}, and this one is {node}. Each has a folder of its own, for life.");
             if (cluster != clusterId)
                 throw new StorageOpenException($"The data folder {path} belongs to another cluster: {Difference(founding, cluster)}. Set what it was made with, or another folder.");
+
+            // Earlier versions created these files readable by everyone.
+            foreach (var name in (string[])[SqliteEngine.FileName, SqliteEngine.FileName + LogShim.Suffix])
+                PrivateFiles.TryRestrict(Path.Combine(path, name));
 
             string Found(string name) =>
                 Array.Find(found, line => line.StartsWith(name + "=", StringComparison.Ordinal))?[(name.Length + 1)..] ?? "not said";

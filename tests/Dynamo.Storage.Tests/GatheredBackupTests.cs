@@ -49,6 +49,8 @@ public sealed class GatheredBackupTests : IDisposable
     {
         using var backup = new GatheredBackup(_all.Path, Ann);
         backup.Write(0, database);
-        return backup.Finish(database.Length, Mark, "akka");
+        var manifest = backup.Finish(database.Length, Mark, "akka");
+        backup.Commit();
+        return manifest;
     }
 }

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Http;
+using Dynamo.Platform;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Backup;
@@ -11,7 +12,8 @@ namespace Dynamo.Cli.Backup;
 /// <summary>Brings a node's backup into a folder of this machine: what is there from the last time is not sent.</summary>
 /// <param name="folder">Where those of all nodes are gathered.</param>
 /// <param name="rate">The most that the node reads in a second, in bytes; null for what it does by itself.</param>
-internal sealed class Gathering(string folder, long? rate)
+/// <param name="force">Whether a node that is refilling is backed up anyway.</param>
+internal sealed class Gathering(string folder, long? rate, bool force)
 {
     private const string Path = "/admin/backup/image";
 
@@ -19,30 +21,33 @@ internal sealed class Gathering(string folder, long? rate)
     private static readonly Persistence Persistence = new(TimeSpan.FromMinutes(1), TimeSpan.FromDays(20));
     private static readonly TimeSpan Silence = TimeSpan.FromMinutes(2);
 
-    /// <summary>Brings it; goes on where it broke off, this time or an earlier one.</summary>
+    /// <summary>Returns whether a node name is safe to use as the name of a directory.</summary>
+    public static bool IsDirectoryName(string name) => NodeId.TryParse(name, out _) && name.Trim('.').Length > 0;
+
+    /// <summary>Downloads and stages the backup, resuming an interrupted download.</summary>
     /// <param name="node">The node, which has answered for its name.</param>
     /// <param name="name">Its name.</param>
     /// <param name="progress">Told the bytes that are there and those in all.</param>
     /// <param name="cancel">Ends it.</param>
     /// <exception cref="CommandFailure">The node does not answer, or cannot be backed up.</exception>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public async Task<GatheredNode> Run(NodeClient node, string name, Action<long, long> progress, CancellationToken cancel)
+    public async Task<StagedBackup> Run(NodeClient node, string name, Action<long, long> progress, CancellationToken cancel)
     {
-        if (!NodeId.TryParse(name, out var id) || name.Trim('.').Length == 0)
+        if (!IsDirectoryName(name))
             throw new CommandFailure(ExitCode.Failure, $"'{name}' can be no folder.");
         using (var known = await node.Ask(HttpMethod.Head, Path, "", cancel))
             if (known.StatusCode == HttpStatusCode.NotFound)
                 throw new CommandFailure(ExitCode.Failure, $"Its version can only be backed up on its own machine: 'dynamo backup {name} --to FOLDER'.");
         var sent = 0L;
-        return await Persistence.Try(token => Attempt(node, id, bytes => sent += bytes, () => sent, progress, token), cancel);
+        return await Persistence.Try(token => Attempt(node, new NodeId(name), bytes => sent += bytes, () => sent, progress, token), cancel);
     }
 
-    private async Task<GatheredNode> Attempt(
+    private async Task<StagedBackup> Attempt(
         NodeClient node, NodeId name, Action<long> came, Func<long> sent, Action<long, long> progress, CancellationToken cancel)
     {
         using var backup = OnDisk(() => new GatheredBackup(folder, name));
         var chunk = ImageForm.ChunkFor(backup.Bytes);
-        var path = rate is null ? Path : $"{Path}?rate={rate}";
+        var path = $"{Path}?force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
         using var answer = await node.Open(path, ImageForm.ContentType, OnDisk(() => Known(backup, chunk)), cancel);
         await using var frames = await answer.Content.ReadAsStreamAsync(cancel);
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -72,7 +77,7 @@ internal sealed class Gathering(string folder, long? rate)
                     break;
                 case ImageForm.End when image is { } whole && at >= whole.Bytes:
                     var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.Runtime));
-                    return new GatheredNode(name.Name, manifest.Files.Sum(static file => file.Bytes), sent(), manifest.Records, manifest.TakenAt);
+                    return new StagedBackup(name.Name, backup, manifest, sent());
                 default:
                     throw Nonsense(name);
             }
@@ -102,8 +107,8 @@ internal sealed class Gathering(string folder, long? rate)
             throw new CommandFailure(ExitCode.Failure, $"{folder} has {free >> 20} MiB free, and {more >> 20} MiB more are to come.");
     }
 
-    // What goes wrong on this machine is no reason to ask the node again.
-    private static T OnDisk<T>(Func<T> work)
+    /// <summary>Runs local file operations, turning their errors into failures that are not retried.</summary>
+    public static T OnDisk<T>(Func<T> work)
     {
         try
         {
@@ -115,7 +120,8 @@ internal sealed class Gathering(string folder, long? rate)
         }
     }
 
-    private static void OnDisk(Action work) => OnDisk(() =>
+    /// <inheritdoc cref="OnDisk{T}"/>
+    public static void OnDisk(Action work) => OnDisk(() =>
     {
         work();
         return true;
@@ -125,13 +131,18 @@ internal sealed class Gathering(string folder, long? rate)
         new(ExitCode.Failure, $"What {name} sends cannot be read: it may have a newer version.");
 }
 
-/// <summary>What has come of a node.</summary>
-/// <param name="Node">The node.</param>
-/// <param name="Bytes">The backup's length.</param>
-/// <param name="BytesSent">How many of them were new, and travelled.</param>
-/// <param name="Records">Records, tombstones included.</param>
-/// <param name="TakenAt">When the copy was begun, by the node's clock.</param>
-internal sealed record GatheredNode(string Node, long Bytes, long BytesSent, long Records, DateTime TakenAt);
+/// <summary>The result of backing up one node.</summary>
+/// <param name="Node">The name of the node.</param>
+/// <param name="Bytes">The size of the backup.</param>
+/// <param name="BytesSent">The number of bytes that had changed and were transferred.</param>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="TakenAt">When the copy started, by the node's clock.</param>
+/// <param name="StoreId">The id of the node's store.</param>
+/// <param name="Refilling">Whether the node was still refilling.</param>
+/// <param name="PreviousKeptIn">Where the previous backup was moved to; null if it was overwritten or absent.</param>
+internal sealed record GatheredNode(
+    string Node, long Bytes, long BytesSent, long Records, DateTime TakenAt, string? StoreId, bool Refilling,
+    string? PreviousKeptIn);
 
 /// <summary>Whose backups a folder gathers: the file <c>cluster.json</c> in it.</summary>
 /// <param name="Name">The cluster's name.</param>
@@ -143,16 +154,9 @@ internal sealed record GatheredCluster(string Name, string Id, IReadOnlyList<str
 
     private static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower, WriteIndented = true };
 
-    /// <summary>Makes a folder that of a cluster, which nobody else's may be.</summary>
-    /// <exception cref="CommandFailure">It is another's.</exception>
-    public static void Claim(string folder, ClusterAnswer cluster)
-    {
-        if (Read(folder) is { } other && other.Id != cluster.Id)
-            throw new CommandFailure(ExitCode.Usage, $"{folder} has the backups of another cluster, {other.Name}. Each has a folder of its own.");
-        Directory.CreateDirectory(folder);
-        var document = new GatheredCluster(cluster.Name, cluster.Id, [.. cluster.Members.Select(static member => member.Name)]);
-        File.WriteAllText(Path.Combine(folder, FileName), JsonSerializer.Serialize(document, Json) + "\n");
-    }
+    /// <summary>Writes the file into a backup directory.</summary>
+    public void Write(string folder) =>
+        PrivateFiles.WriteAllText(Path.Combine(folder, FileName), JsonSerializer.Serialize(this, Json) + "\n");
 
     /// <summary>Whose backups a folder gathers; null when it gathers none.</summary>
     /// <exception cref="CommandFailure">The file cannot be read.</exception>

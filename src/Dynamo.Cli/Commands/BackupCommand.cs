@@ -11,36 +11,53 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo backup</c>.</summary>
 internal static class BackupCommand
 {
-    private const string Summary = "Backs up all nodes into a folder here, or one into a folder of its machine, while they run.";
+    private const string Summary = "Back up every node to a local directory, or one node to a directory on its own host.";
 
     private const string Lesson = """
-        With --all the backups of all nodes are gathered on this machine, one after the other. The next time only what is new
-        travels. Each node's is whole at any moment: the last one stays until the next is there.
+        Backups are taken while the nodes serve requests. Take them regularly, and after each membership change.
 
-        With a node's name its data is copied into a folder on the node's machine, which is empty or missing. The backup is
-        complete when manifest.json is there.
+        With --all, the nodes are backed up one at a time to a directory on this host. Later runs transfer only what has
+        changed, and a node's previous backup stays in place until the new one is complete. If it is the backup of a
+        different store, for example of a disk that was replaced, it is moved to dynamo-backup.kept instead of deleted.
 
-        Back up all nodes regularly, and again after each change of the ring.
+        With a node name, the node writes its backup to an empty or missing directory on its own host. The backup is
+        complete when manifest.json exists.
+
+        Without --force, the command does not back up a node that is still refilling, and with --all it changes nothing
+        if no member still has the store id of its previous backup, because the cluster may have lost its data.
 
         Examples:
           dynamo backup --all --to /var/backups/shop
-          dynamo backup node1 --to /mnt/backup/node1 --rate 16     at most 16 MiB a second
+          dynamo backup node1 --to /mnt/backup/node1 --rate 16     read at most 16 MiB per second
 
         Exit codes:
           0  the backup is complete
-          1  it failed; the sentence says why
-          3  a node did not answer; the others' are there
+          1  the backup failed or was refused
+          3  a node did not respond; its previous backup is unchanged
         """;
 
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
 
     public static Command Create(Session session)
     {
-        var name = new Argument<string?>("NODE") { Description = "The node.", Arity = ArgumentArity.ZeroOrOne };
-        var all = new Option<bool>("--all") { Description = "All nodes, into a folder of this machine." };
-        var to = new Option<string>("--to") { Description = "The folder; with NODE an absolute path on the node's machine.", Required = true, HelpName = "FOLDER" };
-        var rate = new Option<int?>("--rate") { Description = "The most that a node reads in a second, in MiB; 64 by default.", HelpName = "MIB" };
-        var command = new TaughtCommand("backup", Summary, Lesson) { name, all, to, rate };
+        var name = new Argument<string?>("NODE") { Description = "The node to back up.", Arity = ArgumentArity.ZeroOrOne };
+        var all = new Option<bool>("--all") { Description = "Back up every node to a directory on this host." };
+        var to = new Option<string>("--to")
+        {
+            Description = "The target directory. With NODE, an absolute path on that node's host.",
+            Required = true,
+            HelpName = "DIRECTORY",
+        };
+        var rate = new Option<int?>("--rate")
+        {
+            Description = "Limit each node's read rate, in MiB per second. The default is 64.",
+            HelpName = "MIB",
+        };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Back up even if a node is refilling or no member has its recorded store id.",
+        };
+        var command = new TaughtCommand("backup", Summary, Lesson) { name, all, to, rate, force };
         command.Validators.Add(result =>
         {
             if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Name a node, or say --all.");
@@ -49,14 +66,21 @@ internal static class BackupCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterAnswer>("/admin/cluster", cancel);
-            if (parse.GetValue(all)) return await Gather(session, parse, node, cluster, Path.GetFullPath(Files.Tidy(parse.GetValue(to)!)), parse.GetValue(rate), cancel);
+            if (parse.GetValue(all))
+            {
+                var folder = Path.GetFullPath(Files.Tidy(parse.GetValue(to)!));
+                return await Gather(
+                    session, parse, node, cluster, folder, parse.GetValue(rate), parse.GetValue(force), cancel);
+            }
+
             var wanted = parse.GetValue(name)!;
             var member = cluster.Members.FirstOrDefault(m => m.Name == wanted)
                 ?? throw new CommandFailure(ExitCode.Usage, $"There is no node {wanted} in the cluster.");
             using var client = (await new Members(node, cluster.Self, cluster.Id, session.Access(parse)).Reach(wanted, member.Url, null, cancel)).Client;
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
             if (parse.GetValue(rate) is { } most) body["rate"] = (long)most << 20;
-            var answer = await client.Json(HttpMethod.Post, "/admin/backup", body, cancel);
+            var path = parse.GetValue(force) ? "/admin/backup?force=true" : "/admin/backup";
+            var answer = await client.Json(HttpMethod.Post, path, body, cancel);
             answer = session.Terminal.IsInteractive && !session.WantsJson(parse)
                 ? await session.Terminal.Pretty.Progress().StartAsync(bars => Follow(client, answer, bars.AddTask(Markup.Escape(wanted)), cancel))
                 : await Follow(client, answer, null, cancel);
@@ -70,26 +94,31 @@ internal static class BackupCommand
         return command;
     }
 
-    // One after the other, so that never all nodes read their disks for it.
+    // One node at a time, so that the backup never loads every disk at once.
     private static async Task<int> Gather(
-        Session session, ParseResult parse, NodeClient node, ClusterAnswer cluster, string folder, int? rate, CancellationToken cancel)
+        Session session, ParseResult parse, NodeClient node, ClusterAnswer cluster, string folder, int? rate,
+        bool force, CancellationToken cancel)
     {
-        GatheredCluster.Claim(folder, cluster);
+        var rotation = Gathering.OnDisk(() => new BackupRotation(folder, cluster, force));
         var members = new Members(node, cluster.Self, cluster.Id, session.Access(parse));
-        var gathering = new Gathering(folder, (long?)rate << 20);
+        var gathering = new Gathering(folder, (long?)rate << 20, force);
         var (terminal, code) = (session.Terminal, ExitCode.Success);
         foreach (var member in cluster.Members)
         {
             try
             {
                 using var client = (await members.Reach(member.Name, member.Url, null, cancel)).Client;
-                var gathered = terminal.IsInteractive && !session.WantsJson(parse)
+                var staged = terminal.IsInteractive && !session.WantsJson(parse)
                     ? await terminal.Pretty.Progress().StartAsync(bars => Show(bars.AddTask(Markup.Escape(member.Name))))
                     : await gathering.Run(client, member.Name, static (_, _) => { }, cancel);
-                if (session.WantsJson(parse)) terminal.Json(gathered);
-                else terminal.Text.WriteLine($"{gathered.Node}: {gathered.Records} records, {Size(gathered.Bytes)}, of which {Size(gathered.BytesSent)} came now.");
+                foreach (var gathered in Gathering.OnDisk(() => rotation.Add(staged)))
+                {
+                    if (session.WantsJson(parse)) terminal.Json(gathered);
+                    else Print(terminal.Text, gathered);
+                }
 
-                Task<GatheredNode> Show(ProgressTask bar) => gathering.Run(client, member.Name, (done, all) => (bar.MaxValue, bar.Value) = (Math.Max(1, all), done), cancel);
+                Task<StagedBackup> Show(ProgressTask bar) => gathering.Run(
+                    client, member.Name, (done, all) => (bar.MaxValue, bar.Value) = (Math.Max(1, all), done), cancel);
             }
             catch (CommandFailure failure)
             {
@@ -98,7 +127,16 @@ internal static class BackupCommand
             }
         }
 
+        Gathering.OnDisk(rotation.Finish);
         return code;
+    }
+
+    private static void Print(TextWriter text, GatheredNode gathered)
+    {
+        text.WriteLine(
+            $"{gathered.Node}: {gathered.Records} records, {Size(gathered.Bytes)}, {Size(gathered.BytesSent)} transferred.");
+        if (gathered.Refilling) text.WriteLine("  The node was still refilling, so this backup may lack data.");
+        if (gathered.PreviousKeptIn is { } kept) text.WriteLine($"  The previous backup was kept as {kept}.");
     }
 
     private static string Size(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1048576.0:0.0} MiB");
@@ -121,32 +159,32 @@ internal static class BackupCommand
 /// <summary><c>dynamo restore</c>.</summary>
 internal static class RestoreCommand
 {
-    private const string Summary = "Puts a backup into the data folder of a node that is stopped.";
+    private const string Summary = "Restore a backup into the data directory of a stopped node.";
 
     private const string Lesson = """
-        For a node that has lost its disk: restore into its new, empty data folder, then start it. The other nodes fill it, and it
-        takes from the backup what only it had. Nothing that was deleted comes back. All members must be up until that is over;
-        GET /admin/backup of the node shows how far it is.
+        To restore one node that has lost its disk, restore into an empty data directory and start the node. It refills
+        from the other replicas and recovers from the backup the writes that only it held. Deleted keys stay deleted.
+        Every member must be up until the restore has finished; GET /admin/backup on the node reports its progress.
 
-        --whole-cluster is for the day on which all nodes are gone. What was written after the backups is lost, and what was
-        deleted after them is there again. Never use it for one node of a cluster that lives. A cluster that was linked with
-        another one is refilled by that: it is restored only with --force.
+        Use --whole-cluster only when every node is restored. Writes made after the backups are lost, and keys deleted
+        after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
+        should be refilled from that one, so restoring it requires --force.
 
         Examples:
           dynamo restore --from /var/backups/shop/node1 --data /var/lib/dynamo
           dynamo restore --from /mnt/backup/node1 --data ./data/node1 --whole-cluster
 
         Exit codes:
-          0  the folder is ready: start the node
-          1  the backup is damaged, or the folder belongs to another node or is not empty
+          0  the directory is ready; start the node
+          1  the backup is damaged, or the directory is not empty or belongs to another node
         """;
 
     public static Command Create(Session session)
     {
-        var from = new Option<DirectoryInfo>("--from") { Description = "The backup's folder.", Required = true, HelpName = "FOLDER" };
-        var data = new Option<DirectoryInfo>("--data") { Description = "The node's data folder.", Required = true, HelpName = "FOLDER" };
-        var whole = new Option<bool>("--whole-cluster") { Description = "Every node of the cluster is restored; the backups are all there is." };
-        var force = new Option<bool>("--force") { Description = "With --whole-cluster: although the cluster was linked with another one." };
+        var from = new Option<DirectoryInfo>("--from") { Description = "The backup of one node.", Required = true, HelpName = "DIRECTORY" };
+        var data = new Option<DirectoryInfo>("--data") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
+        var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
+        var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
         var command = new TaughtCommand("restore", Summary, Lesson, asksNodes: false) { from, data, whole, force };
         command.SetAction((parse, _) =>
         {
@@ -174,26 +212,26 @@ internal static class RestoreCommand
 /// <summary><c>dynamo compact</c>.</summary>
 internal static class CompactCommand
 {
-    private const string Summary = "Gives the disk back what deletes have left free in the store of a node that is stopped.";
+    private const string Summary = "Reclaim the disk space that deletes have freed in the store of a stopped node.";
 
     private const string Lesson = """
-        A node uses the room of deleted keys again, and its store.db never gets shorter by itself. After a large delete: stop the
-        node, compact its folder as the user that it runs as, and start it. The other nodes keep what it misses meanwhile.
+        A node reuses the space of deleted keys, but store.db never shrinks. After a large delete, stop the node, run this
+        command as the node's user, and start the node. The other nodes keep hints for the writes it misses.
 
-        It writes store.db anew, which takes as much room beside the old one as there is data. Where the disk has less, start the
-        node over an empty folder instead: the others fill it (docs/operations/backup-restore.md).
+        The command rewrites store.db, so it needs as much free space as the live data takes. If the disk has less, start
+        the node with an empty data directory and let it refill (docs/operations/backup-restore.md).
 
         Examples:
           dynamo compact --data /var/lib/dynamo
 
         Exit codes:
-          0  done
-          1  the node runs, there is no room, or the folder cannot be used; nothing has changed
+          0  the store was compacted
+          1  the node is running, the disk is too full, or the directory cannot be used; nothing has changed
         """;
 
     public static Command Create(Session session)
     {
-        var data = new Option<DirectoryInfo>("--data") { Description = "The node's data folder.", Required = true, HelpName = "FOLDER" };
+        var data = new Option<DirectoryInfo>("--data") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
         var command = new TaughtCommand("compact", Summary, Lesson, asksNodes: false) { data };
         command.SetAction((parse, _) =>
         {

@@ -1,5 +1,6 @@
 using Dynamo.Core;
 using Dynamo.Embedded;
+using Dynamo.Platform;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
 
@@ -75,7 +76,7 @@ internal sealed class EventFile
     {
         try
         {
-            _log = new AppendedLog(Path.Combine(Directory.CreateDirectory(folder).FullName, "dynamo.log"));
+            _log = new AppendedLog(Path.Combine(PrivateFiles.CreateDirectory(folder), "dynamo.log"));
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -19,7 +19,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
         _name = launch.Name;
         _say = say;
-        var folder = Directory.CreateDirectory(launch.Options.Folder(launch.Index)).FullName;
+        var folder = PrivateFiles.CreateDirectory(launch.Options.Folder(launch.Index));
         _log = new AppendedLog(Path.Combine(folder, "node.log"));
         var start = new ProcessStartInfo(launch.Executable, launch.Arguments)
         {
@@ -228,7 +228,7 @@ internal sealed class AppendedLog
     public AppendedLog(string path)
     {
         _path = path;
-        File.AppendAllText(path, "");
+        PrivateFiles.AppendAllText(path, "");
     }
 
     /// <summary>Adds a line; what a full disk does not take is lost.</summary>
@@ -236,7 +236,7 @@ internal sealed class AppendedLog
     {
         try
         {
-            lock (_lock) File.AppendAllText(_path, line + Environment.NewLine);
+            lock (_lock) PrivateFiles.AppendAllText(_path, line + Environment.NewLine);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Cli.Up;
 
@@ -130,8 +131,9 @@ internal static class UpFolder
     {
         try
         {
-            Directory.CreateDirectory(options.Data);
-            if (!options.InMemory) File.WriteAllText(Path.Combine(options.Data, FileName), $"http={options.Http}\nengine={options.Engine}\n");
+            PrivateFiles.CreateDirectory(options.Data);
+            if (!options.InMemory)
+                PrivateFiles.WriteAllText(Path.Combine(options.Data, FileName), $"http={options.Http}\nengine={options.Engine}\n");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

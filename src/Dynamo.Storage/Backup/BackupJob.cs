@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Dynamo.Core;
+using Dynamo.Platform;
 using SQLitePCL;
 
 namespace Dynamo.Storage;
@@ -37,6 +38,15 @@ public sealed class BackupJob : IDisposable
 
     /// <summary>Ends when the backup that runs, if any, has ended.</summary>
     public Task WhenOver => _running;
+
+    /// <summary>Waits until a store has committed or failed the writes handed to it so far.</summary>
+    /// <remarks>A backup reads the database file, which lacks the writes that are still queued.</remarks>
+    public static Task Flush(IStorageEngine store)
+    {
+        var flushed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        store.Enqueue([], _ => flushed.SetResult());
+        return flushed.Task;
+    }
 
     /// <summary>Begins a backup: "" or a sentence that says why not.</summary>
     /// <param name="target">A folder that does not exist or is empty, on this machine; an absolute path.</param>
@@ -165,9 +175,9 @@ internal sealed class BackupDraft(string target)
     /// <summary>Makes the folder, and removes what an earlier draft has left in it.</summary>
     public void Begin()
     {
-        Directory.CreateDirectory(target);
+        PrivateFiles.CreateDirectory(target);
         Clear();
-        Directory.CreateDirectory(Folder);
+        PrivateFiles.CreateDirectory(Folder);
     }
 
     /// <summary>Puts the files in their place.</summary>

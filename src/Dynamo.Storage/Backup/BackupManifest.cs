@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -42,6 +43,9 @@ public sealed record BackupManifest
     /// <summary>Whether the node was still refilling, so that the backup may lack data.</summary>
     public bool Refilling { get; init; }
 
+    /// <summary>When the store was last restored with its whole cluster, in UTC; null if it never was.</summary>
+    public DateTime? RestoredAt { get; init; }
+
     /// <summary>When the copy was begun, by the node's clock, UTC.</summary>
     public required DateTime TakenAt { get; init; }
 
@@ -66,7 +70,7 @@ public sealed record BackupManifest
         Node = mark.Node.Name, Runtime = runtime, Cluster = mark.ClusterId, Ring = $"{mark.Ring:x16}",
         TakenAt = DateTime.UnixEpoch.AddTicks(mark.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
         Records = contents.Records, Hints = contents.Hints, LinkedWith = mark.LinkedWith,
-        StoreId = contents.Store.Id, Refilling = contents.Store.IsRefilling,
+        StoreId = contents.Store.Id, Refilling = contents.Store.IsRefilling, RestoredAt = contents.RestoredAt,
         Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
     };
 
@@ -80,9 +84,23 @@ public sealed record BackupManifest
     /// <summary>Writes it into a folder.</summary>
     public void Save(string folder)
     {
-        using var file = File.Create(Path.Combine(folder, FileName));
+        using var file = PrivateFiles.Open(Path.Combine(folder, FileName), FileMode.Create);
         JsonSerializer.Serialize(file, this, Json);
         file.Flush(flushToDisk: true);
+    }
+
+    /// <summary>Reads a manifest without checking the files; returns null if it is missing or malformed.</summary>
+    internal static BackupManifest? TryRead(string folder)
+    {
+        var path = Path.Combine(folder, FileName);
+        try
+        {
+            return File.Exists(path) ? JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Reads the manifest of a folder and checks every file against it.</summary>
@@ -118,7 +136,7 @@ public sealed record BackupManifest
 }
 
 /// <summary>The record and hint counts of a backup, and the state of the store it was copied from.</summary>
-internal sealed record BackupContents(long Records, long Hints, StoreInfo Store);
+internal sealed record BackupContents(long Records, long Hints, StoreInfo Store, DateTime? RestoredAt);
 
 /// <summary>Makes a copied store into a backup, and a backup into a store again.</summary>
 internal static class BackupStore
@@ -126,20 +144,20 @@ internal static class BackupStore
     // Far above what the node can have given out since: stamps name hints for good.
     private const int OpeningsSkipped = 1000;
 
+    // A restored store keeps its id but goes back in time, so its next backup must not overwrite a later one.
+    private const string RestoredCell = "restored-at";
+
     /// <summary>Marks a copy: it bears no lease, so no dot is ever drawn from it again; returns how many records and hints it holds.</summary>
     public static BackupContents Finish(string path, BackupMark mark)
     {
         using var copy = Open(path);
-        var cell = mark.ToBytes().ToArray();
-        using (var put = new Statement(copy.Handle, "INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)"))
-        {
-            put.Bind(1, BackupMark.Cell).Bind(2, Rows.SumOfCell(BackupMark.Cell, cell)).Bind(3, cell);
-            put.Step();
-        }
-
+        PutCell(copy, BackupMark.Cell, mark.ToBytes().ToArray());
         copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpeningsSkipped}; PRAGMA journal_mode = DELETE");
+        var restored = new WireReader(Cell(copy, RestoredCell).GetValueOrDefault().Span);
+        var restoredAt = DateTime.UnixEpoch.AddTicks(restored.Signed());
         return new BackupContents(
-            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), InfoOf(copy));
+            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), InfoOf(copy),
+            restored.Failed ? null : restoredAt);
     }
 
     /// <summary>Returns the store id of a backup, or null if it has none or cannot be read.</summary>
@@ -172,15 +190,30 @@ internal static class BackupStore
     public static void MakeStore(string path)
     {
         using var copy = Open(path);
-        copy.Execute($"DELETE FROM cell WHERE name = '{BackupMark.Cell}'; PRAGMA journal_mode = DELETE");
+        var now = new WireWriter();
+        now.Signed((DateTime.UtcNow - DateTime.UnixEpoch).Ticks);
+        PutCell(copy, RestoredCell, now.ToArray());
+        // The other nodes' backups may be newer. Without its refill state the node compares with them first.
+        copy.Execute(
+            $"DELETE FROM cell WHERE name IN ('{BackupMark.Cell}', '{StoreInfo.RefillCell}'); "
+            + "PRAGMA journal_mode = DELETE");
     }
 
-    private static StoreInfo InfoOf(Connection store) => StoreInfo.Of(name =>
+    private static StoreInfo InfoOf(Connection store) => StoreInfo.Of(name => Cell(store, name));
+
+    private static ReadOnlyMemory<byte>? Cell(Connection store, string name)
     {
         using var cell = new Statement(store.Handle, "SELECT bytes FROM cell WHERE name = ?1");
         cell.Bind(1, name);
         return cell.Step() ? cell.Bytes(0).ToArray() : default(ReadOnlyMemory<byte>?);
-    });
+    }
+
+    private static void PutCell(Connection store, string name, byte[] bytes)
+    {
+        using var put = new Statement(store.Handle, "INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
+        put.Bind(1, name).Bind(2, Rows.SumOfCell(name, bytes)).Bind(3, bytes);
+        put.Step();
+    }
 
     private static Connection Open(string path) =>
         new(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false);

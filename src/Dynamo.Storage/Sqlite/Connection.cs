@@ -1,3 +1,4 @@
+using Dynamo.Platform;
 using SQLitePCL;
 
 namespace Dynamo.Storage;
@@ -20,6 +21,7 @@ internal class Connection : IDisposable
         // NOMUTEX: the owner sees to it that one thread uses the connection, so SQLite need not lock each call.
         var flags = raw.SQLITE_OPEN_NOMUTEX
             | (readOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE);
+        if (!readOnly) PrivateFiles.TryCreateEmpty(path);
         var code = raw.sqlite3_open_v2(path, out var handle, flags, Vfs);
         Handle = handle;
         try
@@ -237,7 +239,7 @@ internal sealed class FolderLock : IDisposable
     {
         try
         {
-            Directory.CreateDirectory(folder);
+            PrivateFiles.CreateDirectory(folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -248,7 +250,7 @@ internal sealed class FolderLock : IDisposable
         try
         {
             // The bytes are for a person who wonders; what locks is that the file is not shared.
-            var file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 1);
+            var file = PrivateFiles.Open(path, FileMode.OpenOrCreate);
             file.SetLength(0);
             file.Write(System.Text.Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n"));
             file.Flush();

@@ -1,0 +1,133 @@
+using System.Globalization;
+using Dynamo.Cli.Http;
+using Dynamo.Platform;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Backup;
+
+/// <summary>Decides, for one run of <c>dynamo backup --all</c>, what happens to the previous backups.</summary>
+/// <remarks>
+/// A backup is overwritten only by a later state of the same store; any other is moved to
+/// <c>dynamo-backup.kept/TIME</c>. Nothing in the directory changes until one member has shown the store id that is
+/// recorded for it, because a wiped cluster has the same name and id as the one that was backed up. The ids are taken
+/// from the downloaded databases, so the check also covers nodes of earlier versions and a wipe during the run.
+/// </remarks>
+internal sealed class BackupRotation
+{
+    private const string KeptName = "dynamo-backup.kept";
+    private readonly string _folder;
+    private readonly GatheredCluster _before, _after;
+    private readonly Dictionary<string, string> _recordedIds = [];
+    private readonly List<StagedBackup> _staged = [];
+    private readonly bool _force;
+    private bool _isSameCluster, _hasWrittenMembers;
+    private string? _kept;
+
+    /// <summary>Reads the store ids that a backup directory records, creating the directory if necessary.</summary>
+    /// <exception cref="CommandFailure">The directory holds the backups of another cluster.</exception>
+    public BackupRotation(string folder, ClusterAnswer cluster, bool force)
+    {
+        (_folder, _force) = (folder, force);
+        _after = new GatheredCluster(cluster.Name, cluster.Id, [.. cluster.Members.Select(static m => m.Name)]);
+        _before = GatheredCluster.Read(folder) ?? _after;
+        if (_before.Id != cluster.Id)
+            throw new CommandFailure(
+                ExitCode.Usage,
+                $"{folder} has the backups of another cluster, {_before.Name}. Each has a folder of its own.");
+
+        PrivateFiles.CreateDirectory(folder);
+        foreach (var node in _before.Members.Union(_after.Members).Where(Gathering.IsDirectoryName))
+        {
+            var backup = GatheredBackup.Recover(folder, node);
+            if (BackupStore.IdOf(backup, BackupManifest.TryRead(backup)) is { } id) _recordedIds.Add(node, id);
+        }
+
+        _isSameCluster = _recordedIds.Count == 0;
+        if (_isSameCluster) WriteMembers();
+    }
+
+    /// <summary>Adds a downloaded backup, and returns those that were committed as a result.</summary>
+    /// <exception cref="CommandFailure">The node is refilling, and the run is not forced.</exception>
+    public IReadOnlyList<GatheredNode> Add(StagedBackup staged)
+    {
+        var manifest = staged.Manifest;
+        if (manifest.Refilling && !_force)
+        {
+            staged.Files.Discard();
+            throw new CommandFailure(ExitCode.Failure, Dynamo.Http.RefillGuard.Message(staged.Node));
+        }
+
+        _isSameCluster |= manifest.StoreId is { } id && id == _recordedIds.GetValueOrDefault(staged.Node);
+        _staged.Add(staged);
+        if (!_isSameCluster && !_force) return [];
+        WriteMembers();
+        var committed = _staged.ConvertAll(Commit);
+        _staged.Clear();
+        return committed;
+    }
+
+    /// <summary>Ends the run.</summary>
+    /// <exception cref="CommandFailure">No member has its recorded store id, and the run is not forced.</exception>
+    public void Finish()
+    {
+        // A wiped cluster restarts with its initial members. Those that joined later belong to the kept backup.
+        if (_kept is not null && !_isSameCluster)
+            foreach (var node in _before.Members.Except(_after.Members).Where(_recordedIds.ContainsKey)) Keep(node);
+        if (_staged.Count == 0) return;
+        foreach (var staged in _staged) staged.Files.Discard();
+        var found = _staged.Select(staged => $"{staged.Node} has {staged.Manifest.StoreId ?? "none"}, "
+            + $"recorded: {_recordedIds.GetValueOrDefault(staged.Node, "none")}");
+        throw new CommandFailure(
+            ExitCode.Failure,
+            $"No member that responded still has the store id recorded in {_folder} ({string.Join("; ", found)}), "
+            + "so the cluster may have lost its data. The previous backups are unchanged. Restore from them, or run "
+            + $"again with --force to back up the cluster as it is and move them to {KeptName}.");
+    }
+
+    private static bool Supersedes(BackupManifest next, BackupManifest? previous) =>
+        previous is { StoreId: not null } && previous.StoreId == next.StoreId
+        && previous.RestoredAt == next.RestoredAt && (previous.Refilling || !next.Refilling);
+
+    private GatheredNode Commit(StagedBackup staged)
+    {
+        var (manifest, previous) = (staged.Manifest, Path.Combine(_folder, staged.Node));
+        var keeps = Directory.Exists(previous) && !Supersedes(manifest, BackupManifest.TryRead(previous));
+        var keptIn = keeps ? Keep(staged.Node) : null;
+        staged.Files.Commit();
+        return new GatheredNode(
+            staged.Node, manifest.Files.Sum(static file => file.Bytes), staged.BytesSent, manifest.Records,
+            manifest.TakenAt, manifest.StoreId, manifest.Refilling, keptIn);
+    }
+
+    private string Keep(string node)
+    {
+        var target = Path.Combine(_kept ??= CreateKeptDirectory(), node);
+        Directory.Move(Path.Combine(_folder, node), target);
+        return target;
+    }
+
+    // It has the layout of a backup directory, so restore and copy can read it.
+    private string CreateKeptDirectory()
+    {
+        var name = Path.Combine(
+            PrivateFiles.CreateDirectory(Path.Combine(_folder, KeptName)),
+            DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture));
+        var path = name;
+        for (var n = 2; Path.Exists(path); n++) path = $"{name}-{n}";
+        _before.Write(PrivateFiles.CreateDirectory(path));
+        return path;
+    }
+
+    private void WriteMembers()
+    {
+        if (!_hasWrittenMembers) _after.Write(_folder);
+        _hasWrittenMembers = true;
+    }
+}
+
+/// <summary>A downloaded and checked backup that has not replaced the previous one yet.</summary>
+/// <param name="Node">The name of the node.</param>
+/// <param name="Files">The staged files.</param>
+/// <param name="Manifest">The manifest.</param>
+/// <param name="BytesSent">The number of bytes that were transferred.</param>
+internal sealed record StagedBackup(string Node, GatheredBackup Files, BackupManifest Manifest, long BytesSent);

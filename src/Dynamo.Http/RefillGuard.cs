@@ -1,0 +1,28 @@
+namespace Dynamo.Http;
+
+/// <summary>Rejects backups of a node that is still refilling, unless the request has <c>?force=true</c>.</summary>
+internal static class RefillGuard
+{
+    // A new cluster finishes refilling within about a second, which should not fail its first backup.
+    private const int MaxPolls = 50;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Returns the error message for a node that is refilling.</summary>
+    public static string Message(string node) =>
+        $"{node} is still refilling from the other replicas, so its backup could lack data. Try again when "
+        + "/admin/node reports \"refilling\": false, or back it up as it is with --force (?force=true).";
+
+    /// <summary>Returns true if the backup may start; otherwise responds with 409.</summary>
+    public static async Task<bool> Admit(Exchange x)
+    {
+        if (x.Target.Query("force") == "true") return true;
+        for (var poll = 0; poll < MaxPolls; poll++)
+        {
+            if (!x.Node.IsRefilling) return true;
+            await Task.Delay(PollInterval, x.Aborted).ConfigureAwait(false);
+        }
+
+        await Answer.Text(x, 409, Message(x.Node.Self.Name)).ConfigureAwait(false);
+        return false;
+    }
+}
