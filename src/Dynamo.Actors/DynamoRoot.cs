@@ -38,6 +38,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         if (wiring.Options.Link is { } link) Context.ActorOf(Props.Create(() => new LinkMaker(wiring, link)), "link-maker");
         var gateway = Context.ActorOf(OfRequests(Props.Create(() => new ClientGateway(wiring))), "client");
         ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
+        var commands = Context.ActorOf(OfRequests(Props.Create(() => new CommandActor(wiring))), CommandActor.Name);
+        ClusterClientReceptionist.Get(Context.System).RegisterService(commands);
         ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);
     }
 

@@ -13,7 +13,8 @@ namespace Dynamo.Actors;
 
 /// <summary>A Dynamo node in an actor system: the way in for whoever is in the same process. Thread-safe.</summary>
 /// <remarks>
-/// Other processes speak to <c>/user/dynamo/client</c> (Dynamo.Client), other nodes to <c>/user/dynamo/link</c>.
+/// Other actor systems send commands to <c>/user/dynamo/kv</c>. Clients use <c>/user/dynamo/client</c>, and other nodes
+/// <c>/user/dynamo/link</c>.
 /// </remarks>
 public sealed class DynamoSystem
 {

@@ -14,7 +14,7 @@ namespace Dynamo.Client;
 /// remote messages is the cost. Answers find their request by number; nothing is asked with Ask, and no node is
 /// watched.
 /// </remarks>
-internal sealed class ClientActor : UntypedActor
+internal sealed partial class ClientActor : UntypedActor
 {
     /// <summary>By what name the client's lines in the log are known.</summary>
     public const string LogSource = "dynamo.client";
@@ -64,7 +64,7 @@ internal sealed class ClientActor : UntypedActor
         _isFallback = isFallback;
         _inner = isFallback && !isNamed ? null : ClientDoor.Of(Context.System).WayOf(self, isNamed);
         _questions = questions;
-        _router = new RequestRouter(options.Router);
+        _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
         _own = new OwnSystem(Context.System.Settings.Config, tls, handshake, self);
         _ways = new Ways(Context.System, self, options, handshake, _own);
         if (options.FallbackContacts.Count == 0) return;
@@ -101,7 +101,10 @@ internal sealed class ClientActor : UntypedActor
                 _router.Request(question.Request, question, now, _effects, question.Coordinate);
                 break;
             case DynamoCommand command:
-                _router.Request(command.ToRequest(), new Teller(Sender, command), now, _effects, (command as Get)?.Coordinate);
+                OnCommand(command, now);
+                break;
+            case CompletedByFallback completed:
+                StartNext(completed.Pending);
                 break;
             case FallbackSeen seen:
                 _router.IsFallbackThere = seen.IsThere;
@@ -232,8 +235,8 @@ internal sealed class ClientActor : UntypedActor
             case Question question:
                 _questions.End(question, done.Outcome);
                 break;
-            case Teller teller:
-                teller.Sender.Tell(new DynamoReply(teller.Command, done.Outcome), Self);
+            case PendingCommand pending:
+                OnCompleted(pending, done.Outcome);
                 break;
         }
     }
@@ -241,10 +244,12 @@ internal sealed class ClientActor : UntypedActor
     private void EndAll()
     {
         _alarm?.Cancel();
+        var queued = _sequencer.Clear();
         _router.Stop(_effects);
         foreach (var effect in _effects)
             if (effect is RouterEffect.Done done) Answer(done);
         _effects.Clear();
+        foreach (var pending in queued) Reply(pending, RequestRouter.Stopped);
         _ways.Close();
         _own.Close();
     }
@@ -272,8 +277,6 @@ internal sealed class ClientActor : UntypedActor
     }
 
     private sealed record FallbackSeen(bool IsThere) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
-
-    private sealed record Teller(IActorRef Sender, DynamoCommand Command);
 
     private sealed class Flush : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {

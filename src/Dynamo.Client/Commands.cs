@@ -1,29 +1,64 @@
-using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using System.Text;
 using Akka.Actor;
-using Akka.Event;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
 
 /// <summary>
-/// What can be told to <see cref="DynamoClient.Actor"/>, which answers the sender with one <see cref="DynamoReply"/>.
+/// A message for <see cref="DynamoClient.Actor"/> or for a node's <see cref="DynamoRemote.Path"/>. The sender receives
+/// one <see cref="DynamoReply"/>.
 /// </summary>
-/// <remarks>For those who would rather <c>Tell</c>. Nothing here ever leaves the actor system; resolvers are the
-/// sender's own business.</remarks>
+/// <remarks>Commands that one actor sends to one node or client run in order for each key.</remarks>
 /// <param name="Key">The key.</param>
 public abstract record DynamoCommand(Key Key) : INoSerializationVerificationNeeded
 {
-    /// <summary>Anything by which the sender knows the answer again; it comes back inside the reply.</summary>
+    /// <summary>A correlation value that is returned in the reply.</summary>
+    /// <remarks>
+    /// Within one process it may be any object. Over Akka.Remote it must be an integer or a string of at most 1,024
+    /// UTF-8 bytes; otherwise the command is rejected with <see cref="BadRequest"/>.
+    /// </remarks>
     public object? Tag { get; init; }
 
+    /// <summary>
+    /// The reason why this command must not be executed, set on a copy of which only the key and tag were transmitted.
+    /// </summary>
+    internal Outcome? Rejection { get; init; }
+
+    /// <summary>The largest serialized reply that the remote sender can receive; null for a local command.</summary>
+    internal int? MaxReplyBytes { get; init; }
+
+    /// <summary>The timeout from the command's options, if any.</summary>
+    internal abstract TimeSpan? Timeout { get; }
+
+    /// <summary>Compares two commands, regardless of the transport by which they arrived.</summary>
+    public virtual bool Equals(DynamoCommand? other) =>
+        other is not null && EqualityContract == other.EqualityContract
+        && Equals(Key, other.Key) && Equals(Tag, other.Tag) && Rejection == other.Rejection;
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(EqualityContract, Key, Tag);
+
     internal abstract ClientRequest ToRequest();
+
+    /// <summary>Returns the outcome of a command that cannot be queued or executed, otherwise null.</summary>
+    internal Outcome? Validate()
+    {
+        if (Rejection is not null) return Rejection;
+        if (this is { Key: null } or Get { Options: null } or Put { Options: null } or Delete { Options: null }
+            or Increment { Options: null })
+            return new BadRequest("The Key and Options of a command must not be null.");
+        return Timeout < TimeSpan.FromMilliseconds(1) || Timeout > TimeSpan.FromHours(1)
+            ? new BadRequest("The timeout must be 1 millisecond to 1 hour.")
+            : null;
+    }
 }
 
-/// <summary>Reads a key: answered with Found, NotFound or a failure.</summary>
+/// <summary>A command that reads a key. The outcome is Found, NotFound or a failure.</summary>
 /// <param name="Key">The key.</param>
 public sealed record Get(Key Key) : DynamoCommand(Key)
 {
-    /// <summary>Reads a key given as text.</summary>
+    /// <summary>Creates a command that reads a key given as strings.</summary>
     public Get(string bucket, string key)
         : this(Key.Of(bucket, key))
     {
@@ -33,62 +68,78 @@ public sealed record Get(Key Key) : DynamoCommand(Key)
     public GetOptions Options { get; init; } = GetOptions.None;
 
     /// <summary>
-    /// Whether the client coordinates it without a node in between; <see cref="DynamoClientOptions.CoordinateGets"/> when null.
+    /// Whether the client coordinates the read itself; <see cref="DynamoClientOptions.CoordinateGets"/> when null.
+    /// Nodes ignore it.
     /// </summary>
     public bool? Coordinate { get; init; }
+
+    internal override TimeSpan? Timeout => Options.Timeout;
 
     internal override ClientRequest ToRequest() => new GetRequest(Key, Options);
 }
 
-/// <summary>Writes a value: answered with Stored or a failure.</summary>
+/// <summary>A command that writes a value. The outcome is Stored or a failure.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
 public sealed record Put(Key Key, Value Value) : DynamoCommand(Key)
 {
-    /// <summary>Writes bytes under a key given as text.</summary>
+    /// <summary>Creates a command that writes bytes.</summary>
     public Put(string bucket, string key, ReadOnlyMemory<byte> body)
         : this(Key.Of(bucket, key), new Value { Body = body })
     {
     }
 
-    /// <summary>The context that a get of this key returned; empty makes it a concurrent write.</summary>
+    /// <summary>Creates a command that writes a string as UTF-8 plain text.</summary>
+    [OverloadResolutionPriority(-1)] // Keeps calls that pass default or null unambiguous.
+    public Put(string bucket, string key, string text)
+        : this(
+            Key.Of(bucket, key),
+            new Value { Body = Encoding.UTF8.GetBytes(text), ContentType = "text/plain; charset=utf-8" })
+    {
+    }
+
+    /// <summary>The causal context from a read of this key. An empty context makes the write concurrent.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
     /// <summary>Overrides of the bucket's properties.</summary>
     public PutOptions Options { get; init; } = PutOptions.None;
 
+    internal override TimeSpan? Timeout => Options.Timeout;
+
     internal override ClientRequest ToRequest() => new PutRequest(Key, Context, Value, Options);
 }
 
-/// <summary>Deletes a key: answered with Stored, NotFound (there was nothing) or a failure.</summary>
+/// <summary>A command that deletes a key. The outcome is Stored, NotFound (nothing to delete) or a failure.</summary>
 /// <param name="Key">The key.</param>
 public sealed record Delete(Key Key) : DynamoCommand(Key)
 {
-    /// <summary>Deletes a key given as text.</summary>
+    /// <summary>Creates a command that deletes a key given as strings.</summary>
     public Delete(string bucket, string key)
         : this(Key.Of(bucket, key))
     {
     }
 
-    /// <summary>The context that a get of this key returned; empty covers what the node reads at that moment.</summary>
+    /// <summary>The causal context from a read of this key. If it is empty, the node reads the key first.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
     /// <summary>Overrides for the write.</summary>
     public PutOptions Options { get; init; } = PutOptions.None;
 
+    internal override TimeSpan? Timeout => Options.Timeout;
+
     internal override ClientRequest ToRequest() => new DeleteRequest(Key, Context, Options, GetOptions.None);
 }
 
-/// <summary>Adds to a counter: answered with Stored or a failure.</summary>
+/// <summary>A command that adds to a counter. The outcome is Stored or a failure.</summary>
 /// <remarks>
-/// It is never sent to a second node after the first stayed silent, since it might count twice. A counter is read with
-/// <see cref="Get"/>, and <see cref="Counter.ValueOf"/> of the siblings found; with ReturnBody the answer shows them, too.
+/// It is not idempotent, so the client never resends it after a node has been unresponsive. Read a counter with
+/// <see cref="Get"/> and <see cref="DynamoReply.Count"/>, or set <see cref="PutOptions.ReturnBody"/>.
 /// </remarks>
 /// <param name="Key">The key.</param>
-/// <param name="Delta">What to add; negative takes away.</param>
+/// <param name="Delta">The amount to add; may be negative.</param>
 public sealed record Increment(Key Key, long Delta = 1) : DynamoCommand(Key)
 {
-    /// <summary>Adds to a counter whose key is given as text.</summary>
+    /// <summary>Creates a command that adds to a counter whose key is given as strings.</summary>
     public Increment(string bucket, string key, long delta = 1)
         : this(Key.Of(bucket, key), delta)
     {
@@ -97,53 +148,7 @@ public sealed record Increment(Key Key, long Delta = 1) : DynamoCommand(Key)
     /// <summary>Overrides of the bucket's properties.</summary>
     public PutOptions Options { get; init; } = PutOptions.None;
 
+    internal override TimeSpan? Timeout => Options.Timeout;
+
     internal override ClientRequest ToRequest() => new IncrementRequest(Key, Delta, Options);
-}
-
-/// <summary>How a command ended.</summary>
-/// <param name="Command">The command, the same object that was told.</param>
-/// <param name="Outcome">How it ended.</param>
-public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSerializationVerificationNeeded;
-
-/// <summary>A request of the typed client on its way to the actor, and the task that waits for its outcome.</summary>
-/// <remarks>Whoever awaits it goes on elsewhere: the actor's thread is not his.</remarks>
-internal sealed class Question(ClientRequest request, bool? coordinate = null)
-    : TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously),
-        INoSerializationVerificationNeeded, IDeadLetterSuppression
-{
-    public ClientRequest Request { get; } = request;
-
-    /// <summary>Whether the client coordinates it, when it is a get; null for the setting.</summary>
-    public bool? Coordinate { get; } = coordinate;
-}
-
-/// <summary>All questions without an outcome, so that none is left waiting when the actor stops. Thread-safe.</summary>
-internal sealed class OpenQuestions
-{
-    private static readonly NotReady Closed = new("The client has stopped.");
-    private readonly ConcurrentDictionary<Question, byte> _open = new();
-    private volatile bool _closed;
-
-    /// <summary>Hands a question to the actor; its task always ends.</summary>
-    public Task<Outcome> Ask(Question question, IActorRef actor)
-    {
-        _open.TryAdd(question, 0);
-        actor.Tell(question, ActorRefs.NoSender);
-        // Told after the actor had stopped, it would lie among the dead letters for ever.
-        if (_closed) End(question, Closed);
-        return question.Task;
-    }
-
-    public void End(Question question, Outcome outcome)
-    {
-        _open.TryRemove(question, out _);
-        question.TrySetResult(outcome);
-    }
-
-    /// <summary>Ends what the actor has not seen, and everything from now on.</summary>
-    public void Close()
-    {
-        _closed = true;
-        foreach (var question in _open.Keys) End(question, Closed);
-    }
 }

@@ -45,8 +45,8 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     }
 
     /// <summary>
-    /// The client's actor, for those who would rather tell it <see cref="Client.Get"/>, <see cref="Client.Put"/> and
-    /// <see cref="Client.Delete"/>.
+    /// The client's actor. It accepts <see cref="Client.Get"/>, <see cref="Client.Put"/>, <see cref="Client.Delete"/>
+    /// and <see cref="Client.Increment"/> as messages and responds to each with a <see cref="DynamoReply"/>.
     /// </summary>
     public IActorRef Actor { get; }
 

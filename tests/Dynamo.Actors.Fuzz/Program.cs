@@ -1,3 +1,5 @@
 using Dynamo.Actors.Fuzz;
 
-return FuzzProgram.Run(args, new HoconTarget(), new SettingsTarget(), new ClientRequestsTarget(), new ClientRepliesTarget());
+return FuzzProgram.Run(
+    args, new HoconTarget(), new SettingsTarget(), new ClientRequestsTarget(), new ClientRepliesTarget(),
+    new RemoteCommandTarget(), new RemoteReplyTarget());

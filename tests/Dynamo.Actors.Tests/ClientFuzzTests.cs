@@ -16,4 +16,15 @@ public sealed class ClientFuzzTests
         Assert.Equal("", run.Failure);
         Assert.Equal(20_000, run.Seen.Values.Sum());
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_corrupt_command_or_reply_is_rejected_without_an_exception(bool commands)
+    {
+        var run = new FuzzRun(commands ? new RemoteCommandTarget() : new RemoteReplyTarget(), 7);
+        run.Run(20_000);
+        Assert.Equal("", run.Failure);
+        Assert.Equal(20_000, run.Seen.Values.Sum());
+    }
 }

@@ -53,7 +53,7 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
         [
             "0 NullSerializer", "1 RefusingSerializer", "4 ByteArraySerializer", "5 AkkaClusterMessages", "6 AkkaSelections",
             "9 AkkaPublications", "15 ClusterClientMessageSerializer", "16 AkkaMiscMessages", "17 PrimitiveSerializers",
-            "7301 DynamoSerializer", "7302 ClientSerializer",
+            "7301 DynamoSerializer", "7302 ClientSerializer", "7303 CommandSerializer",
         ],
         In(_node));
 
@@ -62,6 +62,7 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
         [
             "0 NullSerializer", "1 RefusingSerializer", "4 ByteArraySerializer", "6 AkkaSelections", "9 AkkaPublications",
             "15 ClusterClientMessageSerializer", "16 AkkaMiscMessages", "17 PrimitiveSerializers", "22 WatchMessages", "7302 ClientSerializer",
+            "7303 CommandSerializer",
         ],
         In(_client));
 

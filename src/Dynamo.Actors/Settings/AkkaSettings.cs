@@ -135,6 +135,8 @@ public sealed record AkkaSettings
               port = {{Port}}
             }
             akka.remote.untrusted-mode = on
+            # A node's local messages have no serializer, because JSON is disabled.
+            akka.actor.serialize-messages = off
             {{ClosedSerializers}}
             akka.cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
             akka.cluster.run-coordinated-shutdown-when-down = off

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Event;
 using Dynamo.Core;
 
@@ -138,11 +139,12 @@ public static class ClientCodec
 /// </remarks>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
 #pragma warning disable CS0618 // Released programs pass these two messages to Lanes.Tell.
-public sealed record ClientRequests(ReadOnlyMemory<byte> Bytes) : ILaneMessage;
+public sealed record ClientRequests(ReadOnlyMemory<byte> Bytes) : ILaneMessage, INoSerializationVerificationNeeded;
 
 /// <summary>A batch of outcomes on its way back.</summary>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
-public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes) : ILaneMessage, IDeadLetterSuppression
+public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes)
+    : ILaneMessage, IDeadLetterSuppression, INoSerializationVerificationNeeded
 #pragma warning restore CS0618
 {
     /// <inheritdoc cref="ClientChunk.MayBePassed"/>
@@ -153,7 +155,8 @@ public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes) : ILaneMessage, I
 /// A piece of a batch that is too large for one frame, in either direction; see <see cref="Core.Chunks"/>.
 /// </summary>
 /// <param name="Bytes">A chunk of the bytes of <see cref="ClientRequests"/> or <see cref="ClientReplies"/>.</param>
-public sealed record ClientChunk(ReadOnlyMemory<byte> Bytes) : IDeadLetterSuppression
+public sealed record ClientChunk(ReadOnlyMemory<byte> Bytes)
+    : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>
     /// Whether others that are told later may leave earlier, so that short ones do not wait for a long value. Those that may be
@@ -175,7 +178,7 @@ internal sealed record AbroadFrame(ReadOnlyMemory<byte> Bytes, bool IsPiece) : I
 
 /// <summary>Asks a gateway for the ring, which it answers with a <see cref="RingSnapshot"/>.</summary>
 /// <param name="Known">The version whose owners need not be told again; null for none.</param>
-public sealed record RingRequest(ulong? Known);
+public sealed record RingRequest(ulong? Known) : INoSerializationVerificationNeeded;
 
 /// <summary>What both ends of the client protocol must agree on.</summary>
 public static class ClientProtocol
@@ -228,5 +231,6 @@ public static class ClientProtocol
             "Dynamo.Client.RingSnapshot, Dynamo.Client" = dynamo-client
           }
         }
-        """;
+
+        """ + CommandSerializer.Hocon;
 }

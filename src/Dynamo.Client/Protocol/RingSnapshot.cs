@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Numerics;
+using Akka.Actor;
 using Akka.Event;
 using Dynamo.Core;
 
@@ -18,7 +19,7 @@ namespace Dynamo.Client;
 /// </param>
 public sealed record RingSnapshot(
     Founding Founding, ulong Version, ImmutableArray<RingSnapshot.Node> Nodes, ImmutableArray<ushort> Owners)
-    : IDeadLetterSuppression
+    : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     private const byte Format = 2;
     private const int MaxAddressBytes = 400;

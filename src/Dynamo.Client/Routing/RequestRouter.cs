@@ -23,7 +23,9 @@ namespace Dynamo.Client;
 /// </remarks>
 internal sealed partial class RequestRouter
 {
-    private static readonly NotReady Stopped = new("The client has stopped.");
+    /// <summary>The outcome of requests that had not been sent when the client stopped.</summary>
+    public static readonly NotReady Stopped = new("The client has stopped.");
+
     private readonly RouterSettings _settings;
     private readonly Dictionary<ulong, RoutedRequest> _requests = [];
     private readonly PriorityQueue<ulong, Instant> _wakes = new();
@@ -60,6 +62,9 @@ internal sealed partial class RequestRouter
 
     /// <summary>Requests under way.</summary>
     public int InFlight => _requests.Count + _openGets;
+
+    /// <summary>Returns the number of accepted commands that have not reached the router yet.</summary>
+    public Func<int> Queued { private get; init; } = static () => 0;
 
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
     public Instant Deadline
@@ -214,10 +219,15 @@ internal sealed partial class RequestRouter
         if (_nodes is null || !TryNext(routed, now, effects)) CheckAgain(routed, routed.Deadline);
     }
 
+    /// <summary>Returns the rejection for a new request if the client is at its limit, otherwise null.</summary>
+    public Overloaded? RejectIfFull() => InFlight + Queued() is var open && open >= _settings.MaxInFlight
+        ? new Overloaded(
+            $"The client has {open} requests in flight, which is its limit. Retry later or raise MaxInFlight.")
+        : null;
+
     private Outcome? Refuse(TimeSpan timeout)
     {
-        if (InFlight >= _settings.MaxInFlight)
-            return new Overloaded($"The client has {InFlight} requests under way, which is its limit.");
+        if (RejectIfFull() is { } overloaded) return overloaded;
         return timeout < TimeSpan.FromMilliseconds(1) || timeout > TimeSpan.FromHours(1)
             ? new BadRequest("The timeout must be 1 millisecond to 1 hour.")
             : null;

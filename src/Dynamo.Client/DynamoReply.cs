@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using System.Text;
+using Akka.Actor;
+using Dynamo.Core;
+
+namespace Dynamo.Client;
+
+/// <summary>The response to a <see cref="DynamoCommand"/>.</summary>
+/// <param name="Command">The command: the same object within one process, a copy over Akka.Remote.</param>
+/// <param name="Outcome">The result: Found, NotFound, Stored or a failure.</param>
+public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSerializationVerificationNeeded
+{
+    /// <summary>The command's <see cref="DynamoCommand.Tag"/>.</summary>
+    public object? Tag => Command.Tag;
+
+    /// <summary>Whether the command succeeded. A key that was not found counts as success.</summary>
+    public bool IsSuccess => Outcome.IsSuccess;
+
+    /// <summary>Whether a write was acknowledged, or failed but may still have reached a replica.</summary>
+    public bool MayTakeEffect =>
+        Outcome is Stored or TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
+
+    /// <summary>The live versions that a read, or a write with <see cref="PutOptions.ReturnBody"/>, returned.</summary>
+    public ImmutableArray<Sibling> Siblings => Outcome switch
+    {
+        Found found => found.Siblings,
+        Stored stored => stored.Siblings,
+        _ => [],
+    };
+
+    /// <summary>The merge function that <see cref="Value"/> applies to siblings.</summary>
+    /// <remarks>
+    /// <see cref="DynamoClient.Actor"/> sets it from the client's options. For a reply from a node, use
+    /// <c>reply with { Resolver = merge }</c>. It runs whenever <see cref="Value"/> or <see cref="Text"/> is read, on
+    /// the calling thread, so a slow or failing merge function cannot affect the client's other requests.
+    /// </remarks>
+    public Resolver? Resolver { get; init; }
+
+    /// <summary>The value, merged if there are several siblings; null if the reply contains none.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The command failed, or there are several siblings and no <see cref="Resolver"/>.
+    /// </exception>
+    public Value? Value => Siblings switch
+    {
+        [] => IsSuccess ? null : throw Failure(),
+        [var only] => only.Value,
+        var siblings when Resolver is { } merge => merge(Command.Key, siblings),
+        var siblings => throw new InvalidOperationException(
+            $"{Command.Key} has {siblings.Length} siblings and no merge function. Set a Resolver, or read Siblings."),
+    };
+
+    /// <summary><see cref="Value"/> decoded as UTF-8; null if the reply contains no value.</summary>
+    /// <inheritdoc cref="Value" path="/exception"/>
+    public string? Text => Value is { } value ? Encoding.UTF8.GetString(value.Body.Span) : null;
+
+    /// <summary>The value of a counter; null if the reply contains no counter.</summary>
+    public Int128? Count => Counter.ValueOf(Siblings);
+
+    /// <summary>The causal context to pass with the next write of this key.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The command failed. Returning an empty context instead would make the next write a blind one.
+    /// </exception>
+    public ReadOnlyMemory<byte> Context => Outcome switch
+    {
+        Found found => found.Context,
+        NotFound notFound => notFound.Context,
+        Stored stored => stored.Context,
+        _ => throw Failure(),
+    };
+
+    // The generated method would read the properties that throw, and Akka logs messages with ToString.
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append("Command = ").Append(Command).Append(", Outcome = ").Append(Outcome);
+        return true;
+    }
+
+    private InvalidOperationException Failure() =>
+        new($"{Command.GetType().Name} of {Command.Key} failed. {Outcome.Sentence}");
+}
