@@ -47,14 +47,14 @@ internal static class SampleProgram
 
     /// <summary>Runs a program to its end.</summary>
     /// <returns>What it has printed.</returns>
-    public static string Run(MethodInfo program)
+    public static string Run(MethodInfo program, params string[] arguments)
     {
         var before = Console.Out;
         using var printed = new StringWriter();
         Console.SetOut(printed);
         try
         {
-            program.Invoke(null, program.GetParameters().Length == 0 ? null : [Array.Empty<string>()]);
+            program.Invoke(null, program.GetParameters().Length == 0 ? null : [arguments]);
         }
         finally
         {

@@ -9,7 +9,7 @@ namespace Dynamo.Docs.Tests;
 public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
 {
     // Where the samples look for a cluster: here it is one of these tests.
-    private const string Contact = "localhost:18098";
+    private const string Contact = "localhost:18098", AkkaContact = "127.0.0.1:18098";
 
     public static TheoryData<Sample> Programs => [.. Sample.All().Where(static s => !IsWeb(s) && !IsSpec(s) && !s.IsTest)];
 
@@ -50,7 +50,9 @@ public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
 
     private static bool IsWeb(Sample sample) => sample.Code.Contains("WebApplication.", StringComparison.Ordinal);
 
-    private string Here(Sample sample) => sample.Code.Replace(Contact, node.Address, StringComparison.Ordinal);
+    private string Here(Sample sample) => sample.Code
+        .Replace(AkkaContact, node.Address, StringComparison.Ordinal)
+        .Replace(Contact, node.Address, StringComparison.Ordinal);
 
     [GeneratedRegex(@"MapPost\(""/(\w+)/")]
     private static partial Regex Posted();

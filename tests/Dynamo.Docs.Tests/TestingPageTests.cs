@@ -8,7 +8,7 @@ public sealed class TestingPageTests
     {
         var samples = Sample.All();
         var application = samples.First(static s => s.Page == "docs/guide/hosting.md");
-        var page = samples.Single(static s => s.IsTest);
+        var page = samples.Single(static s => s is { Page: "docs/guide/testing.md", IsTest: true });
         var assembly = SampleProgram.Compile(page, application.Code, page.Code, "public partial class Program;").DeclaringType!.Assembly;
 
         // A project's build lays these out.
