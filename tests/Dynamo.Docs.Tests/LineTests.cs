@@ -2,21 +2,22 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The lines of the table "More, a line each" of docs/guide/hosting.md compile in a new web project that has the packages they name.</summary>
+/// <summary>
+/// Each line in the "Integrations" table of docs/guide/hosting.md compiles in a new web project with its packages.
+/// </summary>
 public sealed partial class LineTests
 {
     private static string Page { get; } = File.ReadAllText(Path.Combine(Sample.Repository, "docs", "guide", "hosting.md"));
 
-    /// <summary>Packages and code of each.</summary>
+    /// <summary>The packages and the code of each row.</summary>
     public static TheoryData<string, string> Lines
     {
         get
         {
-            var (lines, packages) = (new TheoryData<string, string>(), "");
+            var lines = new TheoryData<string, string>();
             foreach (Match line in Line().Matches(Page))
             {
-                // Others have "the same".
-                if (line.Groups[1].Value.Contains('`', StringComparison.Ordinal)) packages = line.Groups[1].Value.Replace("`", "", StringComparison.Ordinal).Trim();
+                var packages = line.Groups[1].Value.Replace("`", "", StringComparison.Ordinal).Trim();
                 lines.Add(packages, line.Groups[2].Value);
             }
 
@@ -28,7 +29,7 @@ public sealed partial class LineTests
     [MemberData(nameof(Lines))]
     public void A_line_compiles_as_it_is_printed(string packages, string line)
     {
-        // Those that the text names; not every line needs each, nor has it.
+        // The namespaces that the page names. Not every line needs, or can reference, all of them.
         var usings = Using().Matches(Page).Select(static m => m.Value).Distinct().ToList();
         var code = $$"""
             {{string.Join('\n', usings.Select(static name => $"using {name};"))}}
