@@ -5,36 +5,38 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>The operator's guide says how a node ends, and a node ends so.</summary>
+/// <summary>A node exits with the codes that docs/operations/running.md documents.</summary>
 public sealed class ExitCodeTests
 {
     [Fact]
-    public async Task A_node_ends_with_the_code_that_the_guide_names()
+    public async Task A_node_exits_with_the_documented_code()
     {
-        var line = Regex.Match(Guide(), @"^Exit codes of a node: (.+)\.$", RegexOptions.Multiline).Groups[1].Value;
-        var documented = line.Split(", ").ToDictionary(static part => part[2..], static part => int.Parse(part[..1]));
-        Assert.Equal(["configuration", "data folder", "failed", "port", "stopped"], documented.Keys.Order());
+        var documented = Regex.Matches(Guide(), @"^\| (\d) \| ([^|]+) \|", RegexOptions.Multiline)
+            .ToDictionary(static row => row.Groups[2].Value, static row => int.Parse(row.Groups[1].Value));
+        Assert.Equal(
+            ["Clean shutdown", "Failure", "Invalid configuration", "Port in use", "Unusable data directory"],
+            documented.Keys.Order());
 
         await using var nodes = new NodeProcesses(1);
         nodes.Start(0, "dynamo.storage.engine=granite");
-        Assert.Equal(documented["configuration"], await nodes.WhenEnded(0));
+        Assert.Equal(documented["Invalid configuration"], await nodes.WhenEnded(0));
 
         using (var taken = new TcpListener(IPAddress.Loopback, new Uri(nodes.Url(0)).Port))
         {
             taken.Start();
             nodes.Start(0);
-            Assert.Equal(documented["port"], await nodes.WhenEnded(0));
+            Assert.Equal(documented["Port in use"], await nodes.WhenEnded(0));
         }
 
         Directory.Delete(nodes.Folder(0), recursive: true);
         await File.WriteAllTextAsync(nodes.Folder(0), "a file where the folder belongs");
         nodes.Start(0);
-        Assert.Equal(documented["data folder"], await nodes.WhenEnded(0));
+        Assert.Equal(documented["Unusable data directory"], await nodes.WhenEnded(0));
 
         File.Delete(nodes.Folder(0));
         nodes.Start(0);
         await nodes.WhenUp(0);
-        Assert.Equal(documented["stopped"], await nodes.Terminate(0));
+        Assert.Equal(documented["Clean shutdown"], await nodes.Terminate(0));
     }
 
     private static string Guide([CallerFilePath] string here = "") =>
