@@ -129,17 +129,44 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
 
     private sealed class Listener(ConnectionLimiter room, IConnectionListener inner, ILogger log, byte[] refusal) : IConnectionListener
     {
+        private bool _isFailing;
+
         public EndPoint EndPoint => inner.EndPoint;
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
             while (await inner.AcceptAsync(cancellationToken).ConfigureAwait(false) is { } connection)
-                if (room.Admits(connection, log, refusal)) return connection;
+                if (await TryAdmit(connection).ConfigureAwait(false)) return connection;
             return null;
         }
 
         public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => inner.UnbindAsync(cancellationToken);
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();
+
+        // An exception from AcceptAsync ends Kestrel's accept loop for good, and the port stays open but dead.
+        private async ValueTask<bool> TryAdmit(ConnectionContext connection)
+        {
+            try
+            {
+                var isAdmitted = room.Admits(connection, log, refusal);
+                _isFailing = false;
+                return isAdmitted;
+            }
+#pragma warning disable CA1031 // Counting descriptors, for example, fails when none is left.
+            catch (Exception fault)
+#pragma warning restore CA1031
+            {
+                OpenFiles.CountRefused();
+                await room.Refuse(connection, []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!_isFailing)
+                    log.Log(
+                        LogLevel.Warning, new EventId(0, EventNames.ConnectionsRefused),
+                        $"A connection to {EndPoint} could not be accepted and was closed: {fault.Message}",
+                        null, static (message, _) => message);
+                _isFailing = true;
+                return false;
+            }
+        }
     }
 }

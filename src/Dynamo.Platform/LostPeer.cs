@@ -2,14 +2,22 @@ using System.Net.Sockets;
 
 namespace Dynamo.Platform;
 
-/// <summary>The other end of a connection that has vanished without a word: its machine, or the way there. It would keep a file for ever.</summary>
+/// <summary>Detects peers that vanish without closing their connection and would hold a descriptor forever.</summary>
 internal static class LostPeer
 {
-    /// <summary>Lets the system ask a silent other end whether it is still there, and end the connection when it is not.</summary>
+    /// <summary>Enables TCP keepalive on a connection if possible. Never throws.</summary>
     public static void Notice(Socket socket)
     {
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
+        }
+        catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
+        {
+            // macOS rejects options on a connection that the peer has reset; the first read reports the reset. Where
+            // an option is merely unsupported, the connection works without it.
+        }
     }
 }

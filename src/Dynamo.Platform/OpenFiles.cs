@@ -7,7 +7,9 @@ internal static class OpenFiles
     private const string Limits = "/proc/self/limits", Name = "Max open files", Folder = "/proc/self/fd";
     private static readonly Lazy<long?> Read = new(static () => File.Exists(Limits)
         && File.ReadLines(Limits).FirstOrDefault(static l => l.StartsWith(Name, StringComparison.Ordinal)) is { } line
-        && long.TryParse(line[Name.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[0], out var files) ? files : null);
+        && long.TryParse(line[Name.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[0], out var files) ? files : null,
+        // Reading the limit needs a descriptor itself, so a failure must not be cached.
+        LazyThreadSafetyMode.PublicationOnly);
 
     private static long _refused;
 
