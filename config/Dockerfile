@@ -1,10 +1,10 @@
-# A node of a Dynamo cluster, and the dynamo command. From the root of the repository:
+# An image with a Dynamo node and the dynamo command. Build and run it from the repository root:
 #
 #   docker build -f config/Dockerfile -t dynamo .
 #   docker run -d --name node1 -p 127.0.0.1:8098:8098 -v node1:/var/lib/dynamo -e HTTP_HOST='*' -e DYNAMO_HTTP_TOKEN=SECRET dynamo
 #
-# That is a cluster of one. For more, mount a configuration over /etc/dynamo/node.conf whose members name hosts that the containers find each
-# other by; config/kubernetes.yaml shows one.
+# This starts a single-node cluster. For more nodes, mount a configuration at /etc/dynamo/node.conf whose members use
+# host names that the containers can resolve. See config/kubernetes.yaml for an example.
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
@@ -17,14 +17,14 @@ COPY config/healthcheck.sh .
 COPY config/node.conf /etc/dynamo/node.conf
 RUN mkdir -p /var/lib/dynamo && chown 1654:1654 /var/lib/dynamo
 
-# The user "app" of the base image, by its number, so that runAsNonRoot can be checked.
+# The base image's "app" user. The ID is numeric so that Kubernetes can verify runAsNonRoot.
 USER 1654
 ENV DATA_FOLDER=/var/lib/dynamo
 VOLUME /var/lib/dynamo
 EXPOSE 8098 9001
 
-# SIGTERM: requests under way are answered, the store is sealed, and the process ends with 0. Give it dynamo.http.drain-timeout and some
-# seconds more (docker stop -t 30).
+# On SIGTERM the node finishes in-flight requests, closes the store and exits with 0. Allow a few seconds more than
+# dynamo.http.drain-timeout (docker stop -t 30).
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s --retries=3 CMD ["bash", "/app/healthcheck.sh"]
 ENTRYPOINT ["dotnet", "Dynamo.Node.dll"]

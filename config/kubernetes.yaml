@@ -1,5 +1,7 @@
-# A cluster of three nodes on Kubernetes, with TLS and a token. Build the image (config/Dockerfile), put its name below, and make the
-# secrets. The certificate is good for 16 pods, for the service and for localhost:
+# A three-node cluster on Kubernetes with TLS and a token. The pods meet the restricted Pod Security Standard.
+#
+# Build the image (config/Dockerfile), set its name below, and create the secret. This certificate covers 16 pods, the
+# client service and localhost:
 #
 #   dynamo certificates create --host dynamo-http $(printf -- '--host dynamo-%d.dynamo ' {0..15})
 #   kubectl create secret generic dynamo --from-literal=key=$(openssl rand -hex 32) --from-literal=token=$(openssl rand -hex 16) \
@@ -7,21 +9,22 @@
 #   kubectl apply -f config/kubernetes.yaml
 #   kubectl exec dynamo-0 -- dotnet dynamo.dll status
 #
-# All of the secret can be changed while the pods serve, in the steps of docs/operations/security.md: 'kubectl create secret ... --dry-run=client -o yaml |
-# kubectl apply -f -'. The pods have it a minute or two later.
+# Every entry of the secret can be rotated without a restart. Follow docs/operations/security.md and apply each step with
+# 'kubectl create secret ... --dry-run=client -o yaml | kubectl apply -f -'. The pods see a change within a minute or two.
 #
-# Clients ask https://dynamo-http:8098 and trust ca.crt.
+# Clients connect to https://dynamo-http:8098 and trust ca.crt.
 #
-# A pod's name is its node's name, for life, and its volume is that node's data folder. The first three are the cluster's first members and
-# stay in the list for good. To grow: kubectl scale statefulset dynamo --replicas=4, then 'dynamo cluster join dynamo-3' and commit.
-# To shrink: 'dynamo cluster leave dynamo-3', commit, wait until 'dynamo cluster status' lists it no more, and scale down.
+# A pod's name is its permanent node name, and its volume holds that node's data directory. The first three pods are the
+# initial members and always stay in the member list.
+#   Scale up:   'kubectl scale statefulset dynamo --replicas=4', then 'dynamo cluster join dynamo-3' and commit.
+#   Scale down: 'dynamo cluster leave dynamo-3', commit, wait until 'dynamo cluster status' no longer lists it, then scale.
 apiVersion: v1
 kind: Service
 metadata:
   name: dynamo
   labels: { app: dynamo }
 spec:
-  # Headless: every pod has a DNS name of its own, also while it is not ready, since nodes find each other before they are.
+  # Headless, so each pod has a DNS name. Nodes must find each other before they are ready, so publish those pods too.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: dynamo }
@@ -35,7 +38,7 @@ metadata:
   name: dynamo-http
   labels: { app: dynamo }
 spec:
-  # For clients: any node that is ready takes any request.
+  # For clients: any ready node can serve any request.
   selector: { app: dynamo }
   ports:
     - { name: http, port: 8098, targetPort: http }
@@ -60,7 +63,7 @@ data:
       node.name = ${POD_NAME}
       remote {
         bind-host = "0.0.0.0"
-        # Nodes and clients of Akka.Remote speak only to those whose certificate ca.crt vouches for.
+        # Mutual TLS: nodes and Akka.Remote clients accept only peers whose certificate is signed by ca.crt.
         tls {
           enabled = on
           certificate = "/etc/dynamo-tls/node.pfx"
@@ -78,6 +81,8 @@ data:
           certificate = "/etc/dynamo-tls/node.pfx"
         }
       }
+      # If you set riak.port, Protocol Buffers clients must use StartTLS.
+      riak.require-tls = on
       storage.folder = "/var/lib/dynamo/data"
     }
 ---
@@ -86,7 +91,7 @@ kind: PodDisruptionBudget
 metadata:
   name: dynamo
 spec:
-  # One at a time: with N=3 and R=W=2 every key stays readable and writeable.
+  # Evict one pod at a time: with N=3 and R=W=2, every key stays readable and writable.
   maxUnavailable: 1
   selector:
     matchLabels: { app: dynamo }
@@ -98,7 +103,7 @@ metadata:
 spec:
   serviceName: dynamo
   replicas: 3
-  # All at once: a cluster that was switched off starts in any order.
+  # Start all pods at once: a stopped cluster can restart in any order.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: dynamo }
@@ -106,12 +111,13 @@ spec:
     metadata:
       labels: { app: dynamo }
     spec:
-      # More than drain-timeout and the pause before it together.
+      # Must exceed drain-timeout plus the preStop delay.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
         fsGroup: 1654
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -123,7 +129,7 @@ spec:
       containers:
         - name: dynamo
           image: dynamo:latest
-          # Who is no first member says where it is; first members must not.
+          # Nodes beyond the initial members must set their own address; initial members must not.
           command: ["bash", "-c"]
           args:
             - |
@@ -133,9 +139,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # Whom the node trusts.
+            # The CA that the node trusts.
             - { name: SSL_CERT_FILE, value: /etc/dynamo-tls/ca.crt }
-            # For the command dynamo in the pod.
+            # Defaults for the dynamo command inside the pod.
             - { name: DYNAMO_URL, value: "https://localhost:8098" }
             - { name: DYNAMO_CA_FILE, value: /etc/dynamo-tls/ca.crt }
             - { name: DYNAMO_TOKEN_FILE, value: /etc/dynamo-tls/token }
@@ -157,7 +163,7 @@ spec:
             timeoutSeconds: 3
           lifecycle:
             preStop:
-              # Until the services have noticed that this pod is going.
+              # Gives the services time to stop routing to this pod.
               exec: { command: ["sleep", "5"] }
           resources:
             requests: { cpu: "1", memory: 1Gi }

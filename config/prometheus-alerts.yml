@@ -1,18 +1,18 @@
-# Alert rules for Prometheus. They expect the nodes to be scraped at /metrics under the job "dynamo":
+# Prometheus alerting rules. They assume that /metrics of every node is scraped under the job "dynamo":
 #
 #   scrape_configs:
 #     - job_name: dynamo
 #       static_configs:
 #         - targets: ["10.0.1.11:8098", "10.0.2.11:8098", "10.0.3.11:8098"]
-#       # Where nodes ask for a token: a file that holds it alone, for Prometheus' user to read.
+#       # If the nodes require a token: a file that Prometheus can read, with exactly one token and no comments.
 #       authorization:
 #         credentials_file: /etc/prometheus/dynamo-token
-#       # Where they speak HTTPS, and who signed their certificates.
+#       # If the nodes serve HTTPS: the CA that signed their certificates.
 #       scheme: https
 #       tls_config:
 #         ca_file: /etc/prometheus/dynamo-ca.crt
 #
-# Each rule's runbook is a section of docs/operations/alerts.md.
+# docs/operations/alerts.md has a runbook for each rule.
 groups:
   - name: dynamo
     rules:
@@ -23,7 +23,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
+          summary: "{{ $labels.instance }} is not responding to scrapes."
           runbook: docs/operations/alerts.md#alert-node-down
       - alert: DynamoNodeUnreachable
         expr: dynamo_node_reachable == 0
@@ -39,7 +39,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The clock of {{ $labels.peer }} is {{ $value | humanizeDuration }} off that of {{ $labels.instance }}."
+          summary: "The clocks of {{ $labels.peer }} and {{ $labels.instance }} differ by {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-clocks-differ
       - alert: DynamoRequestErrors
         expr: >-
@@ -48,7 +48,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "More than 1 % of {{ $labels.operation }} requests fail at {{ $labels.instance }}."
+          summary: "More than 1% of {{ $labels.operation }} requests are failing on {{ $labels.instance }}."
           runbook: docs/operations/alerts.md#alert-request-errors
       - alert: DynamoSlowRequests
         expr: >-
@@ -57,7 +57,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The 99th percentile of {{ $labels.operation }} at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+          summary: "The p99 latency of {{ $labels.operation }} on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-slow-requests
       - alert: DynamoOverload
         expr: rate(dynamo_requests_rejected_total[5m]) > 0
@@ -65,7 +65,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refuses requests since too many are under way."
+          summary: "{{ $labels.instance }} is overloaded and is shedding requests."
           runbook: docs/operations/alerts.md#alert-overload
       - alert: DynamoHintsWaiting
         expr: min_over_time(dynamo_hints[30m]) > 0
@@ -73,7 +73,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} hints for {{ $labels.owner }} wait at {{ $labels.instance }}."
+          summary: "{{ $value }} hints for {{ $labels.owner }} are awaiting handoff on {{ $labels.instance }}."
           runbook: docs/operations/alerts.md#alert-hints-waiting
       - alert: DynamoHintsRefused
         expr: rate(dynamo_hints_refused_total[5m]) > 0
@@ -81,7 +81,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} refuses hints: its limit for one owner is reached."
+          summary: "{{ $labels.instance }} is rejecting hints because it has reached the limit for one owner."
           runbook: docs/operations/alerts.md#alert-hints-refused
       - alert: DynamoStorageFailed
         expr: dynamo_storage_healthy == 0 or increase(dynamo_storage_failed_transactions_total[5m]) > 0
@@ -89,7 +89,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The store of {{ $labels.instance }} fails."
+          summary: "Storage operations are failing on {{ $labels.instance }}."
           runbook: docs/operations/alerts.md#alert-storage-failed
       - alert: DynamoStorageSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(dynamo_storage_commit_duration_seconds_bucket[5m]))) > 0.1 or dynamo_storage_queued_writes > 5000
@@ -97,17 +97,18 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The store of {{ $labels.instance }} is slow."
+          summary: "Storage on {{ $labels.instance }} is slow."
           runbook: docs/operations/alerts.md#alert-storage-slow
       - alert: DynamoDiskFull
-        # The value is what is free now, whichever half has found it. Nothing is foretold from a load that is over, or from a first one.
+        # Both branches return the current free space as the value. The 1h trend ignores a bulk load that has finished,
+        # and the offset ignores the initial load of a new node.
         expr: >-
           dynamo_storage_disk_free_bytes < 5e9 or (dynamo_storage_disk_free_bytes and predict_linear(dynamo_storage_disk_free_bytes[6h], 86400) < 0 and predict_linear(dynamo_storage_disk_free_bytes[1h], 86400) < 0 and dynamo_storage_disk_free_bytes offset 5h)
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left; that is little, or gone within a day as it goes now."
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space, which is low or will run out within a day."
           runbook: docs/operations/alerts.md#alert-disk-full
       - alert: DynamoDamagedRecords
         expr: increase(dynamo_corrupt_records_total[1h]) > 0
@@ -115,7 +116,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has found damaged records on its disk."
+          summary: "{{ $labels.instance }} has found corrupt records on its disk."
           runbook: docs/operations/alerts.md#alert-damaged-records
       - alert: DynamoExchangesFailing
         expr: rate(dynamo_exchanges_failed_total[30m]) > rate(dynamo_exchanges_total[30m])
@@ -123,7 +124,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "More than half of the exchanges of {{ $labels.instance }} fail."
+          summary: "More than half of the anti-entropy exchanges on {{ $labels.instance }} are failing."
           runbook: docs/operations/alerts.md#alert-exchanges-failing
       - alert: DynamoManySiblings
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(dynamo_get_siblings_bucket[15m]))) > 10 or rate(dynamo_many_siblings_total[15m]) > 0
@@ -131,7 +132,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Keys read at {{ $labels.instance }} have many siblings."
+          summary: "Keys read on {{ $labels.instance }} have many siblings."
           runbook: docs/operations/alerts.md#alert-many-siblings
       - alert: DynamoChangeStuck
         expr: min_over_time(dynamo_ring_changing[1h]) == 1 and delta(dynamo_transfers_left[1h]) >= 0
@@ -139,7 +140,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The change of the ring does not get on at {{ $labels.instance }}."
+          summary: "A membership change is making no progress on {{ $labels.instance }}."
           runbook: docs/operations/alerts.md#alert-change-stuck
       - alert: DynamoLinkBroken
         expr: dynamo_linked_cluster_well == 0
@@ -147,7 +148,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "What is written at {{ $labels.instance }} does not reach the cluster {{ $labels.linked }}."
+          summary: "Writes on {{ $labels.instance }} are not being replicated to cluster {{ $labels.linked }}."
           runbook: docs/operations/alerts.md#alert-link-broken
       - alert: DynamoLinkBehind
         expr: dynamo_linked_cluster_behind_seconds > 60
@@ -155,7 +156,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The cluster {{ $labels.linked }} is {{ $value | humanizeDuration }} behind {{ $labels.instance }}."
+          summary: "Replication from {{ $labels.instance }} to cluster {{ $labels.linked }} lags by {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-link-behind
       - alert: DynamoNotServing
         expr: dynamo_serving == 0
@@ -163,7 +164,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} runs and takes no requests."
+          summary: "{{ $labels.instance }} is running but not accepting requests."
           runbook: docs/operations/alerts.md#alert-not-serving
       - alert: DynamoRestarting
         expr: >-
@@ -172,5 +173,13 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has started {{ $value }} times within an hour."
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in the last hour."
           runbook: docs/operations/alerts.md#alert-restarting
+      - alert: DynamoCertificateExpiring
+        expr: dynamo_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          runbook: docs/operations/alerts.md#alert-certificate-expiring

@@ -44,6 +44,10 @@ public sealed record DynamoActorOptions
 
     /// <summary>Whether traces name keys, and not buckets alone; off by default, since a key may be a person's name.</summary>
     public bool TraceKeys { get; init; }
+
+    /// <summary>Returns a summary. The default of a record would print the cluster key.</summary>
+    public override string ToString() =>
+        $"{nameof(DynamoActorOptions)} {{ Self = {Self}, Cluster = {Founding.ClusterName} }}";
 }
 
 /// <summary>Where an actor system listens.</summary>

@@ -22,6 +22,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     {
         _wiring = wiring;
         _keys = new ClusterKeyFile(wiring);
+        RemoteCertificate.Report(Context.System, wiring.Telemetry);
         wiring.Link = Context.ActorOf(OfRequests(Props.Create(() => new LinkActor(wiring))), "link");
         wiring.Replicas.Router = Context.ActorOf(OfRequests(Props.Create(() => new ReplicaRouter(wiring))), "replicas");
         wiring.Lister = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.Lister(), false)), "lister");
@@ -57,6 +58,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     protected override void OnReceive(object message)
     {
         if (message is CertificateRead read) _wiring.LogRenewed(read.File, read.Fault, $"Akka.Remote shows the certificate of {read.File}.");
+        if (message is CertificateRead { Fault: "" }) RemoteCertificate.Report(Context.System, _wiring.Telemetry);
         if (message is not CheckAll) return;
         _wiring.Telemetry.Look();
         _wiring.Sync.Tell(CheckLink.Instance);

@@ -208,6 +208,9 @@ public sealed class DynamoSystem
     /// <summary>Every number that the node tells of itself now.</summary>
     public NodeReading Reading() => _wiring.Telemetry.Read();
 
+    /// <summary>Records the certificate that one of the node's listeners presents, for metrics and status.</summary>
+    internal void ReportCertificate(CertificateExpiry certificate) => _wiring.Telemetry.ReportCertificate(certificate);
+
     /// <summary>Writes an event to the node's log.</summary>
     public void Say(NodeEvent said) => _wiring.Telemetry.Say(said);
 

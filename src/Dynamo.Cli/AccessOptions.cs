@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Dynamo.Cli.Commands;
 using Dynamo.Cli.Http;
+using Dynamo.Platform;
 
 namespace Dynamo.Cli;
 
@@ -15,28 +16,31 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
 {
     private readonly Option<string?> _token = new($"{prefix}token")
     {
-        Description = $"The bearer token that the nodes ask for; every user of this machine can read it here, so rather {variables}TOKEN or {prefix}token-file.",
+        Description = "The bearer token. Other users of this machine can see it here, "
+            + $"so prefer {variables}TOKEN or {prefix}token-file.",
         HelpName = "TOKEN",
         Recursive = isRecursive,
     };
 
     private readonly Option<FileInfo?> _tokenFile = new($"{prefix}token-file")
     {
-        Description = $"A file that holds the bearer token in its first line; else {variables}TOKEN_FILE.",
+        Description = "Read the bearer token from the first line of this file that is not a # comment. "
+            + $"Default: {variables}TOKEN_FILE.",
         HelpName = "FILE",
         Recursive = isRecursive,
     };
 
     private readonly Option<FileInfo?> _authorityFile = new($"{prefix}ca-file")
     {
-        Description = $"The PEM file of who signed the nodes' certificates, for https; else {variables}CA_FILE, else whom this machine trusts.",
+        Description = "The PEM file of the CA that signed the nodes' certificates. "
+            + $"Default: {variables}CA_FILE, then the system trust store.",
         HelpName = "FILE",
         Recursive = isRecursive,
     };
 
     private readonly Option<bool> _insecure = new($"{prefix}insecure")
     {
-        Description = "Take any certificate of a node; whoever is on the way can then read the token and everything else.",
+        Description = "Skip certificate verification. An attacker on the network can then read the token and all data.",
         Recursive = isRecursive,
     };
 
@@ -55,9 +59,17 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
         if (Files.Tidy(parse.GetValue(_token) ?? "") is { Length: > 0 } given) return OneLine(given, _token.Name);
         if (parse.GetValue(_tokenFile) is null && terminal.Variable($"{variables}TOKEN") is { } set) return OneLine(set, $"{variables}TOKEN");
         if (Named(parse, _tokenFile, "TOKEN_FILE") is not { } file) return null;
-        // A node's own file may hold several, one a line; the first is good on every node.
-        var token = Files.Tidy(Files.ReadText(new FileInfo(file))).Split('\n')[0].TrimEnd();
-        return token.Length > 0 ? OneLine(token, file) : throw new CommandFailure(ExitCode.Usage, $"{file} is empty; it should hold a token.");
+        // A node's own token file works here: of several tokens, the first is valid on every node.
+        List<string> lines = [.. Files.ReadText(new FileInfo(file)).Split('\n').Select(Files.Tidy)
+            .Where(static line => line.Length > 0)];
+        if (lines.Find(static line => !TokenFile.IsComment(line)) is { } token) return OneLine(token, file);
+        // The source of a copy can be Riak, whose passwords may start with #.
+        if (prefix == "--from-" && lines is [var password]) return OneLine(password, file);
+        throw new CommandFailure(
+            ExitCode.Usage,
+            lines.Count == 0
+                ? $"{file} is empty; it should hold a token."
+                : $"{file} contains only comments (lines that start with #); add a token.");
     }
 
     // What it says is in no sentence.

@@ -4,6 +4,8 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Dynamo.Cli.Commands;
 using Dynamo.Http;
+using Dynamo.Platform;
+using Dynamo.Storage;
 
 namespace Dynamo.Cli;
 
@@ -40,7 +42,8 @@ internal static class CommandLine
         var parse = Parse(args, terminal);
         if (parse.Errors.Count > 0 && parse.Action is ParseErrorAction)
         {
-            foreach (var sentence in Slips.Explain(parse)) await terminal.Error.WriteLineAsync(sentence);
+            foreach (var sentence in Slips.Explain(parse))
+                await terminal.Error.WriteLineAsync(MaskPasswords(sentence, args));
             await terminal.Error.WriteLineAsync($"'{Slips.NameOf(parse.CommandResult)} --help' explains.");
             return ExitCode.Usage;
         }
@@ -58,16 +61,24 @@ internal static class CommandLine
         }
         catch (CommandFailure failure)
         {
-            await terminal.Error.WriteLineAsync(failure.Message);
+            await terminal.Error.WriteLineAsync(MaskPasswords(failure.Message, OptionValues(parse)));
             return failure.ExitCode;
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or StorageOpenException)
         {
             // A file that a command was told to read or write; the message names it.
-            await terminal.Error.WriteLineAsync(fault.Message);
+            await terminal.Error.WriteLineAsync(MaskPasswords(fault.Message, OptionValues(parse)));
             return ExitCode.Failure;
         }
     }
+
+    // Errors quote what was typed, and a malformed URL can end up in any of them, for example as a file name.
+    private static string MaskPasswords(string message, IEnumerable<string> typed) =>
+        typed.Aggregate(message, UrlCredentials.Mask);
+
+    // Positional arguments are left alone: a key such as sip:alice@example.org must be reported as it is.
+    private static IEnumerable<string> OptionValues(ParseResult parse) => parse.CommandResult.Children
+        .OfType<OptionResult>().SelectMany(static option => option.Tokens).Select(static token => token.Value);
 
     // Every word is its user's: none names a file with more words. /h and /? ask for help where the line says nothing else; a key can be called so.
     private static ParseResult Parse(IReadOnlyList<string> args, Terminal terminal)
@@ -144,8 +155,9 @@ internal static class Slips
         var name = command is RootCommand ? "dynamo" : command.Name;
         if (command.Subcommands.Count > 0 && !word.StartsWith('-'))
             return $"'{word}' is no command of {name}{Meant(word, command.Subcommands.SelectMany(static c => c.Aliases.Append(c.Name)))}";
-        if (word.StartsWith('-'))
-            return $"'{word}' is no option of {name}{Meant(word.Split('=', ':')[0], Options(command))}";
+        // The value after the separator may be a token.
+        if (word.Split('=', ':')[0] is ['-', ..] option)
+            return $"'{option}' is no option of {name}{Meant(option, Options(command))}";
         var takes = string.Join(' ', command.Arguments.Select(static argument => argument.Name));
         return takes.Length == 0
             ? $"'{word}' is one word too many: {name} takes options alone."

@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Dynamo.Cli.Commands;
 using Dynamo.Cli.Http;
+using Dynamo.Platform;
 using Spectre.Console;
 
 namespace Dynamo.Cli;
@@ -133,10 +134,10 @@ internal sealed class Session(Terminal terminal)
         });
     }
 
-    private static Uri Parse(string text, ArgumentResult result)
+    private static NodeUrl Parse(string text, ArgumentResult result)
     {
-        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https") return url;
-        result.AddError($"'{text}' is not an HTTP address such as {DefaultUrl}.");
+        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https") return new NodeUrl(url);
+        result.AddError($"'{UrlCredentials.Mask(text)}' is not an HTTP address such as {DefaultUrl}.");
         return null!;
     }
 }

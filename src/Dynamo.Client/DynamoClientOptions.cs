@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Client;
 
@@ -116,7 +117,7 @@ public sealed record DynamoClientOptions
         foreach (var text in Contacts.Concat(FallbackContacts))
         {
             if (Contact.Parse(text) is { } contact) contacts.Add(contact);
-            else errors.Add($"The contact {text} is no host:port of a node's Akka.Remote.");
+            else errors.Add($"The contact {UrlCredentials.Mask(text)} is no host:port of a node's Akka.Remote.");
         }
 
         return errors.Count == 0 ? contacts[..Contacts.Count] : throw new ArgumentException(string.Join(' ', errors));

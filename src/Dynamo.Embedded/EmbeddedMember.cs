@@ -175,6 +175,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
             BearerToken = options.HttpToken,
             Certificate = options.HttpCertificate,
             CertificatePassword = options.HttpCertificatePassword,
+            RequireStartTls = options.RiakRequiresTls,
             Log = options.Log is { } log ? new HttpLog(log) : NullLogger.Instance,
         };
         _http = await DynamoHttp.StartAsync(_port, served).ConfigureAwait(false);

@@ -101,6 +101,8 @@ internal sealed class EmbeddedNodePort(
         };
     }
 
+    public void ReportCertificate(CertificateExpiry certificate) => _node?.Telemetry.ReportCertificate(certificate);
+
     public NodeReading Reading() =>
         _node is { } node ? node.Telemetry.Read() : throw new InvalidOperationException(Down().Reason);
 

@@ -37,6 +37,12 @@ public sealed record EmbeddedOptions
     /// </summary>
     public int? RiakPort { get; init; }
 
+    /// <summary>
+    /// Whether the Protocol Buffers ports reject every message until the client has sent StartTLS; false by default.
+    /// Requires <see cref="HttpCertificate"/>.
+    /// </summary>
+    public bool RiakRequiresTls { get; init; }
+
     /// <summary>What every request but /ping must bear as <c>Authorization: Bearer</c>; null by default: nothing.</summary>
     public string? HttpToken { get; init; }
 
@@ -54,4 +60,7 @@ public sealed record EmbeddedOptions
 
     /// <summary>Times and limits of the nodes.</summary>
     public NodeSettings Settings { get; init; } = NodeSettings.Standard;
+
+    /// <summary>Returns a summary. The default of a record would print the token and the password.</summary>
+    public override string ToString() => $"{nameof(EmbeddedOptions)} {{ ClusterName = {ClusterName}, Nodes = {Nodes} }}";
 }

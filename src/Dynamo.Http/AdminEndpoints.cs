@@ -83,6 +83,20 @@ internal static class AdminEndpoints
             json.WriteString("store_id", status.Store.Id);
             json.WriteBoolean("refilling", status.Store.IsRefilling);
             if (OpenFiles.Limit is { } files) json.WriteNumber("max_open_files", files);
+            var reading = x.Node.Reading();
+            json.WriteNumber("protocol_level", FormatLevel.Newest);
+            json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
+            json.WriteStartArray("certificates");
+            foreach (var certificate in reading.Certificates)
+            {
+                json.WriteStartObject();
+                json.WriteString("listener", certificate.Listener);
+                json.WriteString("subject", certificate.Subject);
+                json.WriteString("not_after", certificate.NotAfter.UtcDateTime);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
             json.WriteStartArray("refused");
             foreach (var refused in status.Refused)
             {

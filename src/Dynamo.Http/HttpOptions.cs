@@ -40,6 +40,12 @@ public sealed record HttpOptions
     /// <summary>The file's password; "" by default.</summary>
     public string CertificatePassword { get; init; } = "";
 
+    /// <summary>
+    /// Whether the Protocol Buffers port rejects every message until the client has sent StartTLS; false by default.
+    /// Requires <see cref="Certificate"/>. It has no effect on the HTTP port.
+    /// </summary>
+    public bool RequireStartTls { get; init; }
+
     /// <summary>Requests served at once, 1..1,000,000; 1,024 by default. More are answered 503; /ping always passes.</summary>
     public int MaxConcurrentRequests { get; init; } = 1024;
 
@@ -54,13 +60,7 @@ public sealed record HttpOptions
 
     /// <summary>What to warn an operator of at the start: one sentence, "" when there is nothing.</summary>
     /// <remarks>Beyond this machine a token and TLS are both needed: without TLS whoever is on the way reads the token.</remarks>
-    public string Warning => IsLoopback(Host) ? "" : (AsksForToken, Certificate) switch
-    {
-        (false, null) => $"HTTP listens on {Host} without a bearer token and without TLS: whoever reaches the port can read and write everything.",
-        (false, _) => $"HTTP listens on {Host} without a bearer token: whoever reaches the port can read and write everything.",
-        (_, null) => $"HTTP listens on {Host} without TLS: whoever is on the way can read the bearer token and everything else.",
-        _ => "",
-    };
+    public string Warning => WarningFor(Host, AsksForToken, Certificate is not null);
 
     /// <summary>Everything that is wrong with the options, in one sentence; "" when they can be used.</summary>
     public string Check()
@@ -76,6 +76,18 @@ public sealed record HttpOptions
         errors.AddRange(Tokens.Select(static token => token.Check()).Where(static wrong => wrong.Length > 0));
         if (Certificate is not null && string.IsNullOrWhiteSpace(Certificate)) errors.Add("the certificate's file is empty");
         return errors.Count == 0 ? "" : $"The HTTP settings cannot be used: {string.Join("; ", errors)}.";
+    }
+
+    /// <summary>Returns the host and port. The default of a record would print the token and the password.</summary>
+    public override string ToString() => $"{nameof(HttpOptions)} {{ Host = {Host}, Port = {Port} }}";
+
+    internal static string WarningFor(string host, bool hasToken, bool hasTls)
+    {
+        if (IsLoopback(host) || (hasToken && hasTls)) return "";
+        return hasToken
+            ? $"HTTP listens on {host} without TLS: tokens and data cross the network in plaintext."
+            : $"HTTP listens on {host} without a bearer token{(hasTls ? "" : " and without TLS")}: "
+                + "any client that reaches the port can read and write all data.";
     }
 
     internal bool AsksForToken => BearerToken is not null || Tokens.Count > 0;

@@ -51,6 +51,11 @@ public interface INodePort
     /// <summary>Every number that the node tells of itself now.</summary>
     NodeReading Reading();
 
+    /// <summary>Records the certificate that a listener presents, so that <see cref="Reading"/> includes it.</summary>
+    internal void ReportCertificate(CertificateExpiry certificate)
+    {
+    }
+
     /// <summary>
     /// Begins to compare everything this node holds with every other owner, and to repair what differs: how that stands
     /// then; null while the node is down.

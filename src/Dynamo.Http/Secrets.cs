@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
-using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -13,25 +11,25 @@ using Microsoft.Extensions.Primitives;
 
 namespace Dynamo.Http;
 
-/// <summary>The tokens that a server takes and the certificate that it shows, as their files have them now.</summary>
+/// <summary>A server's tokens and TLS certificate, reloaded when their files change.</summary>
 internal sealed class Secrets : IDisposable
 {
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
-    private readonly Lock _looking = new();
+    private readonly Lock _polling = new();
     private readonly INodePort _node;
     private readonly ILogger _log;
     private readonly string _server;
     private readonly ImmutableArray<Grant> _fixed;
-    private readonly List<RenewedFile<Grant[]>> _files = [];
-    private readonly RenewedFile<Shown>? _certificate;
+    private readonly List<(AccessToken Token, RenewedFile<TokenFile> File)> _files = [];
+    private readonly RenewedFile<ServerCertificate>? _certificate;
     private readonly ITimer? _timer;
     private Grant[] _grants = [];
 
-    /// <summary>Reads them.</summary>
-    /// <param name="node">The node that is served.</param>
-    /// <param name="options">Which they are.</param>
-    /// <param name="server">Who uses them, as the log is to call it.</param>
-    /// <exception cref="HttpStartException">A file cannot be used.</exception>
+    /// <summary>Loads the tokens and the certificate.</summary>
+    /// <param name="node">The node that the server belongs to.</param>
+    /// <param name="options">The server's settings.</param>
+    /// <param name="server">The server's name in log messages.</param>
+    /// <exception cref="HttpStartException">A file is unreadable or invalid.</exception>
     public Secrets(INodePort node, HttpOptions options, string server)
     {
         (_node, _log, _server) = (node, options.Log, server);
@@ -40,13 +38,23 @@ internal sealed class Secrets : IDisposable
             .. options.BearerToken is { } one ? [Grant.Of("", Right.Administer, one)] : Array.Empty<Grant>(),
             .. options.Tokens.Where(static t => t.File.Length == 0).Select(static t => Grant.Of(t.Name, t.May, t.Token))];
         foreach (var token in options.Tokens.Where(static t => t.File.Length > 0))
-            _files.Add(Open(
-                token.File, (byte[] saved, out string error) => GrantsOf(token, saved, out error), $"Cannot listen on port {options.Port}: the token file"));
+        {
+            var file = Open<TokenFile>(token.File, TokenFile.Parse, $"Cannot listen on port {options.Port}: the token file");
+            _files.Add((token, file));
+            LogWarnings(file);
+        }
+
         Gather();
-        if (options.Certificate is { } file)
+        if (options.Certificate is { } path)
+        {
             _certificate = Open(
-                file, (byte[] saved, out string error) => Shown.Read(saved, options, out error), $"Cannot serve HTTPS on port {options.Port}: the certificate");
-        if (_files.Count > 0 || _certificate is not null) _timer = options.Time.CreateTimer(_ => CheckFiles(), null, CheckEvery, CheckEvery);
+                path, (byte[] saved, out string error) => ServerCertificate.Read(saved, options, out error),
+                $"Cannot serve HTTPS on port {options.Port}: the certificate");
+            node.ReportCertificate(_certificate.Now.Expiry);
+        }
+
+        if (_files.Count > 0 || _certificate is not null)
+            _timer = options.Time.CreateTimer(_ => CheckFiles(), null, CheckEvery, CheckEvery);
     }
 
     /// <summary>Whether anybody must show a token.</summary>
@@ -78,53 +86,67 @@ internal sealed class Secrets : IDisposable
         where T : class =>
         RenewedFile<T>.Open(file, read, out var error) ?? throw new HttpStartException($"{otherwise} {file} {error}.");
 
-    private static Grant[]? GrantsOf(AccessToken token, byte[] saved, out string error) =>
-        SecretLines.Tokens(saved, out error)?.Select(line => Grant.Of(token.Name, token.May, line)).ToArray();
+    private void Gather() => Volatile.Write(ref _grants, [
+        .. _fixed,
+        .. _files.SelectMany(static f => f.File.Now.Tokens.Select(token => Grant.Of(f.Token.Name, f.Token.May, token)))]);
 
-    private void Gather() => Volatile.Write(ref _grants, [.. _fixed, .. _files.SelectMany(static file => file.Now)]);
-
-    // A disk that keeps one look waiting does not make the next ones wait too.
+    // Polls do not queue up behind one that a slow disk blocks.
     private void CheckFiles()
     {
-        if (!_looking.TryEnter()) return;
+        if (!_polling.TryEnter()) return;
         try
         {
-            foreach (var file in _files)
+            foreach (var (_, file) in _files)
             {
-                var said = file.Check();
-                if (said is "") Gather();
-                LogChange(said, file.Path, () => $"takes {(file.Now.Length == 1 ? "the token" : $"the {file.Now.Length} tokens")} of {file.Path}");
+                if (file.Check() is not { } error) continue;
+                if (error.Length == 0) Gather();
+                LogChange(error, file.Path, $"{file.Now} from {file.Path}");
+                if (error.Length == 0) LogWarnings(file);
             }
 
-            if (_certificate is { } certificate)
-                LogChange(certificate.Check(), certificate.Path, () => $"shows the certificate of {certificate.Path}, good until {certificate.Now.Until}");
+            if (_certificate is null) return;
+            var certificateError = _certificate.Check();
+            var expiry = _certificate.Now.Expiry;
+            // Reported on every poll: a node that restarts behind a running server starts with empty telemetry.
+            _node.ReportCertificate(expiry);
+            if (certificateError is not null)
+                LogChange(
+                    certificateError, _certificate.Path,
+                    $"the certificate from {_certificate.Path}, valid until {expiry.NotAfter:yyyy-MM-dd}");
         }
         finally
         {
-            _looking.Exit();
+            _polling.Exit();
         }
     }
 
-    private void LogChange(string? why, string file, Func<string> taken)
+    private void LogChange(string error, string file, string loaded)
     {
-        if (why is null) return;
-        var said = why.Length == 0
-            ? new NodeEvent(EventLevel.Info, EventNames.SecretTaken, "dynamo.http", $"{_server} {taken()}.", ("node", _node.Self), ("file", file))
-            : new NodeEvent(
-                EventLevel.Warning, EventNames.SecretRefused, "dynamo.http",
-                $"{_server} goes on with what {file} held before: it {why}.", ("node", _node.Self), ("file", file));
-        HttpLog.Write(_log, said);
+        if (error.Length == 0) Log(EventLevel.Info, EventNames.SecretTaken, file, $"{_server} loaded {loaded}.");
+        else
+            Log(
+                EventLevel.Warning, EventNames.SecretRefused, file,
+                $"{_server} keeps using the previous content of {file}: the file {error}.");
     }
 
-    /// <summary>A certificate that is shown.</summary>
-    private sealed record Shown(SslStreamCertificateContext Context, string Until)
+    private void LogWarnings(RenewedFile<TokenFile> file)
     {
-        public static Shown? Read(byte[] saved, HttpOptions options, out string error)
+        foreach (var warning in file.Now.Warnings(file.Path))
+            Log(EventLevel.Warning, EventNames.TokenFileWarning, file.Path, warning);
+    }
+
+    private void Log(EventLevel level, string name, string file, string message) =>
+        HttpLog.Write(_log, new NodeEvent(level, name, "dynamo.http", message, ("node", _node.Self), ("file", file)));
+
+    private sealed record ServerCertificate(SslStreamCertificateContext Context, CertificateExpiry Expiry)
+    {
+        public static ServerCertificate? Read(byte[] saved, HttpOptions options, out string error)
         {
-            if (CertificateFile.Read(saved, options.CertificatePassword, options.Time.GetUtcNow(), out error) is not { } file) return null;
-            var until = file.Certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-            // Whoever is in the middle of a handshake may use the one before: none is disposed.
-            return new Shown(SslStreamCertificateContext.Create(file.Certificate, file.Signers, offline: true), until);
+            // Never disposed: a handshake in progress may still use a certificate that has been replaced.
+            var file = CertificateFile.Read(saved, options.CertificatePassword, options.Time.GetUtcNow(), out error);
+            return file is null ? null : new ServerCertificate(
+                SslStreamCertificateContext.Create(file.Certificate, file.Signers, offline: true),
+                CertificateExpiry.Of(CertificateExpiry.Http, file.Certificate, file.Signers));
         }
     }
 }
@@ -153,7 +175,7 @@ public sealed record AccessToken(string Name, Right May)
     /// <summary>The token; "" when it is in <see cref="File"/>.</summary>
     public string Token { get; init; } = "";
 
-    /// <summary>A file with tokens, one a line, which is read again when it changes; "" for none.</summary>
+    /// <summary>A file with one token per line and <c>#</c> comments, reloaded on change; "" for none.</summary>
     public string File { get; init; } = "";
 
     /// <summary>Everything but the token.</summary>
@@ -230,51 +252,4 @@ internal sealed record Grant(string Name, Right May, byte[] Hash)
         needed <= May ? "" : $"The token \"{Name}\" may {Word(May)}; this needs one that may {Word(needed)}.";
 
     private static string Word(Right right) => right.ToString().ToLowerInvariant();
-}
-
-/// <summary>Keeps pages of other sites, opened in a browser on a machine that reaches the node, from using it.</summary>
-/// <remarks>
-/// A browser lets any page send a POST anywhere, and says in Origin who it is. A program sends no Origin, and nothing changes
-/// for it. Against DNS rebinding, where a foreign name is made to lead to 127.0.0.1 and so becomes its own origin: a node
-/// that is reached over loopback and asks for no token answers browsers only under addresses and names of this machine. Every browser
-/// sends Accept-Language, and no script can keep it from that; a program that sends neither it nor Origin may use any name.
-/// </remarks>
-internal static class SameOrigin
-{
-    /// <summary>Why a request is refused, one sentence; "" when it is not.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="options">What the server was told about itself.</param>
-    public static string Check(HttpRequest request, HttpOptions options)
-    {
-        if (IsForeignName(request, options))
-            return "This node is reached over loopback without a token and so answers a browser only under an IP address or localhost; "
-                + "a proxy in front of it can send that as the Host header, or a bearer token be set.";
-        if (request.Method is "GET" or "HEAD") return "";
-        var origin = request.Headers.Origin;
-        return origin.Count == 0 || (SingleHeaders.One(origin) is { } one && IsSame(one, request.Host.Value ?? ""))
-            ? ""
-            : "A page of another site may not change anything here: the Origin header names another host than the Host header.";
-    }
-
-    // The scheme is left out, because a proxy that ends TLS in front of the node changes it and nothing else.
-    private static bool IsSame(string origin, string host) =>
-        Uri.TryCreate(origin, UriKind.Absolute, out var from)
-        && from.Scheme is "http" or "https"
-        && host.Length > 0
-        && Uri.TryCreate($"{from.Scheme}://{host}", UriKind.Absolute, out var here)
-        && from.Port == here.Port
-        && from.IdnHost.Equals(here.IdnHost, StringComparison.OrdinalIgnoreCase);
-
-    private static bool IsForeignName(HttpRequest request, HttpOptions options)
-    {
-        if (options.AsksForToken || !request.Host.HasValue) return false;
-        if (request.Headers.AcceptLanguage.Count + request.Headers.Origin.Count == 0) return false;
-        if (request.HttpContext.Connection.LocalIpAddress is not { } reached || !IPAddress.IsLoopback(reached)) return false;
-        var name = request.Host.Host;
-        return !IPAddress.TryParse(name.Trim('[', ']'), out _)
-            && !name.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-            && !name.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
-            && !name.Equals(options.Host, StringComparison.OrdinalIgnoreCase)
-            && !name.Equals(Environment.MachineName, StringComparison.OrdinalIgnoreCase);
-    }
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Dynamo.Actors;
 
 namespace Dynamo.Node;
@@ -16,7 +15,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
           --reference     shows every setting there is, with its unit, range and default
 
         Ends with 0 after SIGTERM or Ctrl-C, when requests under way are answered (a second signal ends at once),
-         2: wrong configuration, 3: port in use, 4: data folder not to be used.
+         2: wrong configuration, 3: port in use, 4: the data directory or the SQLite library cannot be used.
         """;
 
     /// <summary>What is said to whoever starts the program without a word.</summary>
@@ -55,34 +54,11 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
             else if (config is null && args[i] is [not '-', ..] && File.Exists(args[i])) config = args[i];
             else
             {
-                error = $"{args[i]} is not understood; --help shows what is.";
+                error = $"{HoconSource.WithoutSecret(args[i])} is not understood; --help shows what is.";
                 return null;
             }
         }
 
         return new CommandLine(config, assignments, check, json, reference, help);
     }
-}
-
-/// <summary>What <c>--check --json</c> prints: the settings that <c>dynamo doctor</c> holds against the machine.</summary>
-internal static class CheckReport
-{
-    public static string Of(NodeConfig config) => JsonSerializer.Serialize(new
-    {
-        node = config.Node.Self.Name,
-        cluster = config.Node.Founding.ClusterId,
-        folder = config.Storage?.Folder,
-        http_host = config.HttpHost,
-        http_port = config.HttpPort,
-        http_tls = config.HttpCertificate is not null,
-        http_url = config.HttpPort == 0 ? null : config.AnnouncedHttp(config.HttpPort),
-        has_token = config.HttpToken is not null || config.HttpTokens.Length > 0,
-        remote_host = config.Akka.Host,
-        bind_host = config.Akka.BindHost.Length > 0 ? config.Akka.BindHost : config.Akka.Host,
-        remote_port = config.Akka.Port,
-        has_tls = config.Akka.TlsCertificate.Length > 0,
-        has_key = config.Node.ClusterKey.Length > 0,
-        exposure = config.Exposure(),
-        others = config.Node.Endpoints.Where(e => e.Key != config.Node.Self).Select(static e => new { name = e.Key.Name, address = $"{e.Value.Host}:{e.Value.Port}" }),
-    });
 }

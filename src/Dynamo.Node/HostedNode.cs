@@ -116,12 +116,15 @@ public sealed class HostedNode : IAsyncDisposable
             Tokens = [.. Tokens()],
             Certificate = _config.HttpCertificate,
             CertificatePassword = _config.HttpCertificatePassword,
+            RequireStartTls = _config.RiakRequiresTls,
             MaxConcurrentRequests = _config.HttpMaxConcurrent,
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
             Log = new HttpLog(said => Actors.Say(said)),
         };
         foreach (var warning in (string[])[_config.Exposure(), options.Warning])
             if (warning.Length > 0) Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.Exposed, "dynamo.node", warning, ("node", Self)));
+        foreach (var (file, message, _) in _config.TokenFileWarnings.Where(static warning => warning.IsPipe))
+            Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));
         _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
         Actors.AnnounceHttp(_config.AnnouncedHttp(_http.Port));

@@ -90,6 +90,8 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
 
     public NodeReading Reading() => _node.Reading();
 
+    public void ReportCertificate(CertificateExpiry certificate) => _node.ReportCertificate(certificate);
+
     public Task<LocalRecord?> Local(Key key) => Task.Run(() =>
     {
         var read = _node.Store.Read(Ring.PartitionOf(key), key);

@@ -27,6 +27,8 @@ try
         return Say(command.Json
             ? CheckReport.Of(config)
             : $"The configuration is good: {self} of {founding.Members.Length}, cluster {founding.ClusterId}.");
+    // Before the data directory is touched.
+    if (config.Storage is not null) SqliteLibrary.Load();
     await using var node = await HostedNode.StartAsync(config);
     Say($"{self} listening on {node.Url} ({node.Actors.Address})");
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;

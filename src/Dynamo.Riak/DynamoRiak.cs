@@ -1,4 +1,5 @@
 using Dynamo.Http;
+using Dynamo.Telemetry;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
@@ -45,8 +46,12 @@ public sealed class DynamoRiak : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(options);
         if (options.Check() is { Length: > 0 } wrong) throw new HttpStartException(wrong);
+        if (options is { RequireStartTls: true, Certificate: null })
+            throw new HttpStartException(
+                $"Cannot serve Protocol Buffers on port {options.Port}: StartTLS is required, "
+                + "but no certificate is set.");
         var address = await DynamoHttp.Resolve(options).ConfigureAwait(false);
-        var secrets = new Secrets(node, options, "The port of protocol buffers");
+        var secrets = new Secrets(node, options, "The Protocol Buffers port");
         var server = new Server(node, options, secrets);
         var listen = new KestrelServerOptions();
         listen.Listen(address, options.Port, port => port.Run(async connection =>
@@ -72,8 +77,20 @@ public sealed class DynamoRiak : IAsyncDisposable
         }
 
         started.Port = new Uri(kestrel.Features.Get<IServerAddressesFeature>()!.Addresses.First()).Port;
+        var warning = PlaintextWarning(started.Port, options.Certificate is not null, options.RequireStartTls);
+        if (warning.Length > 0)
+            HttpLog.Write(
+                options.Log,
+                new NodeEvent(EventLevel.Warning, EventNames.Exposed, "dynamo.node", warning, ("node", node.Self)));
         return started;
     }
+
+    /// <summary>Returns a warning if the port has a certificate but does not require TLS; otherwise "".</summary>
+    internal static string PlaintextWarning(int port, bool hasCertificate, bool requiresTls) =>
+        hasCertificate && !requiresTls
+            ? $"TLS is enabled, but the Protocol Buffers port {port} also accepts tokens and data in plaintext. "
+                + "Set dynamo.riak.require-tls = on once all clients use StartTLS."
+            : "";
 
     /// <summary>
     /// Refuses everything new, and completes when the requests under way are answered or the limit is reached.

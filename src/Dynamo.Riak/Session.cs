@@ -16,6 +16,9 @@ namespace Dynamo.Riak;
 /// <remarks>A request that is refused, or is none, is answered with an error, and the connection serves on.</remarks>
 internal sealed class Session(ConnectionContext connection, Server server) : IAsyncDisposable
 {
+    // Riak's own wording, which clients may match on.
+    private const string StartTlsFirst = "Security is enabled, please STARTTLS first";
+
     private static readonly ByteString NoClientId = ByteString.CopyFrom(0, 0, 0, 0);
 
     private PipeReader _input = connection.Transport.Input;
@@ -32,7 +35,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
             .Register(() => _input.CancelPendingRead());
         try
         {
-            while (await _frames.Next(mayRest: _login is not null || !server.Secrets.AsksForToken).ConfigureAwait(false) is { } head && await Serve(head).ConfigureAwait(false))
+            while (await _frames.Next(mayRest: MayIdle).ConfigureAwait(false) is { } head && await Serve(head).ConfigureAwait(false))
             {
             }
         }
@@ -47,6 +50,10 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
         }
     }
 
+    private bool AwaitsTls => server.RequiresTls && _tls is null;
+
+    private bool MayIdle => !AwaitsTls && (_login is not null || !server.Secrets.AsksForToken);
+
     private CancellationToken Gone => connection.ConnectionClosed;
 
     public ValueTask DisposeAsync() => _tls?.DisposeAsync() ?? default;
@@ -57,6 +64,10 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
     // False when the connection has ended.
     private async Task<bool> Serve(FrameHead head)
     {
+        // As in Riak, this includes ping. It includes authentication, so no token is accepted in plaintext.
+        if (AwaitsTls && head.Code != Codes.StartTls)
+            return await Plain(head, Reply.Error(StartTlsFirst)).ConfigureAwait(false);
+
         // Asked anew each time: a token that is taken out of use ends with the next message.
         var grant = server.Secrets.AsksForToken ? _login is null ? Grant.Nothing : server.Secrets.Find(_login) : Grant.Everything;
         if (grant is null)
@@ -66,7 +77,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
             return false;
         }
 
-        if (grant != Grant.Nothing) _place?.Keep();
+        if (grant != Grant.Nothing && !AwaitsTls) _place?.Keep();
         if (Refuse(head, grant) is { } refusal) return await Plain(head, refusal).ConfigureAwait(false);
         if (!server.Begin(out var overloaded)) return await _frames.Skip(head).ConfigureAwait(false) && await Send(Reply.Error(overloaded)).ConfigureAwait(false);
         try
@@ -97,7 +108,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
         var needed = Codes.Needs(head.Code) ?? Right.Read;
         if (grant.May == Right.None && needed > Right.None)
             return Reply.Error(_tls is null && server.Secrets.Tls is not null
-                ? "Security is enabled, please STARTTLS first"
+                ? StartTlsFirst
                 : "This node asks for its token: authenticate with it as the password first.");
         if (grant.Refuse(needed) is { Length: > 0 } denied) return Reply.Error($"Permission denied: {denied}");
         if (Codes.Needs(head.Code) is null) return Unknown(head);
@@ -217,6 +228,9 @@ internal sealed class Server(INodePort node, HttpOptions options, Secrets secret
 
     /// <summary>Who may what, and how TLS is begun.</summary>
     public Secrets Secrets { get; } = secrets;
+
+    /// <summary>Whether a client must send StartTLS before any other message.</summary>
+    public bool RequiresTls { get; } = options.RequireStartTls;
 
     /// <summary>Requests under way.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);

@@ -48,6 +48,10 @@ public static class MetricCatalogue
             "Connections to this process that were refused, or ended while they were silent, because few files were left.",
             static _ => [new Sample(OpenFiles.Refused)]),
         Gauge("dynamo_serving", "1 while the node is a member and takes requests, else 0.", static node => node.IsServing ? 1 : 0),
+        new("dynamo_certificate_expiry_timestamp_seconds", MetricKind.Gauge, "s",
+            "Unix time of the earliest expiry in the certificate chain that a listener presents.",
+            static node => node.Certificates
+                .Select(static c => new Sample(c.NotAfter.ToUnixTimeSeconds(), "listener", c.Listener))),
         Gauge("dynamo_keys", "Records held in partition replicas, tombstones included.", static node => node.Held.Records),
         Gauge("dynamo_tombstones", "Records that are nothing but tombstones.", static node => node.Held.Tombstones),
         Gauge("dynamo_partition_replicas", "Partition replicas with at least one record.", static node => node.Held.Partitions),

@@ -88,6 +88,7 @@ public static class EventNames
     public const string Exposed = "exposed";
     public const string SecretTaken = "secret_taken";
     public const string SecretRefused = "secret_refused";
+    public const string TokenFileWarning = "token_file_warning";
     public const string RehearsalFailed = "rehearsal_failed";
     public const string HttpFault = "http_fault";
     public const string Fault = "fault";

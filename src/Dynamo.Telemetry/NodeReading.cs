@@ -85,6 +85,12 @@ public sealed record NodeReading
     /// <summary>Partitions that the node owns by the ring it reads by.</summary>
     public int PartitionsOwned { get; init; }
 
+    /// <summary>The protocol level that the cluster uses: the highest one that every member supports.</summary>
+    internal int ProtocolLevelInUse { get; init; }
+
+    /// <summary>The expiry of the certificate of each listener that uses TLS.</summary>
+    internal ImmutableArray<CertificateExpiry> Certificates { get; init; } = [];
+
     /// <summary>The times of all requests of some operations, whatever their outcome.</summary>
     public HistogramSnapshot TimesOf(params ReadOnlySpan<string> operations)
     {

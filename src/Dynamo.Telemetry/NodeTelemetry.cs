@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
@@ -27,6 +28,7 @@ public sealed class NodeTelemetry : IDisposable
     private readonly NodeId _self;
     private readonly RequestTraces _traces;
     private readonly EventWatch _events;
+    private readonly ConcurrentDictionary<string, CertificateExpiry> _certificates = new();
     private volatile ClusterView? _view;
     private volatile int _requestsInFlight;
     private volatile Tuple<LinkProgress, TimeSpan>? _linked;
@@ -127,6 +129,9 @@ public sealed class NodeTelemetry : IDisposable
         lock (_eventsLock) _events.Check(error);
     }
 
+    /// <summary>Records the certificate that a listener presents from now on.</summary>
+    internal void ReportCertificate(CertificateExpiry certificate) => _certificates[certificate.Listener] = certificate;
+
     /// <summary>Writes an event to the node's log.</summary>
     public void Say(NodeEvent said) => _options.Log?.Invoke(said);
 
@@ -166,6 +171,8 @@ public sealed class NodeTelemetry : IDisposable
                 : view.Everybody.Where(n => n != _self).ToImmutableSortedDictionary(static n => n.Name, view.IsReachable),
             IsServing = rings is { Absence.Length: 0 },
             RingVersion = rings?.Settled.Number ?? 0,
+            ProtocolLevelInUse = view?.FormatLevel ?? 0,
+            Certificates = [.. _certificates.Values.OrderBy(static c => c.Listener, StringComparer.Ordinal)],
             RingIsChanging = rings?.Next is not null,
             RingPartitions = view?.Ring.PartitionCount ?? 0,
             PartitionsOwned = view?.Ring.Share(_self) ?? 0,

@@ -50,7 +50,7 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("'frobnicate' is no command of dynamo.", "frobnicate", "carts", "alice")]
     [InlineData("'staus' is no command of cluster; did you mean status?", "cluster", "staus")]
     [InlineData("'--timout' is no option of get; did you mean --timeout?", "get", "b", "k", "--timout", "5")]
-    [InlineData("'--tokn=x' is no option of get; did you mean --token?", "get", "b", "k", "--tokn=x")]
+    [InlineData("'--tokn' is no option of get; did you mean --token?", "get", "b", "k", "--tokn=x")]
     [InlineData("'eggs' is one word too many: put takes BUCKET KEY VALUE. A text with blanks goes in quotation marks.", "put", "b", "k", "milk", "eggs", "bread")]
     public async Task A_slip_is_one_sentence_that_says_what_was_meant(string sentence, params string[] args)
     {

@@ -88,7 +88,7 @@ public sealed class RightsTests
         Assert.Equal("Authentication failed", await late.Refused(Codes.Authenticate, Login("old")));
         File.Delete(file);
         Assert.Equal(["secret_taken", "secret_refused", "secret_refused", "secret_refused", "secret_taken"], log.Select(static said => said.Name));
-        Assert.Equal($"The port of protocol buffers takes the 2 tokens of {file}.", log[0].Sentence);
+        Assert.Equal($"The Protocol Buffers port loaded 2 tokens from {file}.", log[0].Sentence);
 
         async Task Holds(string text)
         {

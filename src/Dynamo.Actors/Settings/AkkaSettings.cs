@@ -38,6 +38,9 @@ public sealed record AkkaSettings
     /// <summary>Whether this node listens only to those who show such a certificate; not without <see cref="TlsVerifiesDialled"/>.</summary>
     public bool TlsVerifiesCallers { get; init; }
 
+    /// <summary>Returns the address. The default of a record would print the certificate's password.</summary>
+    public override string ToString() => $"{nameof(AkkaSettings)} {{ Self = {Self}, Host = {Host}, Port = {Port} }}";
+
     /// <summary>The settings as HOCON, on top of what a user has configured.</summary>
     /// <param name="user">
     /// The user's configuration; what is below <c>akka</c> in it overrides all that Dynamo does not insist on.

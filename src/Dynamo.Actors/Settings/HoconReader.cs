@@ -35,7 +35,7 @@ internal sealed partial class HoconReader(List<string> errors)
     {
         var at = assignment.IndexOf('=', StringComparison.Ordinal);
         var (key, value) = (assignment[..Math.Max(at, 0)].Trim(), assignment[(at + 1)..]);
-        if (!KeyPattern().IsMatch(key)) throw new HoconException($"-D {assignment} is not of the form key=value.");
+        if (!KeyPattern().IsMatch(key)) throw new HoconException($"-D {HoconSource.WithoutSecret(assignment)} is not of the form key=value.");
         var names = key.Split('.');
         var group = _root;
         foreach (var name in names[..^1]) group = Setting.In(group, name).AsGroup();
@@ -351,11 +351,20 @@ internal sealed partial record HoconSource(string Name, string Text)
         return text.Length == 0 ? where : $"{where}\n    {text}\n    {new string(' ', at - shown.From)}^";
     }
 
+    /// <summary>Returns a malformed assignment up to the point where a secret may begin.</summary>
+    public static string WithoutSecret(string assignment) =>
+        SecretName().Match(assignment) is { Success: true } name && name.Index + name.Length < assignment.Length
+            ? $"{assignment[..(name.Index + name.Length)]}..."
+            : assignment;
+
     /// <summary>Whether a line ends with a character: a line feed, or a carriage return without one.</summary>
     private bool EndsLine(int at) => Text[at] == '\n' || (Text[at] == '\r' && (at + 1 == Text.Length || Text[at + 1] != '\n'));
 
-    [GeneratedRegex(@"(token|password|secret|key)[""']?\s*[=:]", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"(token|password|secret|key)[""']?\s*[=:]|://[^\s/@:]*:(?=[^\s""]*@)", RegexOptions.IgnoreCase)]
     private static partial Regex SecretField();
+
+    [GeneratedRegex("token|password|secret|key|://", RegexOptions.IgnoreCase)]
+    private static partial Regex SecretName();
 }
 
 /// <summary>A configuration cannot be read any further.</summary>

@@ -31,6 +31,12 @@ public sealed record NodeConfig
     /// <summary>The port for Riak's protocol buffers, on the same host; 0 for any free one, null for none.</summary>
     public int? RiakPort { get; init; }
 
+    /// <summary>Whether that port rejects every message until the client has sent StartTLS.</summary>
+    public bool RiakRequiresTls { get; init; }
+
+    /// <summary>Warnings about the content of the token files.</summary>
+    internal ImmutableArray<TokenFileWarning> TokenFileWarnings { get; init; } = [];
+
     /// <summary>Where others find it; "" where that follows from its host and port.</summary>
     public string HttpUrl { get; init; } = "";
 
@@ -111,6 +117,9 @@ public sealed record NodeConfig
     public string AnnouncedHttp(int port) =>
         HttpUrl.Length > 0 ? HttpUrl : HttpUrlSetting.Of(HttpCertificate is null ? "http" : "https", HttpHost, Akka.Host, port);
 
+    /// <summary>Returns a summary. The default of a record would print tokens, keys and passwords.</summary>
+    public override string ToString() => $"{nameof(NodeConfig)} {{ Node = {Node}, Akka = {Akka} }}";
+
     private static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host.Trim('[', ']'), out var ip) && IPAddress.IsLoopback(ip));
 
@@ -149,6 +158,9 @@ public sealed record NodeConfig
         var httpPort = reader.Number("dynamo.http.port", 0, 65535);
         var httpUrl = HttpUrlSetting.Read(reader, errors);
         var riakPort = reader.NumberOrOff("dynamo.riak.port", 0, 65535);
+        var riakRequiresTls = reader.Switch("dynamo.riak.require-tls");
+        if (riakPort is not null && riakRequiresTls && !reader.Switch("dynamo.http.tls.enabled"))
+            errors.Add("dynamo.riak.require-tls is on, but dynamo.http.tls is not enabled; enable it or turn require-tls off.");
         var concurrent = reader.Number("dynamo.http.max-concurrent", 1, 1_000_000);
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
         reader.Choice("dynamo.log.akka", "error", "warning", "info", "debug");
@@ -181,6 +193,8 @@ public sealed record NodeConfig
             HttpPort = (int)httpPort,
             HttpUrl = httpUrl,
             RiakPort = (int?)riakPort,
+            RiakRequiresTls = riakRequiresTls,
+            TokenFileWarnings = [.. reader.TokenFileWarnings],
             HttpToken = token,
             HttpTokenFile = tokenFile,
             HttpTokens = [.. tokens],

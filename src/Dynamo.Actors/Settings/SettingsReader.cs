@@ -13,6 +13,9 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     private static readonly string[] On = ["on", "true", "yes", "1"], Off = ["off", "false", "no", "0"];
     private readonly List<string> _broken = [];
 
+    /// <summary>Warnings about the token files that were read.</summary>
+    public List<TokenFileWarning> TokenFileWarnings { get; } = [];
+
     /// <summary>A text; "" when it is empty. Blanks and quotes around it are taken off: a variable often brings some along.</summary>
     public string Text(string key)
     {

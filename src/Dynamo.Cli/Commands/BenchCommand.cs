@@ -1,6 +1,8 @@
 using System.CommandLine;
 using Dynamo.Cli.Bench;
+using Dynamo.Cli.Http;
 using Dynamo.Cli.Up;
+using Dynamo.Platform;
 
 namespace Dynamo.Cli.Commands;
 
@@ -150,7 +152,7 @@ internal static class BenchCommand
         await using var bench = target == "embedded"
             ? await BenchSession.OpenEmbedded(session.Terminal, bucket, size, session.WantsJson(parse), cancel)
             : await BenchSession.Open(
-                session.Terminal, AddressesOf(session, parse), bucket, size, session.Access(parse).Token, parse.GetValue(Protocol) == "pb",
+                session.Terminal, AddressesOf(session, parse), bucket, size, TokenOf(session, parse), parse.GetValue(Protocol) == "pb",
                 session.WantsJson(parse), cancel);
         if (!parse.GetValue(NoLoad)) await bench.Load(plan.KeyCount, cancel);
         return parse.GetValue(FindLimit) ? await bench.FindLimit(plan, cancel) : await bench.Run(plan, cancel);
@@ -174,12 +176,18 @@ internal static class BenchCommand
             ], cancel);
     }
 
+    // The benchmark writes the token into its requests verbatim, so it must not contain a line break.
+    private static string? TokenOf(Session session, ParseResult parse) => session.Access(parse).Token
+        ?? (AddressesOf(session, parse) is [NodeUrl { Password: { } password }, ..] && !password.Any(char.IsControl)
+            ? password
+            : null);
+
     private static List<Uri> AddressesOf(Session session, ParseResult parse)
     {
         if (parse.GetValue(Nodes) is not { } list) return [parse.GetValue(session.Url)!];
         return [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(static text =>
             Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme == "http"
-                ? url : throw Misunderstood($"'{text}' is not an address such as http://127.0.0.1:8098."))];
+                ? new NodeUrl(url) : throw Misunderstood($"'{UrlCredentials.Mask(text)}' is not an address such as http://127.0.0.1:8098."))];
     }
 
     private static long InRange(string option, long given, long least, long most) => given >= least && given <= most

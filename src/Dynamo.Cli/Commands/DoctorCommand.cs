@@ -14,13 +14,13 @@ internal static class DoctorCommand
     private const string Summary = "Looks a node's configuration and machine over, before it is started or when something is odd.";
 
     private const string Lesson = """
-        Looks at the settings, the ports, the data folder, the disk, the limit of open files, what keeps strangers out, and
-        whether the other members can be reached. Where the node runs, it says whether the cluster takes it. With --url it also
-        compares settings, clocks and versions with a running cluster. Run it as the user that the node runs as.
+        Checks the settings, ports, data directory, disk, SQLite library, open file limit, authentication and TLS, token
+        files, certificate expiry, and connectivity to the other members. If the node is running, also checks that it is
+        ready. With --url, compares settings, clocks and versions with a running cluster. Run it as the node's user.
 
         Examples:
           dynamo doctor --config config/production.conf
-          dynamo doctor --config node.conf --url http://10.0.1.11:8098 --token SECRET
+          dynamo doctor --config node.conf --url http://10.0.1.11:8098 --token-file http.token
           dynamo doctor --config node.conf --json
           dynamo doctor --reference | less
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Diagnosis;
 using Dynamo.Cli.Http;
 using Spectre.Console;
 
@@ -11,9 +12,11 @@ internal static class StatusCommand
     private const string Summary = "Shows the nodes, what is wrong with them, and what to do about it.";
 
     private const string Lesson = """
-        It ends with what to do, the worst first, or "Nothing to do.".
+        The output ends with a list of actions, most urgent first, or "Nothing to do.". It includes mixed versions or
+        protocol levels, and certificates that expire within 21 days.
 
-        The asked node says who is reachable; the rest each node says of itself. Hints are writes kept for nodes that were away.
+        Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
+        stored for nodes that were unreachable.
 
         Examples:
           dynamo status
@@ -85,6 +88,8 @@ internal static class StatusCommand
         terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}");
         if (cluster.Membership?.Absence is { Length: > 0 } absence) terminal.Text.WriteLine($"! {absence}");
         terminal.Pretty.Write(table);
+        if (NodeVersions.Summary([.. rows.Select(static row => row.Own)]) is { } version)
+            terminal.Text.WriteLine(version);
         // That a node which is known to be away does not answer is no news.
         foreach (var row in rows.Where(r => r.Trouble is not null && r.Member.Reachable))
             terminal.Error.WriteLine($"{row.Member.Name}: {row.Trouble}");
@@ -185,8 +190,11 @@ internal static class StatusActions
         var tombstones = rows.Sum(static r => Number(r.Own?["tombstones"]) ?? 0);
         if (away.Count > 0 && hints + tombstones > 0)
             actions.Add($"{hints} hints and {tombstones} tombstones are kept as long as {string.Join(" and ", away)} {(away.Count == 1 ? "is" : "are")} away: see to that first.");
-        if (rows.Select(static r => Text(r.Own?["version"])).OfType<string>().Distinct().ToList() is { Count: > 1 } versions)
-            actions.Add($"Nodes run different versions ({string.Join(", ", versions.Order(StringComparer.Ordinal))}). Finish the upgrade.");
+        actions.AddRange(rows.SelectMany(static r => CertificateChecks.Of(r.Own, r.Member.Name))
+            .Where(static finding => finding.Level != "ok")
+            .Select(static finding => $"{finding.Sentence} {finding.Advice}"));
+        if (NodeVersions.Mixed(rows.Select(static r => (r.Member.Name, r.Own))) is { } mixed)
+            actions.Add($"{mixed} Finish the rolling upgrade.");
         return actions;
     }
 

@@ -34,7 +34,8 @@ internal static class ClusterChecks
                     var own = await other.Json("/admin/node", cancel);
                     findings.Add(Clock(member.Name, own, before, DateTime.UtcNow));
                     findings.AddRange(Standing(member.Name, own));
-                    if (own["version"]?.ToString() is { } version) versions.Add(version);
+                    findings.AddRange(CertificateChecks.Of(own, member.Name));
+                    if (NodeVersions.Describe(own) is { } version) versions.Add(version);
                 }
                 catch (CommandFailure failure)
                 {
@@ -43,7 +44,9 @@ internal static class ClusterChecks
             }
 
             findings.Add(versions.Count > 1
-                ? Finding.Warn("versions", $"Nodes run {string.Join(" and ", versions)}.", "Finish the upgrade.")
+                ? Finding.Warn(
+                    "versions", $"Nodes run {string.Join(" and ", versions)}.",
+                    "Finish the rolling upgrade; 'dynamo status' lists the nodes of each version.")
                 : Finding.Ok("versions", $"All nodes that answered run {versions.FirstOrDefault() ?? "a version that does not say its number"}."));
             return findings;
         }

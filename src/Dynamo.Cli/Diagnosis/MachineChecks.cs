@@ -24,11 +24,19 @@ internal static class MachineChecks
             Port("HTTP port", facts["http_host"]!.ToString(), facts["http_port"]!.GetValue<int>(), "dynamo.http.port", isRunning),
             Port("Akka.Remote port", facts["bind_host"]!.ToString(), facts["remote_port"]!.GetValue<int>(), "the node's entry in dynamo.cluster.members", isRunning),
         };
+        if (facts["riak_port"]?.GetValue<int>() is { } riak)
+            findings.Add(Port(
+                "Protocol Buffers port", facts["http_host"]!.ToString(), riak, "dynamo.riak.port", isRunning));
+        if (facts["sqlite_error"]?.ToString() is { } sqlite)
+            findings.Add(facts["folder"] is null
+                ? Finding.Warn("SQLite", sqlite, "The memory engine works without it.")
+                : Finding.Fail("SQLite", sqlite, "The node cannot start until then."));
         if (facts["folder"]?.ToString() is { } folder) findings.AddRange(Folder(folder, facts["node"]!.ToString(), facts["cluster"]!.ToString()));
         if (OpenFiles.Limit is { } files) findings.Add(Files(files));
-        findings.Add(facts["exposure"]!.ToString() is { Length: > 0 } exposure
-            ? Finding.Warn("exposure", exposure, "Set dynamo.http.token and dynamo.remote.tls, or listen on this machine only.")
-            : Finding.Ok("exposure", "Nobody beyond this machine gets in without a token and TLS."));
+        findings.AddRange(Exposure(facts));
+        findings.AddRange((facts["token_file_warnings"] as JsonArray ?? [])
+            .Select(static warning => Finding.Warn("token file", $"{warning}", "")));
+        findings.AddRange(CertificateChecks.Of(facts));
         if (!facts["has_key"]!.GetValue<bool>())
             findings.Add(Finding.Warn("cluster key", "There is none, so contexts can be forged by who knows the cluster.", "Set dynamo.cluster.key, the same on all nodes."));
         var others = await Task.WhenAll(facts["others"]!.AsArray().Select(other => Reach(other!["name"]!.ToString(), other["address"]!.ToString(), cancel)));
@@ -44,6 +52,21 @@ internal static class MachineChecks
         : Finding.Warn(
             "open files", $"Only {files} are allowed{whose}, and each connection takes one: when few are left, clients are refused.",
             "Raise the limit (ulimit -n, LimitNOFILE) to 4096 or more.");
+
+    // The all-clear covers every port, so it is given only when none has a warning.
+    private static List<Finding> Exposure(JsonObject facts)
+    {
+        (string Field, string Advice)[] ports =
+        [
+            ("exposure", "Configure mutual TLS in dynamo.remote.tls, or listen on loopback only."),
+            ("http_exposure", "Set dynamo.http.token-file and dynamo.http.tls, or listen on loopback only."),
+            ("riak_exposure", ""),
+        ];
+        List<Finding> warnings = [.. ports.Where(port => facts[port.Field]?.ToString() is { Length: > 0 })
+            .Select(port => Finding.Warn("exposure", facts[port.Field]!.ToString(), port.Advice))];
+        return warnings.Count > 0 ? warnings
+            : [Finding.Ok("exposure", "Every port either listens on loopback only or requires TLS and authentication.")];
+    }
 
     private static Finding Port(string what, string host, int port, string setting, bool isRunning)
     {

@@ -20,6 +20,9 @@ internal sealed record NodeAccess(string? Token = null, X509Certificate2Collecti
         ? new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{User}:{Token}")))
         : Token is null ? null : new AuthenticationHeaderValue("Bearer", Token);
 
+    /// <summary>Returns the type's name. The default of a record would print the token.</summary>
+    public override string ToString() => nameof(NodeAccess);
+
     /// <summary>How the TLS of a connection is checked.</summary>
     public SslClientAuthenticationOptions Tls()
     {
@@ -74,9 +77,11 @@ internal sealed class Members(NodeClient asked, string? self, string cluster, No
         List<Uri> places = name == self ? [asked.Url] : [];
         if (Uri.TryCreate(url, UriKind.Absolute, out var told)) places.Add(told);
         if (places.Count == 0) throw new CommandFailure(ExitCode.Unreachable, "Where it serves HTTP is not known.");
+        // A password in the URL of the first node is the token for the other members too.
+        var credentials = access?.Token is null ? asked.Access : access;
         for (var i = 0; ; i++)
         {
-            var client = new NodeClient(places[i], access, limit) { Meant = new Meant(name, cluster), Advice = "If it is up, this machine cannot reach it." };
+            var client = new NodeClient(places[i], credentials, limit) { Meant = new Meant(name, cluster), Advice = "If it is up, this machine cannot reach it." };
             try
             {
                 return new Member(client, await client.Json(NodeClient.ClusterPath, cancel));

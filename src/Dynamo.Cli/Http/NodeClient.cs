@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Http;
+using Dynamo.Platform;
 
 namespace Dynamo.Cli.Http;
 
@@ -35,23 +36,30 @@ internal sealed class NodeClient : IDisposable
     public NodeClient(Uri url, NodeAccess? access = null, TimeSpan? limit = null, TimeSpan? connectLimit = null, Encoding? headers = null)
     {
         _connectLimit = connectLimit ?? UsualConnectLimit;
-        Url = url;
-        _root = url.GetLeftPart(UriPartial.Path).TrimEnd('/');
+        Url = UrlCredentials.Strip(url);
+        access ??= new NodeAccess();
+        Access = access.Token is null && url is NodeUrl { Password: { } password }
+            ? access with { User = "", Token = password }
+            : access;
+        _root = Url.GetLeftPart(UriPartial.Path).TrimEnd('/');
         var handler = new SocketsHttpHandler
         {
             ConnectTimeout = _connectLimit,
             UseProxy = false,
-            SslOptions = (access ?? new NodeAccess()).Tls(),
+            SslOptions = Access.Tls(),
             AllowAutoRedirect = false,
             RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8,
             ResponseHeaderEncodingSelector = (_, _) => headers ?? Encoding.UTF8,
         };
         _http = new HttpClient(handler) { Timeout = limit ?? TimeSpan.FromMinutes(1) };
-        _http.DefaultRequestHeaders.Authorization = access?.Authorization();
+        _http.DefaultRequestHeaders.Authorization = Access.Authorization();
     }
 
     /// <summary>The node's address.</summary>
     public Uri Url { get; }
+
+    /// <summary>The credentials in use, including a password from the URL.</summary>
+    public NodeAccess Access { get; }
 
     /// <summary>Which node is to answer; null for whichever does.</summary>
     public Meant? Meant { get; init; }

@@ -12,12 +12,12 @@ internal class Connection : IDisposable
 
     private readonly List<Statement> _statements = [];
 
-    static Connection() => Batteries_V2.Init();
-
     /// <summary>Opens a database; a missing one is created.</summary>
     /// <exception cref="SqliteFailure">It cannot be opened.</exception>
+    /// <exception cref="StorageOpenException">The native SQLite library cannot be loaded.</exception>
     public Connection(string path, SqliteOptions options, bool readOnly)
     {
+        SqliteLibrary.Load();
         // NOMUTEX: the owner sees to it that one thread uses the connection, so SQLite need not lock each call.
         var flags = raw.SQLITE_OPEN_NOMUTEX
             | (readOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE);

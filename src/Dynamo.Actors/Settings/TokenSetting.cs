@@ -1,0 +1,107 @@
+using Akka.Configuration.Hocon;
+using Dynamo.Platform;
+
+namespace Dynamo.Actors;
+
+/// <summary>An entry of <c>dynamo.http.tokens</c>, valid for both HTTP and Protocol Buffers.</summary>
+/// <param name="Name">A name that identifies the token's holder in messages.</param>
+/// <param name="May">The permission: read, write or administer.</param>
+/// <param name="Token">The token; "" if it is in a file.</param>
+/// <param name="File">A token file that is reloaded when it changes; "" for none.</param>
+public sealed record TokenSetting(string Name, string May, string Token, string File)
+{
+    private const string Key = "dynamo.http.tokens", FileKey = "dynamo.http.token-file";
+    private static readonly string[] Fields = ["name", "token", "token-file", "may"];
+    private static readonly string[] Rights = ["read", "write", "administer"];
+
+    /// <summary>Returns the name and permission, never the token.</summary>
+    public override string ToString() => $"{Name} may {May}";
+
+    /// <summary>Reads all token settings. Error messages never contain a token.</summary>
+    /// <returns>
+    /// The value of <c>dynamo.http.token</c> or the first token of <c>dynamo.http.token-file</c> (null for none), the
+    /// path of that file if it is to be watched, and the other tokens.
+    /// </returns>
+    internal static (string? Token, string File, List<TokenSetting> Others) Read(
+        SettingsReader reader, List<string> errors)
+    {
+        var token = reader.Secret("dynamo.http.token").Trim();
+        var file = reader.File(FileKey);
+        List<TokenSetting> others = [.. reader.Entries(Key).SelectMany(entry => Read(entry, reader, errors))];
+        if (file.Length == 0) return (token.Length == 0 ? null : token, "", others);
+        if (token.Length > 0) errors.Add($"dynamo.http.token and {FileKey} are both set; one of them says what the token is.");
+        var held = ReadFile(FileKey, file, reader, errors, out var stays);
+        if (stays) return (held.FirstOrDefault(), file, others);
+        return (held.FirstOrDefault(), "", [.. held.Skip(1).Select(static one => new TokenSetting("", "administer", one, "")), .. others]);
+    }
+
+    private static IEnumerable<TokenSetting> Read(HoconValue entry, SettingsReader reader, List<string> errors)
+    {
+        // The entry is not quoted in the error, because it may be a token.
+        if (!entry.IsObject())
+        {
+            errors.Add($"{Key} has an entry that is no group of settings, such as {{ name = shop, token = ${{SHOP_TOKEN}}, may = write }}.");
+            return [];
+        }
+
+        var group = entry.GetObject().Items;
+        var (name, token, may) = (Field("name"), Field("token"), Field("may").ToLowerInvariant());
+        var shown = $"{Key} has the entry \"{name}\"";
+        var before = errors.Count;
+        foreach (var field in group.Keys.Except(Fields))
+            errors.Add($"{shown} with {field}, which is not a setting; there are {string.Join(", ", Fields)}.");
+        if (name.Length == 0) errors.Add($"{Key} has an entry without a name.");
+        if (!Rights.Contains(may)) errors.Add($"{shown}; may must be read, write or administer.");
+        var written = Field("token-file");
+        var file = PathSetting.Read(written, (group.GetValueOrDefault("token-file") as Setting)?.Quoted ?? written, out var wrong);
+        if (wrong.Length > 0) errors.Add($"{shown}; its token-file {wrong}");
+        else if (file.Length == 0 == (token.Length == 0)) errors.Add($"{shown}; it must have either a token or a token-file.");
+        if (errors.Count > before) return [];
+        if (file.Length == 0) return [new TokenSetting(name, may, token, "")];
+        var held = ReadFile($"The token-file of \"{name}\" in {Key}", file, reader, errors, out var stays);
+        return stays ? [new TokenSetting(name, may, "", file)] : held.Select(one => new TokenSetting(name, may, one, ""));
+
+        string Field(string field) => group.TryGetValue(field, out var value) ? (value.GetString() ?? "").Trim() : "";
+    }
+
+    // A pipe can be read only once, so its tokens are treated as values and the file is not watched.
+    private static string[] ReadFile(
+        string setting, string file, SettingsReader reader, List<string> errors, out bool stays)
+    {
+        stays = false;
+        try
+        {
+            using var stream = System.IO.File.OpenRead(file);
+            using var saved = new MemoryStream();
+            stream.CopyTo(saved);
+            var parsed = TokenFile.Parse(saved.ToArray(), out var error);
+            var isPipe = !stream.CanSeek;
+            // A pipe leaves no file to watch, so without a token the node would run with authentication off.
+            if (parsed is { Tokens: [] } && isPipe)
+            {
+                error = "is a pipe that contains only comments; write at least one token to it";
+            }
+            else if (parsed is not null)
+            {
+                stays = !isPipe;
+                reader.TokenFileWarnings.AddRange(
+                    parsed.Warnings(file).Select(message => new TokenFileWarning(file, message, isPipe)));
+                return parsed.Tokens;
+            }
+
+            errors.Add($"{setting} is \"{file}\", which {error}.");
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            errors.Add($"{setting} is \"{file}\", which cannot be read: {fault.Message}");
+        }
+
+        return [];
+    }
+}
+
+/// <summary>A warning about a token file that was read with the configuration.</summary>
+/// <param name="File">The file's path.</param>
+/// <param name="Message">The warning, which contains no token.</param>
+/// <param name="IsPipe">Whether the file is a pipe. The server logs the warnings of other files itself.</param>
+internal sealed record TokenFileWarning(string File, string Message, bool IsPipe);

@@ -1,0 +1,59 @@
+using System.Text.Json;
+using Dynamo.Actors;
+using Dynamo.Http;
+using Dynamo.Platform;
+using Dynamo.Riak;
+using Dynamo.Storage;
+using Dynamo.Telemetry;
+
+namespace Dynamo.Node;
+
+/// <summary>The output of <c>--check --json</c>, which <c>dynamo doctor</c> checks against the machine.</summary>
+internal static class CheckReport
+{
+    public static string Of(NodeConfig config) => JsonSerializer.Serialize(new
+    {
+        node = config.Node.Self.Name,
+        cluster = config.Node.Founding.ClusterId,
+        folder = config.Storage?.Folder,
+        http_host = config.HttpHost,
+        http_port = config.HttpPort,
+        http_tls = config.HttpCertificate is not null,
+        http_url = config.HttpPort == 0 ? null : config.AnnouncedHttp(config.HttpPort),
+        riak_port = config.RiakPort,
+        has_token = HasToken(config),
+        remote_host = config.Akka.Host,
+        bind_host = config.Akka.BindHost.Length > 0 ? config.Akka.BindHost : config.Akka.Host,
+        remote_port = config.Akka.Port,
+        has_tls = config.Akka.TlsCertificate.Length > 0,
+        has_key = config.Node.ClusterKey.Length > 0,
+        exposure = config.Exposure(),
+        http_exposure = HttpOptions.WarningFor(config.HttpHost, HasToken(config), config.HttpCertificate is not null),
+        riak_exposure = config.RiakPort is { } port
+            ? DynamoRiak.PlaintextWarning(port, config.HttpCertificate is not null, config.RiakRequiresTls)
+            : "",
+        token_file_warnings = config.TokenFileWarnings.Select(static warning => warning.Message),
+        certificates = Certificates(config)
+            .Select(static c => new { listener = c.Listener, subject = c.Subject, not_after = c.NotAfter.UtcDateTime }),
+        sqlite_error = SqliteLibrary.Error,
+        others = config.Node.Endpoints.Where(e => e.Key != config.Node.Self)
+            .Select(static e => new { name = e.Key.Name, address = $"{e.Value.Host}:{e.Value.Port}" }),
+    });
+
+    private static bool HasToken(NodeConfig config) =>
+        config.HttpToken is not null || config.HttpTokenFile.Length > 0 || config.HttpTokens.Length > 0;
+
+    private static IEnumerable<CertificateExpiry> Certificates(NodeConfig config)
+    {
+        (string Listener, string? Path, string Password)[] configured =
+        [
+            (CertificateExpiry.Http, config.HttpCertificate, config.HttpCertificatePassword),
+            (CertificateExpiry.Remote, config.Akka.TlsCertificate, config.Akka.TlsPassword),
+        ];
+        foreach (var (listener, path, password) in configured)
+        {
+            using var file = string.IsNullOrEmpty(path) ? null : CertificateFile.Read(path, password, now: null, out _);
+            if (file is not null) yield return CertificateExpiry.Of(listener, file.Certificate, file.Signers);
+        }
+    }
+}

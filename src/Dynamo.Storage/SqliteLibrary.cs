@@ -1,0 +1,68 @@
+using System.Runtime.InteropServices;
+using SQLitePCL;
+
+namespace Dynamo.Storage;
+
+/// <summary>The bundled native SQLite library, which is loaded on first use.</summary>
+internal static class SqliteLibrary
+{
+    // The highest symbol version that libe_sqlite3.so of SQLitePCLRaw.bundle_e_sqlite3 refers to.
+    private const string MinGlibc = "2.34";
+
+    private static readonly Lazy<string?> LoadError = new(TryLoad);
+
+    /// <summary>The reason why the library cannot be loaded, with the remedy; null if it can.</summary>
+    public static string? Error => LoadError.Value;
+
+    /// <summary>Loads the library unless it is already loaded.</summary>
+    /// <exception cref="StorageOpenException">The library cannot be loaded on this system.</exception>
+    public static void Load()
+    {
+        if (Error is { } error) throw new StorageOpenException(error);
+    }
+
+    private static string? TryLoad()
+    {
+        try
+        {
+            Batteries_V2.Init();
+            _ = raw.sqlite3_libversion_number();
+            return null;
+        }
+        catch (Exception fault) when (fault.GetBaseException()
+            is DllNotFoundException or EntryPointNotFoundException or BadImageFormatException)
+        {
+            return $"The bundled SQLite library (e_sqlite3) cannot be loaded: {Reason(fault.GetBaseException())}. "
+                + (GlibcVersion() is { } glibc
+                    ? $"It requires glibc {MinGlibc} or later, and this system has {glibc}. On an older system, "
+                        + "upgrade (Debian 12, Ubuntu 22.04, RHEL 9 or later) or run Dynamo in a container; "
+                        + "otherwise reinstall Dynamo."
+                    : $"Reinstall Dynamo with the runtimes directory for {RuntimeInformation.RuntimeIdentifier}.");
+        }
+    }
+
+    // On Unix the message has a line "PATH: reason" for each path that was probed, most of which do not exist.
+    private static string Reason(Exception fault)
+    {
+        var lines = fault.Message.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        return (Array.Find(lines, static line => File.Exists(line.Split(": ")[0]))
+            ?? (lines.Length == 1 ? lines[0] : "no usable library file was found")).TrimEnd('.');
+    }
+
+    private static string? GlibcVersion()
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() ? Marshal.PtrToStringUTF8(GnuGetLibcVersion()) : null;
+        }
+        catch (Exception fault) when (fault is DllNotFoundException or EntryPointNotFoundException)
+        {
+            // musl has no such function.
+            return null;
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "gnu_get_libc_version")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint GnuGetLibcVersion();
+}

@@ -1,0 +1,47 @@
+using System.Diagnostics;
+
+namespace Dynamo.Node.Tests;
+
+/// <summary>The exit code and the combined output of a program that ran to completion.</summary>
+internal sealed record ProgramRun(int ExitCode, string Output)
+{
+    /// <summary>The built <c>dynamo</c> command.</summary>
+    public static string Cli { get; } = Path.Combine(
+        Path.GetDirectoryName(NodeProcesses.Program)!.Replace(
+            Path.Combine("src", "Dynamo.Node"), Path.Combine("src", "Dynamo.Cli"), StringComparison.Ordinal),
+        "dynamo.dll");
+
+    /// <summary>Runs an assembly, and kills it if it has not exited within two minutes.</summary>
+    public static async Task<ProgramRun> Of(string assembly, string[] arguments, string input = "")
+    {
+        using var process = Process.Start(new ProcessStartInfo("dotnet", [assembly, .. arguments])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        try
+        {
+            var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+            await process.StandardInput.WriteAsync(input);
+            process.StandardInput.Close();
+            await process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(2));
+            return new ProgramRun(process.ExitCode, await output + await error);
+        }
+        finally
+        {
+            process.Kill(entireProcessTree: true);
+        }
+    }
+}
+
+/// <summary>A test that needs Linux with glibc, and is skipped elsewhere.</summary>
+internal sealed class GlibcFactAttribute : FactAttribute
+{
+    public GlibcFactAttribute()
+    {
+        var runtime = System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier;
+        if (!OperatingSystem.IsLinux() || runtime.Contains("musl", StringComparison.Ordinal))
+            Skip = "Requires Linux with glibc.";
+    }
+}
