@@ -23,7 +23,7 @@ public sealed class HostedNode : IAsyncDisposable
     private readonly NodeConfig _config;
     private readonly Action<NodeEvent>? _log;
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private IStorageEngine? _store;
+    private readonly NodeStorage _storage;
     private SqliteEngine? _backup;
     private BackupJob? _backups;
     private ActorSystem? _system;
@@ -36,6 +36,7 @@ public sealed class HostedNode : IAsyncDisposable
         // Akka's way to say that nobody writes lines: who takes the events does that.
         _config = log is null ? config : config with { Hocon = ConfigurationFactory.ParseString("akka.loggers = []").WithFallback(config.Hocon) };
         _log = log;
+        _storage = new NodeStorage(config);
     }
 
     /// <summary>The node.</summary>
@@ -51,6 +52,7 @@ public sealed class HostedNode : IAsyncDisposable
     public DynamoSystem Actors { get; private set; } = null!;
 
     /// <summary>Ends when the node has been told to stop, or its actor system has ended by itself.</summary>
+    /// <remarks>Fails with <see cref="StorageOpenException"/> if another process takes over the node's journal.</remarks>
     public Task Ended { get; private set; } = Task.CompletedTask;
 
     /// <summary>Starts a node; it serves when this is complete.</summary>
@@ -96,17 +98,16 @@ public sealed class HostedNode : IAsyncDisposable
         _backups?.Dispose();
         await StopActors().ConfigureAwait(false);
         _backup?.Dispose();
-        _store?.Dispose();
+        _storage.Dispose();
     }
 
     private async Task Start()
     {
-        if (_config.Storage is { } storage) DataFolder.Claim(storage.Folder, "akka", Self, _config.Node.Founding);
-        _store = OpenStore();
-        if (_config.Storage is { } former) await FormerJournal.MoveInto(former.Folder, _store).ConfigureAwait(false);
+        await _storage.Open().ConfigureAwait(false);
         _backup = _config.Storage is null ? null : RestoredFolder.Open(_config.Storage.Folder);
-        _backups = new BackupJob(_config.Storage?.Folder, "akka");
+        _backups = _storage.CreateBackupJob();
         Actors = await StartActors().ConfigureAwait(false);
+        foreach (var logged in _storage.Events) Actors.Say(logged);
         var port = new NodePort(Actors, _backups);
         var options = new HttpOptions
         {
@@ -140,26 +141,28 @@ public sealed class HostedNode : IAsyncDisposable
 
     private async Task Live(NodePort port)
     {
-        while (await Task.WhenAny(_stop.Task, Actors.ActorSystem.WhenTerminated, Actors.StartsOver).ConfigureAwait(false) == Actors.StartsOver)
+        while (await Task.WhenAny(_stop.Task, Actors.ActorSystem.WhenTerminated, Actors.StartsOver, _storage.Lost).ConfigureAwait(false)
+            == Actors.StartsOver)
         {
             // HTTP stays; for the second or two in between, requests are told that the node is not ready.
             await StopActors().ConfigureAwait(false);
-            _store!.Dispose();
-            if (_config.Storage is { } old) SqliteEngine.Delete(old.Folder);
-            _store = OpenStore();
-            _store.Enqueue(await Actors.StartsOver.ConfigureAwait(false), static _ => { });
+            await _storage.Erase().ConfigureAwait(false);
+            _storage.Engine.Enqueue(await Actors.StartsOver.ConfigureAwait(false), static _ => { });
             port.Node = Actors = await StartActors().ConfigureAwait(false);
             Actors.AnnounceHttp(_config.AnnouncedHttp(_http!.Port));
         }
-    }
 
-    private IStorageEngine OpenStore() => _config.Storage is { } options ? SqliteEngine.Open(options) : new MemoryEngine();
+        if (!_storage.Lost.IsCompleted) return;
+        var reason = await _storage.Lost.ConfigureAwait(false);
+        Actors.Say(new NodeEvent(EventLevel.Error, EventNames.StoreFailed, "dynamo.store", reason, ("node", Self)));
+        throw new StorageOpenException(reason);
+    }
 
     private async Task<DynamoSystem> StartActors()
     {
         _system = _config.Akka.CreateSystem(_config.Hocon);
         if (_log is { } log) _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new EventTap(log)), "dynamo-log"), typeof(LogEvent));
-        var started = await DynamoSystem.StartAsync(_system, _config.Node, _store!, _backup).ConfigureAwait(false);
+        var started = await DynamoSystem.StartAsync(_system, _config.Node, _storage.Engine, _backup).ConfigureAwait(false);
         if (_backup is not null) _ = started.Restored.ContinueWith(_ => Discard(), TaskScheduler.Default);
         return started;
     }

@@ -17,6 +17,7 @@ public static class CompactedStore
     {
         var path = Path.Combine(folder, SqliteEngine.FileName);
         if (!File.Exists(path)) throw new StorageOpenException($"The folder {folder} holds no store.");
+        EngineMarker.ThrowIfPresent(folder);
         using var held = FolderLock.Take(folder);
         var draft = path + ".compact";
         try

@@ -86,7 +86,8 @@ public static class DiskSpace
     }
 
     /// <summary>Bytes free where an engine keeps its data; null in memory.</summary>
-    public static long? FreeFor(IStorageEngine engine) => engine is SqliteEngine sqlite ? Free(sqlite.Folder) : null;
+    public static long? FreeFor(IStorageEngine engine) =>
+        engine is SqliteEngine sqlite ? Free(sqlite.Folder) : engine.Measures().FreeBytes;
 
     /// <summary>The bytes of a database with its write-ahead log and index.</summary>
     internal static long UsedBy(string database) => SizeOf(database) + SizeOf(database + "-wal") + SizeOf(database + "-shm");

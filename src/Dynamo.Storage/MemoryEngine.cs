@@ -13,7 +13,7 @@ namespace Dynamo.Storage;
 /// they save. Records are kept as bytes, and a short one is written over the one that it replaces: what the garbage collector
 /// finds alive it moves twice before it rests, which holds everybody up, so a write should leave nothing new behind.
 /// </remarks>
-public sealed class MemoryEngine : IStorageEngine
+public sealed partial class MemoryEngine : IStorageEngine
 {
     private readonly Lock _lock = new();
 

@@ -61,6 +61,7 @@ public static class EventNames
     public const string NodeMoved = "node_moved";
     public const string StoreFailed = "store_failed";
     public const string StoreRecovered = "store_recovered";
+    public const string StoreEngineChanged = "store_engine_changed";
     public const string HintsRefused = "hints_refused";
     public const string RecordDamaged = "record_damaged";
     public const string RecordMended = "record_mended";

@@ -15,6 +15,7 @@ public class StyleTests
         "Dynamo.Hosting", "Dynamo.Hosting.Akka", "Dynamo.Hosting.Node", "Dynamo.Hosting.Akka.Node", "Dynamo.AspNetCore", "Dynamo.Hosting.Tests",
         "Dynamo.Packages.Tests", "Dynamo.Actors.Testing", "Dynamo.Docs.Tests",
         "Dynamo.Hosts.Tests", "Dynamo.Client.Testing",
+        "Dynamo.Storage.AkkaPersistence", "Dynamo.Storage.Tests",
     ];
 
     [Fact]

@@ -7,7 +7,7 @@ namespace Dynamo.Storage.Tests;
 /// <summary>
 /// Random writes, failures and restarts against <see cref="ModelStore"/>; every question after every step.
 /// </summary>
-public sealed class RandomOperationsTests(ITestOutputHelper output)
+public sealed partial class RandomOperationsTests(ITestOutputHelper output)
 {
     private const int Seeds = 12, Steps = 150;
 

@@ -22,6 +22,9 @@ public sealed record NodeConfig
     /// <summary>The store's options; null for the memory engine.</summary>
     public required SqliteOptions? Storage { get; init; }
 
+    /// <summary>The settings of the akka-persistence engine.</summary>
+    internal PersistenceSetting Persistence { get; init; } = PersistenceSetting.Default;
+
     /// <summary>Where the HTTP interface listens.</summary>
     public required string HttpHost { get; init; }
 
@@ -147,7 +150,8 @@ public sealed record NodeConfig
         var partitions = reader.Number("dynamo.cluster.partitions", PartitionId.MinCount, PartitionId.MaxCount);
         var target = reader.Number("dynamo.cluster.target-n-val", 1, BucketProperties.MaxNVal);
         var founding = Found(reader, (int)partitions, (int)target, members, errors);
-        var engine = reader.Choice("dynamo.storage.engine", "sqlite", "buffered", "memory");
+        var engine = reader.Choice("dynamo.storage.engine", "sqlite", "buffered", "memory", "akka-persistence");
+        var persistence = PersistenceSetting.Read(reader, isSelected: engine == "akka-persistence", errors);
         var memory = engine == "memory";
         var storage = ReadStorage(reader, isBuffered: engine == "buffered");
         var akka = ReadAkka(reader, self, errors);
@@ -189,6 +193,7 @@ public sealed record NodeConfig
             },
             Akka = akka,
             Storage = memory ? null : storage,
+            Persistence = persistence,
             HttpHost = httpHost,
             HttpPort = (int)httpPort,
             HttpUrl = httpUrl,

@@ -107,7 +107,10 @@ internal static class BackupCommand
         {
             try
             {
-                using var client = (await members.Reach(member.Name, member.Url, null, cancel)).Client;
+                // An akka-persistence node exports its store before it responds, so the image request gets a long timeout.
+                // The first request keeps the usual one, which an unresponsive node fails.
+                (await members.Reach(member.Name, member.Url, null, cancel)).Client.Dispose();
+                using var client = (await members.Reach(member.Name, member.Url, TimeSpan.FromMinutes(15), cancel)).Client;
                 var staged = terminal.IsInteractive && !session.WantsJson(parse)
                     ? await terminal.Pretty.Progress().StartAsync(bars => Show(bars.AddTask(Markup.Escape(member.Name))))
                     : await gathering.Run(client, member.Name, static (_, _) => { }, cancel);

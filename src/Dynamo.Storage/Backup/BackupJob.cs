@@ -36,6 +36,9 @@ public sealed class BackupJob : IDisposable
         }
     }
 
+    /// <summary>Writes the SQLite copy to back up, for an engine that has no such file; null for the SQLite engine.</summary>
+    internal Func<CancellationToken, IStoreExport>? Export { get; init; }
+
     /// <summary>Ends when the backup that runs, if any, has ended.</summary>
     public Task WhenOver => _running;
 
@@ -85,6 +88,7 @@ public sealed class BackupJob : IDisposable
         refusal = _folder is null ? "This node keeps everything in memory; there is nothing to back up." : "";
         try
         {
+            if (Export is not null) return new ExportedImage(Export(_stop.Token), mark, _runtime);
             return _folder is null ? null : new StoreImage(Path.Combine(_folder, SqliteEngine.FileName), mark, _runtime);
         }
         catch (StoreFailedException fault)
@@ -109,14 +113,19 @@ public sealed class BackupJob : IDisposable
         {
             draft.Begin();
             var store = Path.Combine(draft.Folder, SqliteEngine.FileName);
-            DatabaseCopy.Run(Path.Combine(folder, SqliteEngine.FileName), store, rate, (done, all) => Note(done, all, true, ""), _stop.Token);
+            using (var export = Export?.Invoke(_stop.Token))
+            {
+                var source = Path.Combine(export?.Folder ?? folder, SqliteEngine.FileName);
+                DatabaseCopy.Run(source, store, rate, (done, all) => Note(done, all, true, ""), _stop.Token);
+            }
+
             var contents = BackupStore.Finish(store, mark);
             BackupManifest.Of(draft.Folder, mark, _runtime, contents).Save(draft.Folder);
             draft.Finish();
             var bytes = new FileInfo(Path.Combine(target, SqliteEngine.FileName)).Length;
             Note(bytes, bytes, false, "");
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or OperationCanceledException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or StoreFailedException or OperationCanceledException)
         {
             var why = fault is SqliteFailure failure ? failure.Sentence(draft.Folder)
                 : fault is OperationCanceledException ? "The node was stopped."

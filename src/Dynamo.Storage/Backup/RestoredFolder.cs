@@ -16,6 +16,9 @@ public static class RestoredFolder
 {
     private const string Name = "restored";
 
+    /// <summary>Returns true if a data directory contains a backup that its node has not finished reading.</summary>
+    internal static bool IsPending(string data) => Directory.Exists(Path.Combine(data, Name));
+
     /// <summary>Puts a backup into a data folder that holds no store.</summary>
     /// <param name="from">The backup.</param>
     /// <param name="data">The node's data folder; made when missing.</param>

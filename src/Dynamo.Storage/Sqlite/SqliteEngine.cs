@@ -90,6 +90,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         ArgumentNullException.ThrowIfNull(options);
         if (options.Check() is { Count: > 0 } errors)
             throw new ArgumentException(string.Join(' ', errors), nameof(options));
+        EngineMarker.ThrowIfPresent(options.Folder);
         var folderLock = FolderLock.Take(options.Folder);
         try
         {

@@ -1,0 +1,42 @@
+namespace Dynamo.Storage;
+
+/// <summary>Identifies a store and the process that writes it. Every event and snapshot manifest carries one.</summary>
+/// <param name="Owner">The node and its cluster.</param>
+/// <param name="JournalId">A random id that the data directory's <see cref="EngineMarker"/> repeats.</param>
+/// <param name="Writer">A random id of this opening.</param>
+/// <param name="Openings">The number of times the store has been opened; the high bits of hint stamps.</param>
+/// <param name="IsAttached">
+/// False while an engine switch is in progress and after a switch to SQLite. A detached journal counts only for the
+/// data directory whose marker names it.
+/// </param>
+internal sealed record JournalHeader(string Owner, ulong JournalId, ulong Writer, ulong Openings, bool IsAttached);
+
+/// <summary>The journal's only event: the changes of all writes that were waiting.</summary>
+/// <param name="Header">The store and its writer.</param>
+/// <param name="Previous">
+/// The sequence number of the last event that the writer saw acknowledged. Events in between were reported as failed,
+/// although the database stored them, and recovery skips them.
+/// </param>
+/// <param name="Changes">The changes, encoded by <see cref="ChangeCodec"/>.</param>
+internal sealed record WriteBatch(JournalHeader Header, long Previous, ReadOnlyMemory<byte> Changes);
+
+/// <summary>The snapshot of the persistent actor. It is saved after all of its parts.</summary>
+/// <param name="Header">The store and its writer.</param>
+/// <param name="Parts">The number of parts.</param>
+/// <param name="Bytes">The total size of the parts.</param>
+internal sealed record SnapshotManifest(JournalHeader Header, int Parts, long Bytes);
+
+/// <summary>A bounded piece of a snapshot.</summary>
+/// <param name="Changes">The changes that recreate its rows, encoded by <see cref="ChangeCodec"/>.</param>
+internal sealed record SnapshotPart(ReadOnlyMemory<byte> Changes);
+
+/// <summary>A journal or snapshot store operation failed, or returned inconsistent data.</summary>
+internal class JournalException(string message, Exception? cause = null) : Exception(message, cause)
+{
+    /// <summary>Wraps a plugin's exception, keeping the message of its root cause.</summary>
+    public static JournalException Of(string operation, Exception cause) =>
+        new($"{operation}: {cause.GetBaseException().Message.ReplaceLineEndings(" ").TrimEnd('.')}.", cause);
+}
+
+/// <summary>The journal no longer continues this process's history, so this process must not write again.</summary>
+internal sealed class JournalLostException(string message) : JournalException(message);

@@ -1,0 +1,147 @@
+using System.Security.Cryptography;
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+/// <summary>Opens the engine, and converts a data directory between it and the SQLite engine.</summary>
+/// <remarks>
+/// <c>store.db</c> is either a SQLite store or an <see cref="EngineMarker"/>. A conversion commits by renaming one over
+/// the other, so a process can be killed at any point and the directory still has exactly one complete store.
+/// </remarks>
+internal static class PersistenceStartup
+{
+    /// <summary>Returns true if this engine holds the data of a directory.</summary>
+    public static bool HoldsDataOf(string folder) => EngineMarker.Read(folder) is not null
+        || (!File.Exists(Path.Combine(folder, SqliteEngine.FileName))
+            && File.Exists(Path.Combine(folder, SqliteFile.JournalName)));
+
+    /// <summary>Opens the engine. If the directory contains a SQLite store, it is imported and then removed.</summary>
+    /// <param name="options">The options.</param>
+    /// <param name="report">Receives a message if the directory was converted.</param>
+    /// <param name="erases">True to discard the store's content.</param>
+    /// <exception cref="StorageOpenException">It cannot be opened; no data has been lost.</exception>
+    public static async Task<AkkaPersistenceEngine> Open(
+        PersistenceOptions options, Action<string>? report = null, bool erases = false)
+    {
+        var marker = EngineMarker.Read(options.Folder);
+        var import = marker is null && File.Exists(Path.Combine(options.Folder, SqliteEngine.FileName))
+            ? SqliteImport.Read(options.Storage)
+            : null;
+        var folderLock = FolderLock.Take(options.Folder);
+        var (system, engine) = ((PersistenceSystem?)null, (AkkaPersistenceEngine?)null);
+        try
+        {
+            SqliteExport.DeleteLeftovers(options.Folder);
+            system = new PersistenceSystem(options);
+            var journal = new Journal(system, options);
+            var (memory, found, snapshotBytes) = await Recover(system, journal, options).ConfigureAwait(false);
+            var continues = Continues(options, marker, found, isImport: import is not null);
+            var openings = Math.Max(found?.Openings ?? 0, import?.Openings ?? 0) + 1;
+            var journalId = continues ? found!.JournalId : RandomId();
+            await journal.Claim(new JournalHeader(options.Owner, journalId, RandomId(), openings, continues))
+                .ConfigureAwait(false);
+
+            var replaces = erases || import is not null || (!continues && found is not null);
+            if (replaces) memory = import?.Memory ?? new MemoryEngine();
+            engine = new AkkaPersistenceEngine(options, folderLock, system, journal, memory, snapshotBytes);
+            if (replaces) await engine.Snapshot().ConfigureAwait(false);
+            if (marker is null) new EngineMarker(options.PersistenceId, journal.Header.JournalId).Write(options.Folder);
+            if (!continues) await engine.SetAttached(true).ConfigureAwait(false);
+            if (import is not null) report?.Invoke(Imported(options, import));
+            return engine;
+        }
+        catch (Exception fault)
+        {
+            if (engine is not null) engine.Dispose();
+            else system?.Dispose();
+            folderLock.Dispose();
+            if (fault is not (JournalException or IOException or UnauthorizedAccessException)) throw;
+            throw new StorageOpenException(
+                $"The akka-persistence store {options.PersistenceId} cannot be opened. {fault.Message}", fault);
+        }
+    }
+
+    /// <summary>Converts a directory whose data this engine holds into a SQLite store.</summary>
+    /// <returns>A message for the log.</returns>
+    /// <exception cref="StorageOpenException">It cannot be converted; no data has been lost.</exception>
+    public static async Task<string> ConvertToSqlite(PersistenceOptions options)
+    {
+        try
+        {
+            long records;
+            using (var engine = await Open(options).ConfigureAwait(false))
+            {
+                records = engine.Counts().Records;
+                using var export = engine.Export(CancellationToken.None);
+                using (var copy = SqliteEngine.Open(new SqliteOptions { Folder = export.Folder }))
+                {
+                    if (copy.Counts() != engine.Counts())
+                        throw new StoreFailedException(
+                            $"The copy has {copy.Counts().Records} records instead of {records}.");
+                }
+
+                // Otherwise a node that later lost its directory would resume from this outdated journal.
+                await engine.SetAttached(false).ConfigureAwait(false);
+                File.Move(export.Database, Path.Combine(options.Folder, SqliteEngine.FileName), overwrite: true);
+            }
+
+            foreach (var name in (string[])[SqliteFile.JournalName, SqliteFile.SnapshotsName])
+                foreach (var suffix in (string[])["-wal", "-shm", ""])
+                    File.Delete(Path.Combine(options.Folder, name + suffix));
+            return $"Moved {records} records from the akka-persistence store {options.PersistenceId} "
+                + $"into {SqliteEngine.FileName}.";
+        }
+        catch (Exception fault) when (fault is StorageOpenException or JournalException or StoreFailedException
+            or IOException or UnauthorizedAccessException)
+        {
+            throw new StorageOpenException(
+                $"The data directory {options.Folder} cannot be converted from the akka-persistence engine. "
+                + fault.Message,
+                fault);
+        }
+    }
+
+    private static async Task<(MemoryEngine Memory, JournalHeader? Found, long SnapshotBytes)> Recover(
+        PersistenceSystem system, Journal journal, PersistenceOptions options)
+    {
+        var (memory, storage) = (new MemoryEngine(), new SnapshotStorage(system, options.PersistenceId));
+        // A plugin that cannot connect makes the actor's recovery time out without a cause; a request reports it.
+        await journal.Highest().ConfigureAwait(false);
+        var (manifest, at) = await storage.LoadManifest().ConfigureAwait(false);
+        for (var index = 0; index < manifest?.Parts; index++)
+            memory.Apply(ChangeCodec.Read((await storage.LoadPart(at, index).ConfigureAwait(false)).Span), undo: null);
+        var replay = new Replay(memory, at, manifest?.Header, journal.Segments);
+        await journal.Recover(replay).ConfigureAwait(false);
+        return (memory, replay.Header, manifest?.Bytes ?? 0);
+    }
+
+    // Returns true if the journal's content is this node's current data, and false if it may be replaced.
+    private static bool Continues(PersistenceOptions options, EngineMarker? marker, JournalHeader? found, bool isImport)
+    {
+        if (found is not null && found.Owner != options.Owner)
+            throw new JournalException(
+                $"It belongs to {found.Owner}, and this is {options.Owner}. Give every node its own persistence id.");
+        if (marker is not null && marker.JournalId != found?.JournalId)
+            throw new JournalException(
+                $"The data directory {options.Folder} keeps its data in another journal (persistence id "
+                + $"{marker.PersistenceId}); the configured one {(found is null ? "is empty" : "has other content")}. "
+                + "Restore the previous akka.persistence settings and persistence id. If that journal is lost, "
+                + "empty the directory to refill the node from its replicas.");
+        if (marker is not null) return true;
+        if (found is not { IsAttached: true }) return false;
+        if (isImport || RestoredFolder.IsPending(options.Folder))
+            throw new JournalException(
+                $"It already contains data, and so does the data directory {options.Folder}. "
+                + "To use the directory's data, configure a new persistence id or an empty database. "
+                + "To use the journal's, empty the directory.");
+        return true;
+    }
+
+    private static string Imported(PersistenceOptions options, SqliteImport import) =>
+        $"Moved {import.Memory.Tally.Records} records from {SqliteEngine.FileName} into the akka-persistence store "
+        + $"{options.PersistenceId}."
+        + (import.Corrupt == 0 ? ""
+            : $" {import.Corrupt} corrupt records were left out; anti-entropy restores them from other replicas.");
+
+    private static ulong RandomId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+}

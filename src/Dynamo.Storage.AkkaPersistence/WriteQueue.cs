@@ -1,0 +1,230 @@
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+/// <summary>A write that is visible in memory and waiting for the journal.</summary>
+/// <param name="Changes">The changes; empty for a barrier or a rejected write.</param>
+/// <param name="Done">Receives the result.</param>
+internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<WriteResult> Done)
+{
+    /// <summary>The size of its values in bytes.</summary>
+    public long Bytes { get; init; }
+
+    /// <summary>The reason it was rejected, or null. It stays in the queue so that results keep their order.</summary>
+    public string? Rejection { get; init; }
+
+    /// <summary>True if it needs an event even though it has no changes.</summary>
+    public bool ForcesEvent { get; init; }
+
+    /// <summary>What its changes replaced.</summary>
+    public List<MemoryEngine.Undo> Undo { get; init; } = [];
+
+    /// <summary>The store's counts after it; null if it has no changes.</summary>
+    public (long Records, long Tombstones)? Tally { get; init; }
+}
+
+/// <summary>Applies writes to memory at once and keeps them, with an undo log, until the journal has them.</summary>
+/// <remarks>
+/// Thread-safe. One consumer calls <see cref="Take"/>, then <see cref="Commit"/> or <see cref="RollBack"/>.
+/// </remarks>
+internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
+{
+    /// <summary>The error of operations on a closed store.</summary>
+    public const string Closed = "The store is closed.";
+
+    // A larger event would noticeably delay the small writes behind it.
+    private const long MaxEventBytes = 4 << 20;
+
+    private readonly Lock _lock = new();
+    private readonly Queue<PendingWrite> _waiting = new();
+    private readonly Dictionary<(PartitionId, Key), int> _pendingRecords = [];
+    private (long Records, long Tombstones) _durable = memory.Tally;
+    private TaskCompletionSource? _wakeUp;
+    private long _waitingBytes, _failures, _failedAt;
+    private int _backlog;
+    private string? _lastFailure;
+    private volatile bool _isClosed;
+
+    /// <summary>The number of accepted writes that wait for the next event.</summary>
+    public int Backlog => Volatile.Read(ref _backlog);
+
+    /// <summary>The size of their values in bytes.</summary>
+    public long BacklogBytes => Volatile.Read(ref _waitingBytes);
+
+    /// <inheritdoc cref="INodeStore.FailedTransactions"/>
+    public long Failures => Volatile.Read(ref _failures);
+
+    /// <summary>True once <see cref="Close"/> has been called.</summary>
+    public bool IsClosed => _isClosed;
+
+    /// <summary>The counts as of the last acknowledged event.</summary>
+    public (long Records, long Tombstones) Durable
+    {
+        get
+        {
+            lock (_lock) return _durable;
+        }
+    }
+
+    /// <inheritdoc cref="INodeStore.Read"/>
+    public StoreRead Read(PartitionId partition, Key key)
+    {
+        lock (_lock) return memory.Read(partition, key) with { Queued = _pendingRecords.ContainsKey((partition, key)) };
+    }
+
+    /// <inheritdoc cref="IStorageEngine.Enqueue"/>
+    public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf)
+    {
+        var bytes = QueuedWrite.SizeOf(changes);
+        Add(done, () => Rejection(changes.Count == 0, bytes, asOf) is { } rejection
+            ? new PendingWrite([], done) { Rejection = rejection }
+            : Apply(changes, bytes, done));
+    }
+
+    /// <summary>Queues a barrier for the engine's own reads, which fails exactly if a write has failed since.</summary>
+    /// <param name="asOf"><see cref="Failures"/> before the reads.</param>
+    /// <param name="forcesEvent">True to append an event even if no write is waiting.</param>
+    /// <param name="done">Receives the result.</param>
+    public void EnqueueBarrier(long asOf, bool forcesEvent, Action<WriteResult> done) => Add(
+        done,
+        () => new PendingWrite([], done)
+        {
+            ForcesEvent = forcesEvent,
+            Rejection = asOf == _failures ? null : _lastFailure,
+        });
+
+    /// <summary>Completes when every write queued so far is durable.</summary>
+    /// <param name="asOf"><see cref="Failures"/> before the reads that must be durable.</param>
+    /// <exception cref="JournalException">A write has failed since, or the store is closed.</exception>
+    public async Task WhenDurable(long asOf)
+    {
+        var result = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        EnqueueBarrier(asOf, forcesEvent: false, result.SetResult);
+        if ((await result.Task.ConfigureAwait(false)).Error is { } error) throw new JournalException(error);
+    }
+
+    /// <summary>Raised for every applied write, in order and under the queue's lock.</summary>
+    public event Action<IReadOnlyList<StoreChange>>? Applied;
+
+    /// <summary>Moves the writes of the next event into a list.</summary>
+    /// <returns>A task that completes when a write arrives, if none is waiting; otherwise null.</returns>
+    public Task? Take(List<PendingWrite> batch)
+    {
+        lock (_lock)
+        {
+            for (var bytes = 0L; batch.Count < limits.MaxBatch && bytes < MaxEventBytes && _waiting.Count > 0;)
+            {
+                batch.Add(Dequeue());
+                bytes += batch[^1].Bytes;
+            }
+
+            return batch.Count > 0 ? null
+                : _isClosed ? Task.CompletedTask
+                : (_wakeUp ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    /// <summary>Marks a batch as durable.</summary>
+    public void Commit(List<PendingWrite> batch)
+    {
+        lock (_lock)
+        {
+            foreach (var write in batch)
+            {
+                foreach (var change in write.Changes) CountPending(change, -1);
+                _durable = write.Tally ?? _durable;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Undoes a failed batch and all later writes, which may depend on it, and adds those to the batch.
+    /// </summary>
+    public void RollBack(List<PendingWrite> batch, string failure)
+    {
+        lock (_lock)
+        {
+            while (_waiting.Count > 0) batch.Add(Dequeue());
+            memory.Revert([.. batch.SelectMany(static write => write.Undo)]);
+            _pendingRecords.Clear();
+            (_lastFailure, _failedAt) = (failure, Environment.TickCount64);
+            // Last, so that a reader who sees the new count sees none of the failed writes.
+            Volatile.Write(ref _failures, _failures + 1);
+        }
+    }
+
+    /// <summary>Rejects further writes. Those already queued are still taken.</summary>
+    public void Close()
+    {
+        lock (_lock)
+        {
+            _isClosed = true;
+            _wakeUp?.TrySetResult();
+        }
+    }
+
+    private void Add(Action<WriteResult> done, Func<PendingWrite> create)
+    {
+        TaskCompletionSource? wakeUp = null;
+        bool isOpen;
+        lock (_lock)
+        {
+            isOpen = !_isClosed;
+            if (isOpen)
+            {
+                var write = create();
+                _waiting.Enqueue(write);
+                _waitingBytes += write.Bytes;
+                if (write.Rejection is null) _backlog++;
+                (wakeUp, _wakeUp) = (_wakeUp, null);
+            }
+        }
+
+        wakeUp?.TrySetResult();
+        if (!isOpen) done(new WriteResult(Closed));
+    }
+
+    private PendingWrite Dequeue()
+    {
+        var write = _waiting.Dequeue();
+        _waitingBytes -= write.Bytes;
+        if (write.Rejection is null) _backlog--;
+        return write;
+    }
+
+    private PendingWrite Apply(IReadOnlyList<StoreChange> changes, long bytes, Action<WriteResult> done)
+    {
+        if (changes.Count == 0) return new PendingWrite(changes, done);
+        var undo = new List<MemoryEngine.Undo>(changes.Count);
+        memory.Apply(changes, undo);
+        foreach (var change in changes) CountPending(change, +1);
+        Applied?.Invoke(changes);
+        return new PendingWrite(changes, done) { Bytes = bytes, Undo = undo, Tally = memory.Tally };
+    }
+
+    private string? Rejection(bool isBarrier, long bytes, long? asOf)
+    {
+        if (asOf is { } seen && seen != _failures) return $"A write that this one depends on failed: {_lastFailure}";
+        if (_backlog >= limits.MaxQueued || (_waitingBytes > 0 && _waitingBytes + bytes > limits.MaxQueuedBytes))
+            return $"The store is overloaded: {_backlog} writes of {_waitingBytes} bytes are waiting.";
+        // The caller may have read a change that has been rolled back since.
+        return isBarrier && _failures > 0
+            && Environment.TickCount64 - _failedAt < limits.DistrustAfterFailure.TotalMilliseconds
+            ? $"A write failed a moment ago: {_lastFailure}"
+            : null;
+    }
+
+    private void CountPending(StoreChange change, int delta)
+    {
+        (PartitionId, Key)? record = change switch
+        {
+            StoreChange.PutRecord put => (put.Partition, put.Key),
+            StoreChange.RemoveRecord remove => (remove.Partition, remove.Key),
+            _ => null,
+        };
+        if (record is not { } row) return;
+        var count = _pendingRecords.GetValueOrDefault(row) + delta;
+        if (count == 0) _pendingRecords.Remove(row);
+        else _pendingRecords[row] = count;
+    }
+}

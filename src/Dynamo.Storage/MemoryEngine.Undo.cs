@@ -1,0 +1,84 @@
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+// Support for engines that keep their state here and must take back writes that fail to become durable.
+public sealed partial class MemoryEngine
+{
+    /// <summary>The number of records, and of tombstones among them.</summary>
+    internal (long Records, long Tombstones) Tally
+    {
+        get
+        {
+            lock (_lock) return (_recordCount, _tombstones);
+        }
+    }
+
+    /// <summary>Applies changes atomically.</summary>
+    /// <param name="changes">The changes.</param>
+    /// <param name="undo">Receives what each change replaced; null if they will not be reverted.</param>
+    internal void Apply(IReadOnlyList<StoreChange> changes, List<Undo>? undo)
+    {
+        lock (_lock)
+        {
+            foreach (var change in changes)
+            {
+                undo?.Add(new Undo(change, Inverse(change)));
+                Apply(change);
+            }
+        }
+    }
+
+    /// <summary>Atomically reverts the most recent changes, which are given in the order they were applied.</summary>
+    internal void Revert(IReadOnlyList<Undo> undo)
+    {
+        lock (_lock)
+        {
+            foreach (var (change, inverse) in undo.Reverse())
+            {
+                if (inverse is not null) Apply(inverse);
+                else if (change is StoreChange.PutLease lease) _leases.Remove(lease.Partition);
+                else if (change is StoreChange.PutCell cell) _cells.Remove(cell.Name);
+            }
+        }
+    }
+
+    /// <summary>Returns the changes that recreate all cells and leases.</summary>
+    internal IReadOnlyList<StoreChange> CellsAndLeases()
+    {
+        lock (_lock)
+        {
+            return
+            [
+                .. _cells.Select(static cell => new StoreChange.PutCell(cell.Key, cell.Value)),
+                .. _leases.Select(static lease => new StoreChange.PutLease(lease.Key, lease.Value)),
+            ];
+        }
+    }
+
+    private StoreChange? Inverse(StoreChange change)
+    {
+        return change switch
+        {
+            StoreChange.PutRecord put => RecordAt(put.Partition, put.Key),
+            StoreChange.RemoveRecord remove => RecordAt(remove.Partition, remove.Key),
+            StoreChange.PutHint { Hint: var hint } => HintAt(hint.Owner, hint.Key, hint.Stamp),
+            StoreChange.RemoveHint remove => HintAt(remove.Owner, remove.Key, remove.Stamp),
+            StoreChange.PutLease put when _leases.TryGetValue(put.Partition, out var lease) =>
+                put with { Lease = lease },
+            StoreChange.PutCell put when _cells.TryGetValue(put.Name, out var bytes) => put with { Bytes = bytes },
+            _ => null,
+        };
+
+        StoreChange RecordAt(PartitionId partition, Key key) => Read(partition, key).Stored is { } stored
+            ? new StoreChange.PutRecord(partition, key, stored)
+            : new StoreChange.RemoveRecord(partition, key);
+
+        StoreChange HintAt(NodeId owner, Key key, ulong stamp) => ReadHint(owner, key) is { } hint
+            ? new StoreChange.PutHint(hint)
+            : new StoreChange.RemoveHint(owner, key, stamp);
+    }
+
+    /// <summary>An applied change and its inverse, which is null if the change created a lease or a cell.</summary>
+    internal readonly record struct Undo(StoreChange Change, StoreChange? Inverse);
+}
