@@ -30,6 +30,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --minutes 3 --seed 7             the same faults in the same order as any run with seed 7
           ./build.sh chaos --faults kill,partition          only these
           ./build.sh chaos --linked                         two linked clusters; each fault happens to one, or to their link
+          ./build.sh chaos --engine akka-persistence        nodes that store their data through Akka.Persistence
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
 
         Network namespaces and small disks need the rights of root; without them the nodes run on 127.0.0.1, and what cannot be
@@ -50,6 +51,11 @@ internal sealed class ChaosCommand : RootCommand
         Description = "Let one value in sixteen that is put over HTTP have up to this many bytes; at most 500000.", HelpName = "BYTES",
     };
 
+    private readonly Option<string> _engine = new Option<string>("--engine")
+    {
+        Description = "The nodes' storage engine.", DefaultValueFactory = static _ => "sqlite",
+    }.AcceptOnlyFromAmong("sqlite", "akka-persistence");
+
     private readonly Option<bool> _json = new("--json") { Description = "The report as JSON." };
     private readonly Option<string?> _histories = new("--keep-histories")
     {
@@ -61,7 +67,7 @@ internal sealed class ChaosCommand : RootCommand
     public ChaosCommand()
         : base("Breaks real node processes under load, and checks that nothing is lost.")
     {
-        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _longValues, _histories, _json, _node, _client]) Add(option);
+        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new LessonAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -152,6 +158,7 @@ internal sealed class ChaosCommand : RootCommand
             NodeProgram = parse.GetValue(_node)!,
             ClientProgram = parse.GetValue(_client),
             Json = parse.GetValue(_json),
+            Engine = parse.GetValue(_engine)!,
             LongValues = parse.GetValue(_longValues),
         };
     }

@@ -23,6 +23,9 @@ internal sealed record ChaosOptions
     /// <summary>Bytes of the longest of those values that are long, one in sixteen of what is put over HTTP; 0 when all are short.</summary>
     public int LongValues { get; init; }
 
+    /// <summary>The nodes' storage engine: "sqlite" or "akka-persistence".</summary>
+    public string Engine { get; init; } = "sqlite";
+
     /// <summary>Where histories, logs and the report are kept.</summary>
     public required string Histories { get; init; }
 

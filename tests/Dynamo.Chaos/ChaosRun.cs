@@ -20,7 +20,10 @@ internal static class ChaosRun
     public static async Task<ChaosReport> Run(ChaosOptions options, Bed bed, string run, Action<string> say, CancellationToken cancel)
     {
         using var fleet = new Fleet(
-            bed, options.Nodes + options.Elsewhere, options.NodeProgram, run, options.Histories, diskMegabytes: 64, options.Elsewhere);
+            bed, options.Nodes + options.Elsewhere, options.NodeProgram, run, options.Histories,
+            // A journal, two snapshots and the final conversion need more space than one database.
+            diskMegabytes: options.Engine == "sqlite" ? 64 : 192, options.Elsewhere);
+        fleet.Engine = options.Engine;
         var choices = options.Faults
             .Where(f => (!f.Network || bed.Switch is not null) && (!f.Disk || fleet.Disk(0).CanBeFilled)).ToList();
         foreach (var left in options.Faults.Except(choices)) say($"Left out, since it is not possible here: {left.Name}.");
@@ -59,6 +62,7 @@ internal static class ChaosRun
         foreach (var node in all)
             if (await fleet.Terminate(node) is not 0 and var code) findings.Add($"{Bed.NameOf(node)} ended with exit code {code}.");
 
+        if (fleet.Engine != "sqlite") await ConvertToSqlite(fleet, cancel);
         var ending = Endings.Read(
             [.. all.Select(i => fleet.Disk(i).Folder)], owners, LoadBook.Bucket, clients.Values.Select(static l => l.Key).Distinct().Order(StringComparer.Ordinal));
         // What is written in one cluster is in the other a moment later, and lists do not wait for it.
@@ -68,5 +72,17 @@ internal static class ChaosRun
         var (faults, failedInCalm) = Availability.Judge(
             [.. clients.Values.Where(static l => l.AtTheEnd is not true)], nemesis.Windows, Fleet.Detection);
         return ChaosReport.Of(options, bed, clients, errands.Counts, faults, failedInCalm, verdict, findings, bed.Switch?.Counts);
+    }
+
+    // The checkers read SQLite stores. One node runs at a time, so that none can repair what another's journal lacks.
+    private static async Task ConvertToSqlite(Fleet fleet, CancellationToken cancel)
+    {
+        fleet.Engine = "sqlite";
+        for (var node = 0; node < fleet.Count; node++)
+        {
+            fleet.Start(node);
+            await fleet.WhenConnected([node], cancel);
+            await fleet.Terminate(node);
+        }
     }
 }

@@ -72,6 +72,9 @@ internal sealed class Fleet : IDisposable
 
     public Bed Bed => _bed;
 
+    /// <summary>The storage engine of the nodes that are started from now on.</summary>
+    public string Engine { get; set; } = "sqlite";
+
     /// <summary>A node's disk.</summary>
     public SmallDisk Disk(int node) => _disks[node];
 
@@ -316,6 +319,9 @@ internal sealed class Fleet : IDisposable
             $"dynamo.http.port={_bed.HttpPort(node)}",
             $"dynamo.http.token=",
             $"dynamo.storage.folder={_disks[node].Folder}",
+            $"dynamo.storage.engine={Engine}",
+            // Small, so that faults also hit snapshots and truncation.
+            .. Engine == "akka-persistence" ? ["dynamo.storage.akka-persistence.snapshot-after=1MiB"] : (string[])[],
             $"dynamo.cluster.partitions={Partitions}",
             $"dynamo.cluster.key={KeyOf(ClusterOf(node))}",
             $"dynamo.cluster.members=[{members}]",

@@ -68,6 +68,7 @@ internal sealed class SetTest : IDisposable
     {
         if (bed.Switch is null) say("The network cannot be cut here: the set test runs without its partition.");
         using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 256);
+        fleet.Engine = options.Engine;
         int[] all = [.. Enumerable.Range(0, options.Nodes)];
         foreach (var node in all) fleet.Start(node);
         await fleet.WhenConnected(all, cancel);

@@ -9,7 +9,7 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
 {
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
     private readonly Place _place;
-    private readonly string _folder, _engine, _name;
+    private readonly string _folder, _name;
     private readonly Bed _bed;
     private readonly ChildProcess?[] _processes;
     private readonly HttpClient _http;
@@ -18,12 +18,15 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
 
     private NodeFleet(Place place, int founders, int nodes, string engine, Bed? bed, Func<int, string>? zoneOf, string name)
     {
-        (_place, _founders, _engine, _zoneOf, _name) = (place, founders, engine, zoneOf, name);
+        (_place, _founders, Engine, _zoneOf, _name) = (place, founders, engine, zoneOf, name);
         _folder = place.EmptyFolder();
         _bed = bed ?? new LoopbackBed(nodes);
         _http = new HttpClient(_bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(30) };
         _processes = new ChildProcess?[nodes];
     }
+
+    /// <summary>The storage engine of the nodes that are started from now on.</summary>
+    public string Engine { get; set; }
 
     /// <summary>Akka.Remote's addresses of the first members, for clients.</summary>
     public string Contacts => string.Join(',', Enumerable.Range(0, _founders).Select(RemoteOf));
@@ -34,7 +37,7 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
     /// <summary>Starts nodes and waits until each reaches all others.</summary>
     /// <param name="place">Where.</param>
     /// <param name="nodes">How many first members.</param>
-    /// <param name="engine">"sqlite" or "memory".</param>
+    /// <param name="engine">The storage engine.</param>
     /// <param name="cancel">Gives up.</param>
     /// <param name="more">How many places to keep for nodes that join later.</param>
     /// <param name="bed">Where they live, which is not theirs to dispose of; on 127.0.0.1 when null.</param>
@@ -69,7 +72,7 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
         [
             $"dynamo.node.name={Bed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
             $"dynamo.http.port={_bed.HttpPort(node)}", "dynamo.http.token=",
-            $"dynamo.storage.folder={Path.Combine(_folder, Bed.NameOf(node))}", $"dynamo.storage.engine={_engine}", $"dynamo.cluster.members=[{members}]",
+            $"dynamo.storage.folder={Path.Combine(_folder, Bed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
             $"dynamo.cluster.name={_name}",
         ];
         if (node >= _founders) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");

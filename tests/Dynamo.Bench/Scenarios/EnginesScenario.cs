@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Dynamo.Bench.Figures;
+using Dynamo.Bench.Processes;
+using Dynamo.Chaos.Beds;
+using Dynamo.Core;
+using Dynamo.Storage;
+using Record = Dynamo.Core.Record;
+
+namespace Dynamo.Bench.Scenarios;
+
+/// <summary>Compares the storage engines: cluster throughput, and the recovery time of one node.</summary>
+internal static class EnginesScenario
+{
+    /// <summary>The engine that keeps its data in an Akka.Persistence journal.</summary>
+    public const string Persistence = "akka-persistence";
+
+    private const int Nodes = 3, InFlight = 64, Partitions = 256, ValueBytes = 100, KeysPerWrite = 1000;
+
+    /// <summary>Returns the name of an engine's throughput sample.</summary>
+    public static string ThroughputOf(string engine) => $"engines {engine}";
+
+    /// <summary>Measures the same mixed load on three nodes of each engine.</summary>
+    public static async IAsyncEnumerable<Sample> Throughput(
+        Place place, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        foreach (var engine in (string[])["sqlite", "buffered", "memory", Persistence])
+        {
+            await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
+            yield return await Load.Measure(
+                place, ThroughputOf(engine), fleet, OurScenarios.Client(fleet), ["--in-flight", $"{InFlight}"], cancel);
+        }
+    }
+
+    /// <summary>Measures the time from starting a killed node's process until it serves all its keys.</summary>
+    public static async IAsyncEnumerable<Sample> Recovery(
+        Place place, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var keys = place.GrowthKeys[^1];
+        await using var fleet = await NodeFleet.Start(place, 1, "sqlite", cancel);
+        await fleet.Kill(0);
+        await Task.Run(() => Fill(Path.Combine(place.Data, Bed.NameOf(0)), keys), cancel);
+        yield return await Restart("recovery sqlite");
+        fleet.Engine = Persistence;
+        yield return await Restart($"conversion to {Persistence}");
+        yield return await Restart($"recovery {Persistence}");
+        fleet.Engine = "sqlite";
+        yield return await Restart("conversion to sqlite");
+
+        async Task<Sample> Restart(string name)
+        {
+            var started = Stopwatch.GetTimestamp();
+            fleet.Start(0);
+            FleetStats? stats = null;
+            await fleet.Until(
+                async () => (stats = await fleet.Stats(cancel)) is not null, "the node has not started", cancel);
+            var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
+            if (stats!.Copies != keys)
+                throw new BenchException($"After {name} the node has {stats.Copies} keys instead of {keys}.");
+            await fleet.Kill(0);
+            return new Sample(
+                $"{name} {keys}", ("seconds", Math.Round(seconds, 1)), ("resident_mib", stats.Memory >> 20));
+        }
+    }
+
+    // Directly, because loading the keys through a client would take several times as long as the measurement.
+    private static void Fill(string folder, int keys)
+    {
+        using var store =
+            SqliteEngine.Open(new SqliteOptions { Folder = folder, Sync = SyncMode.Process, CacheBytes = 256 << 20 });
+        var writer = new ReplicaId(new NodeId(Bed.NameOf(0)), 1);
+        var value = new Value { Body = new byte[ValueBytes] };
+        var rows = Enumerable.Range(1, keys).Select(static i => (Counter: (ulong)i, Key: Key.Of("bench", $"k{i}")))
+            .GroupBy(static row => PartitionId.Of(row.Key.Position, Partitions));
+        foreach (var partition in rows)
+        {
+            foreach (var chunk in partition.Chunk(KeysPerWrite))
+            {
+                var written = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+                store.Enqueue(
+                    [.. chunk.Select(row => new StoreChange.PutRecord(partition.Key, row.Key, Stored(row.Counter)))],
+                    written.SetResult);
+                if (written.Task.Result.Error is { } error) throw new BenchException(error);
+            }
+        }
+
+        StoredRecord Stored(ulong counter) => new(
+            Record.Empty.Put(
+                VersionVector.Empty, new Sibling(new Dot(writer, counter), 1, value),
+                new DotRange(writer, counter, counter)), 0, 0);
+    }
+}
