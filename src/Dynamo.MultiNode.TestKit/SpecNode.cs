@@ -122,6 +122,7 @@ internal sealed class SpecNode : IDisposable
             Self = Self,
             Host = Host,
             Port = _port,
+            Settings = _config.Settings,
         };
         _system = akka.CreateSystem(Insisted.WithFallback(ConfigurationFactory.ParseString(_config.Hocon)));
         _port = Provider.DefaultAddress.Port!.Value;

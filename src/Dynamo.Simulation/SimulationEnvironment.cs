@@ -114,6 +114,12 @@ public sealed record SimulationEnvironment
     /// <summary>Nodes that may join in the course of the run.</summary>
     public int Newcomers { get; init; }
 
+    /// <summary>The maximum lag of Akka.Cluster's verdicts; zero when there are none and direct probes decide.</summary>
+    internal TimeSpan VerdictLag { get; init; }
+
+    /// <summary>The probability, per peer and probe interval, that a period of false verdicts starts.</summary>
+    internal double FalseVerdicts { get; init; }
+
     /// <summary>Draws an environment.</summary>
     /// <param name="seed">Any number.</param>
     /// <param name="profile">The profile.</param>
@@ -163,8 +169,18 @@ public sealed record SimulationEnvironment
         if (profile.Draws && (whole.Troubles & Trouble.Slow) != 0 && new Prng(seed ^ 0x57A11).Chance(0.2))
             whole = whole with { LongestPause = LongestPauseOfAll };
         // With a number that leaves the seeds of the corpus the runs they were.
-        return WithBuffer(whole, new Prng(seed ^ 0xB006));
+        return WithVerdicts(WithBuffer(whole, new Prng(seed ^ 0xB006)), new Prng(seed ^ 0x44F7));
     }
+
+    // A run without faults is checked more strictly: every request must succeed, which a false verdict may prevent.
+    private static SimulationEnvironment WithVerdicts(SimulationEnvironment drawn, Prng random) =>
+        random.Chance(0.3) && drawn.Profile.Name == "swarm" && drawn.Troubles != Trouble.None
+            ? drawn with
+            {
+                VerdictLag = Span(random, 500, random.Chance(0.3) ? 30_000 : 4_000),
+                FalseVerdicts = random.Below(50) / 1000.0,
+            }
+            : drawn;
 
     private static TimeSpan Span(Prng random, int fromMs, int toMs) =>
         TimeSpan.FromMilliseconds(fromMs + random.Below(toMs - fromMs));
@@ -460,6 +476,8 @@ public sealed record SimulationEnvironment
         if (Indexed > 0) yield return $"{Indexed} keys with index fields";
         if (Staying > 0) yield return $"{Staying} keys and elements that stay";
         if (LongestPause > TimeSpan.Zero) yield return $"nodes stand still for up to {Ms(LongestPause)}";
+        if (VerdictLag > TimeSpan.Zero)
+            yield return $"Akka.Cluster's verdicts: up to {Ms(VerdictLag)} late, turning false in {FalseVerdicts:P1} of rounds";
         if (Buffer > 0) yield return $"buffers: {Buffer} writes each";
         if (MessageTime > TimeSpan.Zero || RowTime > TimeSpan.Zero)
             yield return $"work: {Ms(MessageTime)} for a message, {Ms(RowTime)} more for each row of a sync";

@@ -96,6 +96,8 @@ internal sealed partial class Simulator
             node.Disk.Begin([Membership.Begun(Settings.FormatLevel)]);
             Start(node);
         }
+
+        new SimulatedVerdicts(this, OnVerdict).Start();
     }
 
     /// <summary>Plans something, <paramref name="after"/> virtual microseconds from now.</summary>
@@ -220,6 +222,12 @@ internal sealed partial class Simulator
 
     /// <summary>Makes a node's deadlines be looked at again, after its clock was set.</summary>
     public void Wake(SimulatedNode node) => Step(node, static (machine, now, effects) => machine.OnTime(now, effects));
+
+    private void OnVerdict(SimulatedNode node, NodeId peer, PeerVerdict verdict)
+    {
+        if (Trace.Tells) Trace.Tell(Now, node.Name.Name, $"receives Akka.Cluster's verdict on {peer}: {verdict}");
+        Step(node, (machine, now, effects) => machine.OnVerdict(peer, verdict, now, effects));
+    }
 
     private static SimulatedClock DrawClock(SimulationEnvironment environment, Prng random)
     {

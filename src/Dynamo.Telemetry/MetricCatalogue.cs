@@ -65,7 +65,7 @@ public static class MetricCatalogue
             static node => [new Sample(node.Link.RequestMessages, "purpose", "request"), new Sample(node.Link.BackgroundMessages, "purpose", "background")]),
         new("dynamo_link_frames_sent_total", MetricKind.Counter, "", "Messages of the transport that those travelled in.",
             static node => [new Sample(node.Link.RequestFrames, "purpose", "request"), new Sample(node.Link.BackgroundFrames, "purpose", "background")]),
-        new("dynamo_link_detours", MetricKind.Gauge, "", "Peers that frames reach by the slower way alone, by the reason.",
+        new("dynamo_link_detours", MetricKind.Gauge, "", "Obsolete: Akka.Remote is the only path between nodes.",
             static node => node.Detours.CountBy(static d => d.Value).Select(static r => new Sample(r.Value, "reason", r.Key))),
         OfLinked("dynamo_linked_cluster_well", "", "1 while what is written here goes on to the linked cluster, else 0.", static (_, linked) => linked.Problem.Length == 0 ? 1 : 0),
         OfLinked("dynamo_linked_cluster_behind_seconds", "s", "For how long the linked cluster has lacked something that this node is to bring.",
@@ -206,7 +206,7 @@ public sealed class LinkTraffic
         Volatile.Read(ref _requestMessages), Volatile.Read(ref _backgroundMessages),
         Volatile.Read(ref _requestFrames), Volatile.Read(ref _backgroundFrames));
 
-    /// <summary>Peers that frames reach by the slower way alone, each with a word that says why.</summary>
+    /// <summary>Kept for compatibility and always empty: Akka.Remote is the only path between nodes.</summary>
     public ImmutableSortedDictionary<string, string> Detours { get; set; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>A message waits to be sent.</summary>

@@ -93,7 +93,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public Task<DynamoSystem> Start(int number, IStorageEngine store, NodeEndpoint endpoint)
     {
         var self = Name(number);
-        var akka = new AkkaSettings { Self = self, Host = endpoint.Host, Port = endpoint.Port };
+        var akka = new AkkaSettings { Self = self, Host = endpoint.Host, Port = endpoint.Port, Settings = Settings };
         var system = ActorSystem.Create(AkkaSettings.SystemName, akka.ToConfig(ConfigurationFactory.ParseString(DieAtOnce + Hocon)));
         // Where a node is that joins later, the members learn from itself.
         var known = Endpoints.Where(e => Founding.Members.Any(m => m.Node == e.Key) || Contacts.Contains(e.Key))

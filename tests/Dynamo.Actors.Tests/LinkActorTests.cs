@@ -146,6 +146,15 @@ public sealed class LinkActorTests : NodeTestKit
     }
 
     [Fact]
+    public void The_holder_of_a_name_is_probed_when_another_process_claims_it()
+    {
+        var link = StartLink(Wiring);
+        link.Tell(FrameOf(Node2, 1, new Pong(1)));
+        link.Tell(FrameOf(Node2, 5, identity: 99, new Pong(1)));
+        _wire.FishForMessage<LinkFrame>(static frame => Open(frame, out _).OfType<Ping>().Any());
+    }
+
+    [Fact]
     public void While_the_key_changes_nodes_that_show_either_are_heard_and_this_one_shows_the_first()
     {
         var file = Path.GetTempFileName();

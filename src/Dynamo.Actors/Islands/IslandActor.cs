@@ -5,16 +5,12 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// Gets this node into Akka.Cluster, and hands on what its gossip says about the others: that is what the failure detector begins with.
-/// </summary>
+/// <summary>Joins this node to Akka.Cluster, whose verdicts its child <see cref="ReachabilityActor"/> reports.</summary>
 /// <remarks>
-/// No request, no record and no member of the ring depends on it. There are no seed nodes: hellos say who is in which
-/// cluster of Akka's, and <see cref="ClusterFormation"/> decides. Nobody is ever downed for being unreachable; only a
-/// process that is proven superseded is, when its successor speaks from another address (at the same address Akka.Cluster does
-/// it by itself).
-/// Where nodes have started apart there may be two such clusters, called islands here. They never become one by
-/// themselves, and are left as they are: across them each node's own pings tell who is there.
+/// No request, record or ring membership depends on it. There are no seed nodes: hellos report which Akka cluster each
+/// node is in, and <see cref="ClusterFormation"/> decides. A node is never downed for being unreachable, only when its
+/// successor appears at another address (at the same address Akka.Cluster does that itself). Nodes that started apart
+/// may form disjoint Akka clusters, called islands here. They never merge, and direct probes detect failures across them.
 /// </remarks>
 internal sealed class IslandActor : UntypedActor, IWithTimers
 {
@@ -30,7 +26,7 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
     private readonly NodeWiring _wiring;
     private Instant? _listensSince;
     private readonly SortedDictionary<NodeId, PeerHello> _hellos = [];
-    private readonly SortedDictionary<NodeId, string> _gone = [];
+    private IActorRef _reachability = ActorRefs.Nobody;
     private Instant _joinAgain;
     private NodeId _contact;
     private Instant? _apartSince;
@@ -43,34 +39,26 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
 
     private string Process => Describe(_cluster.SelfUniqueAddress);
 
+    /// <summary>Returns the identifier of a process, as hellos carry it.</summary>
+    public static string Describe(UniqueAddress address) => $"{address.Address}#{address.Uid}";
+
     protected override void PreStart()
     {
-        _cluster.Subscribe(
-            Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
-            typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+        var wiring = _wiring;
+        _reachability = Context.ActorOf(Props.Create(() => new ReachabilityActor(wiring)), "reachability");
         Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TimeSpan.FromMilliseconds(100), CheckEvery);
     }
-
-    protected override void PostStop() => _cluster.Unsubscribe(Self);
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case ClusterEvent.UnreachableMember m:
-                Gone(m.Member);
-                break;
-            case ClusterEvent.ReachableMember m:
-                Back(m.Member);
-                break;
-            case ClusterEvent.MemberExited or ClusterEvent.MemberDowned or ClusterEvent.MemberRemoved:
-                Gone(((ClusterEvent.IMemberEvent)message).Member);
-                break;
-            case ClusterEvent.IMemberEvent m:
-                Back(m.Member);
-                break;
             case PeerHello hello:
+                _reachability.Tell(hello);
                 OnHello(hello);
+                break;
+            case HelloRejected:
+                _reachability.Tell(message);
                 break;
             case ClusterView or Tick:
                 OnTick();
@@ -84,28 +72,9 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
         return NodeId.TryParse(role?[RolePrefix.Length..], out var node) ? node : default;
     }
 
-    private static string Describe(UniqueAddress address) => $"{address.Address}#{address.Uid}";
-
-    private void Gone(Member member)
-    {
-        var node = NodeOf(member);
-        if (node.IsNone) return;
-        _gone[node] = Describe(member.UniqueAddress);
-        Judge(node);
-    }
-
-    private void Back(Member member)
-    {
-        var node = NodeOf(member);
-        if (node.IsNone || _gone.GetValueOrDefault(node) != Describe(member.UniqueAddress)) return;
-        _gone.Remove(node);
-        Judge(node);
-    }
-
     private void OnHello(PeerHello hello)
     {
         _hellos[hello.Node] = hello;
-        Judge(hello.Node);
         foreach (var member in _cluster.State.Members)
         {
             if (NodeOf(member) != hello.Node || member.Address.ToString() == hello.Address) continue;
@@ -116,14 +85,6 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
                 ("peer", hello.Node), ("address", hello.Address));
             _cluster.Down(member.Address);
         }
-    }
-
-    // Akka's word is about one process. When another one speaks under the same name, it says nothing about that.
-    private void Judge(NodeId node)
-    {
-        var gone = _gone.TryGetValue(node, out var process)
-            && (!_hellos.TryGetValue(node, out var hello) || hello.Hello.Process == process);
-        _wiring.RingActor.Tell(new ClusterVerdict(node, !gone));
     }
 
     private void OnTick()
@@ -190,7 +151,8 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
         _saidIsland = other;
         _wiring.Log(
             EventLevel.Info, EventNames.IslandDetected, "dynamo.islands",
-            $"Akka's cluster is in two parts, {island} here and {other}. Nodes serve all the same, and notice by their own pings who is away.",
+            $"There are two disjoint Akka clusters, {island} here and {other}. "
+                + "Nodes keep serving, and detect failures across them with direct probes.",
             ("here", island), ("other", other));
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Event;
 using Akka.Remote;
 using Dynamo.Client;
@@ -44,7 +45,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     private readonly string _address;
     private byte[] _head;
     private readonly Action _flush;
-    private Announce _announced = new("", "");
+    private Announce _announced = new(IslandActor.Describe(Cluster.Get(Context.System).SelfUniqueAddress), "");
     private ulong _transfers = NodeWiring.Entropy() >> 16;
     private bool _flushing;
 
@@ -435,8 +436,13 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         }
 
         if (!_wiring.Keys.Takes(head.Cluster))
+        {
+            if (isHello && Find(head.Node)?.Holder.Incarnation == head.Incarnation)
+                _wiring.Islands.Tell(new HelloRejected(head.Node));
             return Refuse(
                 head, isHello, "it belongs to another cluster: the first members, partitions, target-n-val, name or key differ");
+        }
+
         if (head.Node == _wiring.Self)
             return Refuse(head, isHello, "it bears this node's own name");
         if (Find(head.Node) is not { } peer)
@@ -447,8 +453,10 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
             case NameHolder.Verdict.Superseded:
                 return Refuse(head, isHello, "a newer process has taken its place");
             case NameHolder.Verdict.Taken:
+                ProbeHolder(peer, now);
                 return Refuse(head, isHello, $"its name is taken by the process at {peer.Address}");
             case NameHolder.Verdict.Contested:
+                ProbeHolder(peer, now);
                 return null;
             case NameHolder.Verdict.Newer:
                 OnNewProcess(peer, head.Address);
@@ -460,6 +468,14 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         peer.Reported = now;
         _wiring.RingActor.Tell(new Heard(peer.Node));
         return peer;
+    }
+
+    // Akka's heartbeats do not pass through here, so an idle peer is heard too rarely to defend its name unprompted.
+    private void ProbeHolder(Peer peer, Instant now)
+    {
+        if (!peer.IsMember || now - peer.Probed < _reportEvery) return;
+        peer.Probed = now;
+        Enqueue(new Effect.Send(peer.Node, new Ping(0)));
     }
 
     private Peer? Refuse(in LinkHead head, bool isHello, string reason)

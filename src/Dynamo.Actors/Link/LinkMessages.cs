@@ -103,6 +103,9 @@ internal sealed record Hello(
 /// <param name="Hello">What it said.</param>
 internal sealed record PeerHello(NodeId Node, string Address, Hello Hello) : INoSerializationVerificationNeeded;
 
+/// <summary>A hello was rejected from a process that had been accepted, for example after its key changed.</summary>
+internal sealed record HelloRejected(NodeId Node) : INoSerializationVerificationNeeded;
+
 /// <summary>What this node is to say from now on.</summary>
 /// <param name="Process">See <see cref="Hello"/>.</param>
 /// <param name="Island">See <see cref="Hello"/>.</param>

@@ -45,6 +45,9 @@ internal sealed class Peer(NodeId node, TimeSpan silence, TimeSpan deafness)
     /// <summary>When the failure detector was last told that it spoke.</summary>
     public Instant Reported { get; set; }
 
+    /// <summary>The time of the last probe sent because another process claimed its name.</summary>
+    public Instant Probed { get; set; }
+
     /// <summary>The time of the last accepted message from it.</summary>
     public Instant LastHeard { get; set; }
 

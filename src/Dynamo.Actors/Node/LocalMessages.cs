@@ -48,8 +48,8 @@ internal sealed record HintWaits(NodeId Owner) : INoSerializationVerificationNee
 /// <summary>A node spoke.</summary>
 internal sealed record Heard(NodeId Node) : INoSerializationVerificationNeeded;
 
-/// <summary>What Akka.Cluster thinks of a node.</summary>
-internal sealed record ClusterVerdict(NodeId Node, bool Reachable) : INoSerializationVerificationNeeded;
+/// <summary>Akka.Cluster's verdict on a node.</summary>
+internal sealed record ClusterVerdict(NodeId Node, PeerVerdict Verdict) : INoSerializationVerificationNeeded;
 
 /// <summary>Sets a bucket's properties; the source ends with "" or one sentence.</summary>
 internal sealed record SetProperties(string Bucket, BucketProperties? Properties, TaskCompletionSource<string> Done)

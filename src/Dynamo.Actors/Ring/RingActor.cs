@@ -41,7 +41,7 @@ internal sealed class RingActor : MachineActor
                 _ring.OnHeard(heard.Node, Effects);
                 return true;
             case ClusterVerdict verdict:
-                _ring.OnClusterVerdict(verdict.Node, verdict.Reachable, Effects);
+                _ring.OnVerdict(verdict.Node, verdict.Verdict, Effects);
                 return true;
             case Unaccepted unaccepted:
                 OnRefusal(unaccepted.Refusal);

@@ -38,6 +38,13 @@ public sealed record AkkaSettings
     /// <summary>Whether this node listens only to those who show such a certificate; not without <see cref="TlsVerifiesDialled"/>.</summary>
     public bool TlsVerifiesCallers { get; init; }
 
+    /// <summary>The node's settings; the same as <see cref="DynamoActorOptions.Settings"/>.</summary>
+    /// <remarks>
+    /// <see cref="NodeSettings.PingEvery"/> and <see cref="NodeSettings.SuspectAfter"/> provide the defaults of
+    /// <c>akka.cluster.failure-detector</c>.
+    /// </remarks>
+    public NodeSettings Settings { get; init; } = NodeSettings.Standard;
+
     /// <summary>Returns the address. The default of a record would print the certificate's password.</summary>
     public override string ToString() => $"{nameof(AkkaSettings)} {{ Self = {Self}, Host = {Host}, Port = {Port} }}";
 
@@ -50,6 +57,7 @@ public sealed record AkkaSettings
         var config = ConfigurationFactory.ParseString(Insisted());
         if (user is not null && !user.IsEmpty) config = ConfigurationFactory.ParseString(Trusted(user)).WithFallback(config).WithFallback(user);
         return config
+            .WithFallback(ConfigurationFactory.ParseString(FailureDetectorDefaults()))
             .WithFallback(ConfigurationFactory.ParseString(ClientProtocol.Hocon))
             .WithFallback(ConfigurationFactory.ParseString(Resource.Text("akka.conf")))
             .WithFallback(ClusterClientReceptionist.DefaultConfig())
@@ -115,6 +123,23 @@ public sealed record AkkaSettings
           akka-cluster = "Dynamo.Actors.AkkaClusterMessages, Dynamo.Actors"
         }
         """;
+
+    // The phi accrual detector reports a failure after the interval, the pause and about five standard deviations, which
+    // with these values is suspect-after + 1 intervals: the time that direct probes take.
+    private string FailureDetectorDefaults()
+    {
+        // Akka's scheduler ticks every 50 ms, and Akka warns of each heartbeat that takes two thirds of the pause.
+        var every = (long)Settings.PingEvery.TotalMilliseconds;
+        var interval = Math.Max(every, 100);
+        var pause = Math.Max(every * (Settings.SuspectAfter - 1), interval * 2);
+        return $$"""
+            akka.cluster.failure-detector {
+              heartbeat-interval = {{interval}}ms
+              acceptable-heartbeat-pause = {{pause}}ms
+              min-std-deviation = {{interval / 5}}ms
+            }
+            """;
+    }
 
     private string Insisted()
     {

@@ -156,6 +156,7 @@ public sealed record NodeConfig
         var storage = ReadStorage(reader, isBuffered: engine == "buffered");
         var akka = ReadAkka(reader, self, errors);
         var settings = ReadSettings(reader, errors);
+        if (akka is not null) akka = akka with { Settings = settings };
         var (token, tokenFile, tokens) = TokenSetting.Read(reader, errors);
         var httpCertificate = ReadCertificate(reader, "dynamo.http.tls", errors);
         var httpHost = reader.Required("dynamo.http.host");

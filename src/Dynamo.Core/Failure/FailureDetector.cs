@@ -1,29 +1,32 @@
 namespace Dynamo.Core;
 
-/// <summary>One node's opinion of who can be reached: its own evidence first, the cluster's word as a hint.</summary>
+/// <summary>One node's view of which peers are reachable, based on Akka.Cluster's verdicts.</summary>
 /// <remarks>
-/// Any message from a peer is proof of life. A peer that was silent for a whole interval is pinged; several pings in a row without a
-/// word make it unreachable here. The cluster's detector (phi-accrual gossip, where the runtime has one) speeds the
-/// verdict up when this node, too, has just missed an answer, but never overrules an answer that came: one observer's
-/// bad link must not send a whole cluster to fallbacks. Unreachable never means removed from the ring.
+/// A peer must have sent an accepted message before it counts as reachable, and a message just received outranks any
+/// verdict. Direct probes (<see cref="Ping"/>) are sent only where Akka cannot help: to a peer without a verdict, to
+/// check a negative verdict, and to all peers when none has been heard, so that a node notices its own isolation.
+/// An unreachable node is never removed from the ring.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.3.
 /// </remarks>
 public sealed class FailureDetector
 {
-    /// <summary>Peers pinged in one interval at most; a larger ring is gone through in turn.</summary>
+    /// <summary>The maximum number of peers probed in one interval; a larger ring is probed in turns.</summary>
     public const int MaxPingsPerInterval = 32;
 
-    // Pings in a row to every peer that stay without a word from any, until this node begins nothing that needs others.
-    private const int SureOfSilence = 2;
+    // Consecutive missed probes to every peer after which this node rejects requests that need other nodes.
+    private const int MissesUntilCutOff = 2;
+
+    // Whole intervals for which a message counts as just received.
+    private const int RecentIntervals = 2;
     private readonly NodeSettings _settings;
     private readonly SortedDictionary<NodeId, Peer> _peers = [];
     private ulong _pings;
     private int _turn;
     private bool _hasHeard;
     private Instant _pingAt;
-    private Instant _sureAt = Instant.Never;
+    private Instant _isolatedAt = Instant.Never;
 
-    /// <summary>A detector that has heard of nobody: every peer is unreachable until it speaks.</summary>
+    /// <summary>Creates a detector for which every peer is unreachable until a message arrives from it.</summary>
     public FailureDetector(NodeId self, IEnumerable<NodeId> members, NodeSettings settings)
     {
         _settings = settings;
@@ -31,7 +34,26 @@ public sealed class FailureDetector
             if (member != self) _peers.Add(member, new Peer { Missed = settings.SuspectAfter });
     }
 
-    /// <summary>Who is to be watched from now on: new ones count as unreachable until they speak, the others' opinions stay.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
+    public Instant Deadline => Instant.Min(_pingAt, _isolatedAt);
+
+    /// <summary>Returns the round-trip time to a peer; a distant peer has longer to respond to a probe.</summary>
+    public Func<NodeId, TimeSpan> WayTo { get; init; } = static _ => TimeSpan.Zero;
+
+    /// <summary>A number that increases whenever the detector's view changes.</summary>
+    public int Revision { get; private set; }
+
+    /// <summary>Whether all of several peers are unresponsive at once, which means that this node is isolated.</summary>
+    /// <remarks>This is known within about a second, well before each peer would be marked unreachable.</remarks>
+    public bool HearsNobody { get; private set; }
+
+    /// <summary>Whether the isolation has lasted, so that requests that need other nodes are rejected at once.</summary>
+    public bool IsCutOff { get; private set; }
+
+    /// <summary>Returns whether a peer is reachable.</summary>
+    public bool IsReachable(NodeId node) => _peers.TryGetValue(node, out var peer) && peer.IsReachable;
+
+    /// <summary>Sets the peers to watch. New ones are unreachable until heard from; the others keep their state.</summary>
     public void OnMembers(IEnumerable<NodeId> peers)
     {
         var watched = new SortedSet<NodeId>(peers);
@@ -45,94 +67,93 @@ public sealed class FailureDetector
             if (_peers.TryAdd(node, new Peer { Missed = _settings.SuspectAfter })) Revision++;
     }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline => Instant.Min(_pingAt, _sureAt);
-
-    /// <summary>Answers how far a peer is: a far one has longer to answer.</summary>
-    public Func<NodeId, TimeSpan> WayTo { get; init; } = static _ => TimeSpan.Zero;
-
-    /// <summary>Grows whenever the opinion of some peer changes.</summary>
-    public int Revision { get; private set; }
-
-    /// <summary>Whether several peers are silent all at once, pings included: this node is the one that is cut off.</summary>
-    /// <remarks>It is known within about a second, long before each of them would be called unreachable by itself.</remarks>
-    public bool HearsNobody { get; private set; }
-
-    /// <summary>Whether that has lasted: requests that need others are refused, so that clients turn to another node at once.</summary>
-    public bool IsCutOff { get; private set; }
-
-    /// <summary>Whether a peer can be reached.</summary>
-    public bool IsReachable(NodeId node) => _peers.TryGetValue(node, out var peer) && peer.IsReachable;
-
-    /// <summary>Whether another word of a peer would change nothing: it has spoken since the last ping was due.</summary>
-    internal bool HasHeard(NodeId from) => _hasHeard && !HearsNobody && !IsCutOff
-        && _peers.TryGetValue(from, out var peer) && peer is { Heard: true, Missed: 0, IsReachable: true };
-
-    /// <summary>A message came from a peer.</summary>
+    /// <summary>Records that an accepted message has arrived from a peer.</summary>
     public void OnHeard(NodeId from, Effects effects)
     {
         if (!_peers.TryGetValue(from, out var peer)) return;
         _hasHeard = true;
         if (HearsNobody || IsCutOff) Revision++;
         HearsNobody = IsCutOff = false;
-        peer.Missed = 0;
-        peer.Heard = true;
-        Judge(from, peer, effects);
+        peer.Missed = peer.SilentIntervals = 0;
+        peer.Heard = peer.WasEverHeard = true;
+        Evaluate(from, peer, effects);
     }
 
-    /// <summary>The runtime's cluster membership says what it thinks of a peer.</summary>
-    public void OnClusterVerdict(NodeId node, bool reachable, Effects effects)
-    {
-        if (!_peers.TryGetValue(node, out var peer)) return;
-        peer.ClusterSaysGone = !reachable;
-        Judge(node, peer, effects);
-    }
+    /// <summary>Records or withdraws a report that a peer is unreachable. One missed probe then confirms it.</summary>
+    public void OnClusterVerdict(NodeId node, bool reachable, Effects effects) =>
+        OnVerdict(node, reachable ? PeerVerdict.None : PeerVerdict.Suspected, effects);
 
-    /// <summary>Tells the time: silent peers are pinged and judged.</summary>
+    /// <summary>Advances the time: sends the probes that are due and counts the missed ones.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        CheckAll(now);
+        CheckIsolation(now);
         if (now < _pingAt) return;
         _pingAt = now + _settings.PingEvery;
-        var rounds = (_peers.Count + MaxPingsPerInterval - 1) / MaxPingsPerInterval;
+        // With a single peer, a node cannot tell which of the two is isolated.
+        var mayBeIsolated = !_hasHeard && _peers.Count > 1;
+        _hasHeard = false;
+        if (mayBeIsolated && !HearsNobody)
+            _isolatedAt = now + (_settings.PingEvery / 2) + (_peers.Keys.Min(WayTo) * Way.TimeoutFactor);
+
+        var rounds = Math.Max(1, (_peers.Count + MaxPingsPerInterval - 1) / MaxPingsPerInterval);
         var at = 0;
         foreach (var (node, peer) in _peers)
-        {
-            if (at++ % Math.Max(rounds, 1) != _turn) continue;
-            if (!peer.Heard && peer.Pinged && now - peer.SilentSince >= WayTo(node) * Way.TimeoutFactor)
-                peer.Missed = Math.Min(peer.Missed + 1, _settings.SuspectAfter);
-            // Who spoke within the interval needs no ping; who speaks rarely gets one each time.
-            if (!peer.Pinged || peer.Heard) peer.SilentSince = now;
-            peer.Pinged = !peer.Heard;
-            if (peer.Pinged) effects.Send(node, new Ping(++_pings));
-            peer.Heard = false;
-            Judge(node, peer, effects);
-        }
+            if (at++ % rounds == _turn) EndInterval(node, peer, mayBeIsolated, now, effects);
+        _turn = (_turn + 1) % rounds;
 
-        _turn = rounds == 0 ? 0 : (_turn + 1) % rounds;
-        if (IsCutOff || _peers.Count <= 1 || _peers.Values.Any(peer => peer.Missed < Math.Min(SureOfSilence, _settings.SuspectAfter))) return;
+        var misses = Math.Min(MissesUntilCutOff, _settings.SuspectAfter);
+        if (IsCutOff || _peers.Count <= 1 || _peers.Values.Any(peer => peer.Missed < misses)) return;
         IsCutOff = true;
         Revision++;
     }
 
-    // After an interval without a word from anybody all are pinged, and the nearest has half an interval to answer.
-    private void CheckAll(Instant now)
+    /// <summary>Records Akka.Cluster's verdict on a peer. Late, repeated and false verdicts are legal.</summary>
+    internal void OnVerdict(NodeId node, PeerVerdict verdict, Effects effects)
     {
-        if (now >= _sureAt)
-        {
-            _sureAt = Instant.Never;
-            if (!HearsNobody && !_hasHeard) Revision++;
-            HearsNobody |= !_hasHeard;
-        }
-
-        if (now < _pingAt) return;
-        if (!_hasHeard && !HearsNobody && _peers.Count > 1) _sureAt = now + (_settings.PingEvery / 2) + (_peers.Keys.Min(WayTo) * Way.TimeoutFactor);
-        _hasHeard = false;
+        if (!_peers.TryGetValue(node, out var peer) || peer.Verdict == verdict) return;
+        peer.Verdict = verdict;
+        // This node's unanswered heartbeats count as a missed probe. Another member's do not: one observer's bad
+        // connection must not send the whole cluster to fallbacks.
+        if (verdict == PeerVerdict.Unreachable && peer.SilentIntervals >= RecentIntervals)
+            peer.Missed = Math.Max(peer.Missed, 1);
+        Evaluate(node, peer, effects);
     }
 
-    private void Judge(NodeId node, Peer peer, Effects effects)
+    /// <summary>Returns whether another message from a peer would change nothing in this interval.</summary>
+    internal bool HasHeard(NodeId from) => _hasHeard && !HearsNobody && !IsCutOff
+        && _peers.TryGetValue(from, out var peer) && peer is { Heard: true, Missed: 0, IsReachable: true };
+
+    private void EndInterval(NodeId node, Peer peer, bool mayBeIsolated, Instant now, Effects effects)
     {
-        var reachable = peer.Missed < _settings.SuspectAfter && !(peer.ClusterSaysGone && peer.Missed > 0);
+        if (!peer.Heard && peer.Pinged && now - peer.PingedSince >= WayTo(node) * Way.TimeoutFactor)
+            peer.Missed = Math.Min(peer.Missed + 1, _settings.SuspectAfter);
+        if (!peer.Heard) peer.SilentIntervals = Math.Min(peer.SilentIntervals + 1, RecentIntervals);
+        if (!peer.Pinged || peer.Heard) peer.PingedSince = now;
+        var isLeftToAkka = peer is { Verdict: PeerVerdict.Reachable, WasEverHeard: true } && !mayBeIsolated;
+        peer.Pinged = !peer.Heard && !isLeftToAkka;
+        if (peer.Pinged) effects.Send(node, new Ping(++_pings));
+        peer.Heard = false;
+        Evaluate(node, peer, effects);
+    }
+
+    // After an interval without any message all peers are probed, and the nearest has half an interval to respond.
+    private void CheckIsolation(Instant now)
+    {
+        if (now < _isolatedAt) return;
+        _isolatedAt = Instant.Never;
+        if (HearsNobody || _hasHeard) return;
+        HearsNobody = true;
+        Revision++;
+    }
+
+    private void Evaluate(NodeId node, Peer peer, Effects effects)
+    {
+        var reachable = peer.Verdict switch
+        {
+            PeerVerdict.Reachable => peer.WasEverHeard,
+            PeerVerdict.None => peer.Missed < _settings.SuspectAfter,
+            _ => peer.Missed == 0,
+        };
         if (reachable == peer.IsReachable) return;
         peer.IsReachable = reachable;
         Revision++;
@@ -141,11 +162,25 @@ public sealed class FailureDetector
 
     private sealed class Peer
     {
-        public int Missed { get; set; }
-        public bool Heard { get; set; }
-        public bool Pinged { get; set; }
-        public Instant SilentSince { get; set; }
-        public bool ClusterSaysGone { get; set; }
+        public PeerVerdict Verdict { get; set; }
+
         public bool IsReachable { get; set; }
+
+        public bool WasEverHeard { get; set; }
+
+        /// <summary>Whether a message has arrived in the current interval.</summary>
+        public bool Heard { get; set; }
+
+        /// <summary>Whole intervals since the last message.</summary>
+        public int SilentIntervals { get; set; }
+
+        /// <summary>Whether a probe was sent at the start of the current interval.</summary>
+        public bool Pinged { get; set; }
+
+        /// <summary>The time of the first of the consecutive unanswered probes.</summary>
+        public Instant PingedSince { get; set; }
+
+        /// <summary>Probes missed since the last message.</summary>
+        public int Missed { get; set; }
     }
 }

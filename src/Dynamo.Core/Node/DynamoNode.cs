@@ -186,6 +186,10 @@ public sealed class DynamoNode
         Run(now, effects);
     }
 
+    /// <inheritdoc cref="RingKeeper.OnVerdict"/>
+    internal void OnVerdict(NodeId node, PeerVerdict verdict, Instant now, Effects effects) =>
+        Do(_ring, (_, _, e) => _keeper.OnVerdict(node, verdict, e), now, effects);
+
     /// <summary>Takes a message of a node of the linked cluster.</summary>
     /// <inheritdoc cref="NodeMachines.Admit"/>
     internal void OnMessage(ulong link, NodeId from, Message message, Instant now, Effects effects)

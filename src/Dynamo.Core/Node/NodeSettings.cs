@@ -112,10 +112,10 @@ public sealed record NodeSettings
     /// </summary>
     public bool TruncateAsPaper { get; init; }
 
-    /// <summary>How often a silent peer is asked whether it lives, 10 ms..1 min; 500 ms by default.</summary>
+    /// <summary>The interval between heartbeats and between direct probes, 10 ms..1 min; 500 ms by default.</summary>
     public TimeSpan PingEvery { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Pings in a row without a word from a peer before it counts as unreachable, 1..100; 5 by default.</summary>
+    /// <summary>Consecutive missed heartbeats or probes that make a peer unreachable, 1..100; 5 by default.</summary>
     public int SuspectAfter { get; init; } = 5;
 
     /// <summary>How often cluster state is compared with one random peer, 10 ms..1 h; 1 s by default [section 4.8.1].</summary>

@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 /// <code>
 ///   cells of the store ----------> Membership, Gossip -----.
 ///   words of other nodes --------> FailureDetector,        +--> ClusterView
-///   the runtime's own opinion ---> ClockWatch -------------'
+///   Akka.Cluster's verdicts -----> ClockWatch -------------'
 /// </code>
 /// Its mailbox is never behind reads of rows: a word that waited there would count as silence.
 /// </remarks>
@@ -87,10 +87,10 @@ internal sealed class RingKeeper : INodeMachine
         Publish(effects);
     }
 
-    /// <summary>The runtime's cluster membership says what it thinks of a node.</summary>
-    public void OnClusterVerdict(NodeId node, bool isReachable, Effects effects)
+    /// <summary>Records Akka.Cluster's verdict on a node.</summary>
+    public void OnVerdict(NodeId node, PeerVerdict verdict, Effects effects)
     {
-        _detector.OnClusterVerdict(node, isReachable, effects);
+        _detector.OnVerdict(node, verdict, effects);
         Publish(effects);
     }
 
