@@ -43,6 +43,14 @@ public sealed class SocketTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_association_without_a_reader_thread_is_read_asynchronously()
+    {
+        var (first, second) = (System(""), System("akka.remote.dot-netty.tcp.max-reader-threads = 0"));
+        second.ActorOf(Props.Create(static () => new Echo()), "echo");
+        Assert.Equal("hello", await first.ActorSelection($"{AddressOf(second)}/user/echo").Ask<string>("hello", Patience));
+    }
+
+    [Fact]
     public async Task Who_does_not_read_stops_the_writer_and_nobody_else_and_is_let_go()
     {
         var (transport, _, _) = await Listening();

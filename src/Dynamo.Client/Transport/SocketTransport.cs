@@ -24,15 +24,12 @@ namespace Dynamo.Client;
 /// It reads these settings of that section: hostname, port, public-hostname, public-port, dns-use-ipv6,
 /// connection-timeout, maximum-frame-size, send-buffer-size, receive-buffer-size, write-buffer-high-water-mark, backlog,
 /// tcp-nodelay, tcp-keepalive, enable-ssl with the settings of <see cref="TlsHandshake"/>, and its own
-/// tcp-user-timeout. The obsolete setting lanes is accepted and ignored.
+/// tcp-user-timeout (off) and max-reader-threads (512). The obsolete setting lanes is accepted and ignored.
 /// </remarks>
 public sealed class SocketTransport : Transport
 {
     // Whoever starts, stops or is busy ends a connection now and then before TLS has begun; who speaks none ends each.
     private const int EndsThatTell = 20, MostEnding = 1024;
-
-    // Connections beyond this number are read asynchronously.
-    private const int MaxReaderThreads = 512;
 
     // IPPROTO_TCP and TCP_USER_TIMEOUT on Linux.
     private const int TcpLevel = 6, TcpUserTimeout = 18;
@@ -235,7 +232,7 @@ public sealed class SocketTransport : Transport
         var isStarted = false;
         try
         {
-            if (Interlocked.Increment(ref _readerThreads) > MaxReaderThreads) return false;
+            if (Interlocked.Increment(ref _readerThreads) > _settings.MaxReaderThreads) return false;
             StartThread(() =>
             {
                 // Returns when an association has ended, or when a client's connection has become asynchronous.

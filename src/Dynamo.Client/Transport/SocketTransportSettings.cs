@@ -56,6 +56,9 @@ internal sealed record SocketTransportSettings
     /// <remarks>Zero keeps the kernel's default.</remarks>
     public required TimeSpan UserTimeout { get; init; }
 
+    /// <summary>The number of accepted connections that may have a reader thread; others are read asynchronously.</summary>
+    public required int MaxReaderThreads { get; init; }
+
     /// <summary>Whether clients may connect, see <see cref="ClientDoor"/>; not with <c>applied-adapters</c>, which they would go past.</summary>
     public required bool HasClients { get; init; }
 
@@ -103,6 +106,7 @@ internal sealed record SocketTransportSettings
             NoDelay = config.GetBoolean("tcp-nodelay", true),
             Tls = tls,
             UserTimeout = config.GetTimeSpan("tcp-user-timeout", TimeSpan.Zero),
+            MaxReaderThreads = config.GetInt("max-reader-threads", 512),
             HasClients = !hasAdapters,
             KeepAlive = config.GetBoolean("tcp-keepalive", true),
         };
