@@ -11,16 +11,16 @@ namespace Dynamo.Actors;
 /// <summary>The Akka.NET settings of a node's actor system.</summary>
 public sealed record AkkaSettings
 {
-    /// <summary>The name that every node's actor system bears; addresses contain it.</summary>
+    /// <summary>The name of every node's actor system, which is part of its address.</summary>
     public const string SystemName = "dynamo";
 
     /// <summary>The node.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>The host that the others reach it at.</summary>
+    /// <summary>The host name or IP address at which other nodes reach it.</summary>
     public required string Host { get; init; }
 
-    /// <summary>The port, 0..65535; 0 takes any free one.</summary>
+    /// <summary>The port, 0..65535; 0 selects a free port.</summary>
     public required int Port { get; init; }
 
     /// <summary>The address to listen on; "" listens on <see cref="Host"/>.</summary>
@@ -32,10 +32,14 @@ public sealed record AkkaSettings
     /// <summary>The certificate file's password.</summary>
     public string TlsPassword { get; init; } = "";
 
-    /// <summary>Whether this node speaks only to those whose certificate this machine trusts and that bears the same name as its own.</summary>
+    /// <summary>
+    /// Whether outbound connections require a certificate that this machine trusts and that has this node's DNS name.
+    /// </summary>
     public bool TlsVerifiesDialled { get; init; }
 
-    /// <summary>Whether this node listens only to those who show such a certificate; not without <see cref="TlsVerifiesDialled"/>.</summary>
+    /// <summary>
+    /// Whether inbound connections require such a certificate too. It requires <see cref="TlsVerifiesDialled"/>.
+    /// </summary>
     public bool TlsVerifiesCallers { get; init; }
 
     /// <summary>The node's settings; the same as <see cref="DynamoActorOptions.Settings"/>.</summary>
@@ -48,13 +52,13 @@ public sealed record AkkaSettings
     /// <summary>Returns the address. The default of a record would print the certificate's password.</summary>
     public override string ToString() => $"{nameof(AkkaSettings)} {{ Self = {Self}, Host = {Host}, Port = {Port} }}";
 
-    /// <summary>The settings as HOCON, on top of what a user has configured.</summary>
+    /// <summary>Returns the actor system's configuration, merged with the user's.</summary>
     /// <param name="user">
-    /// The user's configuration; what is below <c>akka</c> in it overrides all that Dynamo does not insist on.
+    /// The user's configuration; its <c>akka</c> section overrides all but Dynamo's mandatory settings.
     /// </param>
     public Config ToConfig(Config? user = null)
     {
-        var config = ConfigurationFactory.ParseString(Insisted());
+        var config = ConfigurationFactory.ParseString(Mandatory());
         if (user is not null && !user.IsEmpty) config = ConfigurationFactory.ParseString(Trusted(user)).WithFallback(config).WithFallback(user);
         return config
             .WithFallback(ConfigurationFactory.ParseString(FailureDetectorDefaults()))
@@ -64,10 +68,10 @@ public sealed record AkkaSettings
             .WithFallback(DistributedPubSub.DefaultConfig());
     }
 
-    /// <summary>Makes the node's actor system.</summary>
+    /// <summary>Creates the node's actor system.</summary>
     /// <param name="user">See <see cref="ToConfig"/>.</param>
-    /// <exception cref="PortException">The port cannot be listened on.</exception>
-    /// <exception cref="ConfigException">Something else below <c>akka</c> is wrong.</exception>
+    /// <exception cref="PortException">The port cannot be bound.</exception>
+    /// <exception cref="ConfigException">Another <c>akka</c> setting is invalid.</exception>
     public ActorSystem CreateSystem(Config? user = null)
     {
         try
@@ -84,12 +88,12 @@ public sealed record AkkaSettings
         }
         catch (Exception fault)
         {
-            // Twice: what an aggregate calls its base may be an invocation that has failed for a reason of its own.
+            // Twice: the base of an AggregateException may be a TargetInvocationException that wraps the cause.
             throw new ConfigException([$"The settings below akka cannot be used: {fault.GetBaseException().GetBaseException().Message}"]);
         }
     }
 
-    // Actors of an application that lives here are added to those that the nodes need, and take the place of none.
+    // The paths of an application in this actor system are added to the node's own and do not replace them.
     private static string Trusted(Config user)
     {
         const string setting = "akka.remote.trusted-selection-paths";
@@ -107,7 +111,7 @@ public sealed record AkkaSettings
         _ => SocketFault(fault.InnerException),
     };
 
-    // No serializer is left that makes objects of types which a sender names, or that lets one in on a node's own actors.
+    // No serializer remains that instantiates a type named by the sender, or that lets a sender control a node's actors.
     private const string ClosedSerializers = """
         akka.actor.serializers {
           json = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
@@ -141,7 +145,7 @@ public sealed record AkkaSettings
             """;
     }
 
-    private string Insisted()
+    private string Mandatory()
     {
         var tls = TlsCertificate.Length == 0
             ? ""
