@@ -66,7 +66,8 @@ internal sealed class SimulatedVerdicts(Simulator simulator, Action<SimulatedNod
         if (_round >= pair.FalseUntil && _random.Chance(simulator.Environment.FalseVerdicts))
         {
             var all = Enum.GetValues<PeerVerdict>();
-            (pair.False, pair.FalseUntil) = (all[_random.Below(all.Length)], _round + 1 + _random.Below(MaxFalseRounds));
+            pair.False = all[_random.Below(all.Length)];
+            pair.FalseUntil = _round + 1 + _random.Below(MaxFalseRounds);
         }
 
         return _round < pair.FalseUntil ? pair.False : null;

@@ -114,7 +114,7 @@ public sealed record SimulationEnvironment
     /// <summary>Nodes that may join in the course of the run.</summary>
     public int Newcomers { get; init; }
 
-    /// <summary>The maximum lag of Akka.Cluster's verdicts; zero when there are none and direct probes decide.</summary>
+    /// <summary>The maximum lag of Akka.Cluster's verdicts; zero when direct probes alone decide.</summary>
     internal TimeSpan VerdictLag { get; init; }
 
     /// <summary>The probability, per peer and probe interval, that a period of false verdicts starts.</summary>
@@ -477,7 +477,8 @@ public sealed record SimulationEnvironment
         if (Staying > 0) yield return $"{Staying} keys and elements that stay";
         if (LongestPause > TimeSpan.Zero) yield return $"nodes stand still for up to {Ms(LongestPause)}";
         if (VerdictLag > TimeSpan.Zero)
-            yield return $"Akka.Cluster's verdicts: up to {Ms(VerdictLag)} late, turning false in {FalseVerdicts:P1} of rounds";
+            yield return $"Akka.Cluster's verdicts: up to {Ms(VerdictLag)} late, "
+                + $"turning false in {FalseVerdicts:P1} of rounds";
         if (Buffer > 0) yield return $"buffers: {Buffer} writes each";
         if (MessageTime > TimeSpan.Zero || RowTime > TimeSpan.Zero)
             yield return $"work: {Ms(MessageTime)} for a message, {Ms(RowTime)} more for each row of a sync";

@@ -17,7 +17,8 @@ public sealed class ClusterFailureDetectorTests
     [InlineData(500, 2_000, 100)]
     [InlineData(1_000, 9_000, 200, "dynamo.failure-detector.ping-every=1s", "dynamo.failure-detector.suspect-after=10")]
     [InlineData(100, 200, 20, "dynamo.failure-detector.ping-every=10ms", "dynamo.failure-detector.suspect-after=1")]
-    [InlineData(500, 30_000, 100, "dynamo.failure-detector.suspect-after=9", Section + ".acceptable-heartbeat-pause=30s")]
+    [InlineData(
+        500, 30_000, 100, "dynamo.failure-detector.suspect-after=9", Section + ".acceptable-heartbeat-pause=30s")]
     public void Dynamo_settings_map_onto_Akkas_and_explicit_Akka_settings_win(
         int interval, int pause, int deviation, params string[] assignments)
     {

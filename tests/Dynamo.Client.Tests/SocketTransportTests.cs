@@ -47,7 +47,8 @@ public sealed class SocketTransportTests : IAsyncLifetime
     {
         var (first, second) = (System(""), System("akka.remote.dot-netty.tcp.max-reader-threads = 0"));
         second.ActorOf(Props.Create(static () => new Echo()), "echo");
-        Assert.Equal("hello", await first.ActorSelection($"{AddressOf(second)}/user/echo").Ask<string>("hello", Patience));
+        var echo = first.ActorSelection($"{AddressOf(second)}/user/echo");
+        Assert.Equal("hello", await echo.Ask<string>("hello", Patience));
     }
 
     [Fact]

@@ -5,12 +5,12 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>Joins this node to Akka.Cluster, whose verdicts its child <see cref="ReachabilityActor"/> reports.</summary>
+/// <summary>Joins this node to Akka.Cluster, whose verdicts <see cref="ReachabilityActor"/> reports.</summary>
 /// <remarks>
 /// No request, record or ring membership depends on it. There are no seed nodes: hellos report which Akka cluster each
 /// node is in, and <see cref="ClusterFormation"/> decides. A node is never downed for being unreachable, only when its
 /// successor appears at another address (at the same address Akka.Cluster does that itself). Nodes that started apart
-/// may form disjoint Akka clusters, called islands here. They never merge, and direct probes detect failures across them.
+/// may form disjoint Akka clusters, called islands here. They never merge; direct probes detect failures across them.
 /// </remarks>
 internal sealed class IslandActor : UntypedActor, IWithTimers
 {

@@ -29,7 +29,8 @@ internal sealed class ReachabilityActor(NodeWiring wiring) : UntypedActor, IWith
             Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
             typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
         var heartbeat = _cluster.Settings.HeartbeatInterval;
-        Timers.StartPeriodicTimer(nameof(Poll), Poll.Instance, heartbeat < MaxPollInterval ? heartbeat : MaxPollInterval);
+        var interval = heartbeat < MaxPollInterval ? heartbeat : MaxPollInterval;
+        Timers.StartPeriodicTimer(nameof(Poll), Poll.Instance, interval);
     }
 
     protected override void PostStop() => _cluster.Unsubscribe(Self);
@@ -59,7 +60,11 @@ internal sealed class ReachabilityActor(NodeWiring wiring) : UntypedActor, IWith
                 break;
             case Poll:
                 foreach (var (node, peer) in _peers)
-                    if (VerdictOn(peer) is var verdict && verdict != peer.Reported) Report(node, peer.Reported = verdict);
+                {
+                    var verdict = VerdictOn(peer);
+                    if (verdict != peer.Reported) Report(node, peer.Reported = verdict);
+                }
+
                 break;
         }
     }

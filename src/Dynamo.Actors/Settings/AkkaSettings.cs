@@ -111,7 +111,7 @@ public sealed record AkkaSettings
         _ => SocketFault(fault.InnerException),
     };
 
-    // No serializer remains that instantiates a type named by the sender, or that lets a sender control a node's actors.
+    // No serializer remains that instantiates a type named by the sender, or lets a sender control a node's actors.
     private const string ClosedSerializers = """
         akka.actor.serializers {
           json = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
@@ -128,8 +128,8 @@ public sealed record AkkaSettings
         }
         """;
 
-    // The phi accrual detector reports a failure after the interval, the pause and about five standard deviations, which
-    // with these values is suspect-after + 1 intervals: the time that direct probes take.
+    // The phi accrual detector reports a failure after the interval, the pause and about five standard deviations,
+    // which here is suspect-after + 1 intervals: the time that direct probes take.
     private string FailureDetectorDefaults()
     {
         // Akka's scheduler ticks every 50 ms, and Akka warns of each heartbeat that takes two thirds of the pause.

@@ -48,7 +48,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         static (listener, self) => ((FrameAssociation)self!).Begin(listener.Result),
         this, default, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
 
-    /// <summary>Like <see cref="Begin()"/>, but waits and reads on the calling thread; see <see cref="InboundStream"/>.</summary>
+    /// <summary>Like <see cref="Begin()"/>, but blocks the calling thread; see <see cref="InboundStream"/>.</summary>
     public void ReadOnThisThread()
     {
         var listener = ReadHandlerSource.Task;

@@ -4,7 +4,7 @@ namespace Dynamo.Client;
 
 /// <summary>An accepted connection whose reads block on one dedicated thread, and are asynchronous elsewhere.</summary>
 /// <remarks>
-/// An asynchronous read wakes two threads for each frame: .NET's socket event thread, and then a pool thread. A blocking
+/// An asynchronous read wakes two threads for each frame: .NET's socket event thread, then a pool thread. A blocking
 /// read wakes one. .NET registers a socket with its event thread for good at the first operation that does not complete
 /// synchronously, so the TLS handshake and the first bytes must be read this way too.
 /// </remarks>

@@ -17,13 +17,13 @@ namespace Dynamo.Client;
 /// a received frame from the socket event thread to a pool thread, an event loop and an actor's thread. Here a frame is
 /// sent by the thread that writes it, and each accepted association is read by a dedicated thread
 /// (<see cref="InboundStream"/>). If <c>akka.remote.use-dispatcher</c> names a dispatcher of
-/// <see cref="RequestThreads"/>, as <see cref="ClientProtocol.Hocon"/> does, that thread also runs the receiving actors.
+/// <see cref="RequestThreads"/>, as <see cref="ClientProtocol.Hocon"/> does, that thread also runs the recipients.
 /// <code>
 /// akka.remote.dot-netty.tcp.transport-class = "Dynamo.Client.SocketTransport, Dynamo.Client"
 /// </code>
 /// It reads these settings of that section: hostname, port, public-hostname, public-port, dns-use-ipv6,
-/// connection-timeout, maximum-frame-size, send-buffer-size, receive-buffer-size, write-buffer-high-water-mark, backlog,
-/// tcp-nodelay, tcp-keepalive, enable-ssl with the settings of <see cref="TlsHandshake"/>, and its own
+/// connection-timeout, maximum-frame-size, send-buffer-size, receive-buffer-size, write-buffer-high-water-mark,
+/// backlog, tcp-nodelay, tcp-keepalive, enable-ssl with the settings of <see cref="TlsHandshake"/>, and its own
 /// tcp-user-timeout (off) and max-reader-threads (512). The obsolete setting lanes is accepted and ignored.
 /// </remarks>
 public sealed class SocketTransport : Transport
@@ -258,7 +258,9 @@ public sealed class SocketTransport : Transport
             Prepare(socket);
             var (remote, timeout) = (RemoteOf(socket), _settings.ConnectTimeout);
             var inbound = new InboundStream(socket, reader);
-            Stream stream = _settings.Tls is { } tls ? await tls.Answer(inbound, timeout).ConfigureAwait(false) : inbound;
+            Stream stream = _settings.Tls is { } tls
+                ? await tls.Answer(inbound, timeout).ConfigureAwait(false)
+                : inbound;
             var first = _settings.HasClients
                 ? await ConnectionSorter.FirstBytes(stream, timeout).ConfigureAwait(false)
                 : [];
@@ -266,7 +268,8 @@ public sealed class SocketTransport : Transport
             {
                 case ConnectionKind.Association:
                     SetUserTimeout(socket);
-                    var association = Open(new FrameAssociation(this, stream, _local!, remote, hasCalled: false, first));
+                    var association = Open(
+                        new FrameAssociation(this, stream, _local!, remote, hasCalled: false, first));
                     (await _listener.Task.ConfigureAwait(false)).Notify(new InboundAssociation(association));
                     if (inbound.IsOnReaderThread) association.ReadOnThisThread();
                     else association.Begin();

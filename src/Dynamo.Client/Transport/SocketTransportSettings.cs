@@ -56,7 +56,7 @@ internal sealed record SocketTransportSettings
     /// <remarks>Zero keeps the kernel's default.</remarks>
     public required TimeSpan UserTimeout { get; init; }
 
-    /// <summary>The number of accepted connections that may have a reader thread; others are read asynchronously.</summary>
+    /// <summary>The limit on reader threads; further accepted connections are read asynchronously.</summary>
     public required int MaxReaderThreads { get; init; }
 
     /// <summary>Whether clients may connect, see <see cref="ClientDoor"/>; not with <c>applied-adapters</c>, which they would go past.</summary>

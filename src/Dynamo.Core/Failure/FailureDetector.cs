@@ -43,17 +43,17 @@ public sealed class FailureDetector
     /// <summary>A number that increases whenever the detector's view changes.</summary>
     public int Revision { get; private set; }
 
-    /// <summary>Whether all of several peers are unresponsive at once, which means that this node is isolated.</summary>
+    /// <summary>Whether two or more peers are all unresponsive, which means that this node is isolated.</summary>
     /// <remarks>This is known within about a second, well before each peer would be marked unreachable.</remarks>
     public bool HearsNobody { get; private set; }
 
-    /// <summary>Whether the isolation has lasted, so that requests that need other nodes are rejected at once.</summary>
+    /// <summary>Whether the isolation has lasted, so that requests that need peers are rejected at once.</summary>
     public bool IsCutOff { get; private set; }
 
     /// <summary>Returns whether a peer is reachable.</summary>
     public bool IsReachable(NodeId node) => _peers.TryGetValue(node, out var peer) && peer.IsReachable;
 
-    /// <summary>Sets the peers to watch. New ones are unreachable until heard from; the others keep their state.</summary>
+    /// <summary>Sets the peers to watch. New ones are unreachable until heard from; others are unchanged.</summary>
     public void OnMembers(IEnumerable<NodeId> peers)
     {
         var watched = new SortedSet<NodeId>(peers);
