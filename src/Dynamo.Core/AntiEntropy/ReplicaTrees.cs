@@ -35,6 +35,10 @@ public sealed class ReplicaTrees
     private const int MostRotten = 10_000;
     private const double BytesPerSecond = 32 << 20;
     private static readonly TimeSpan ScanPause = TimeSpan.FromMilliseconds(5);
+
+    // One failed scan may be transient. After two in a row, exchanges are told to give up instead of to wait.
+    private const int MaxFailedScans = 2;
+    private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(10);
     private readonly PartitionId _partition;
     private readonly INodeStore _store;
     private readonly NodeSettings _settings;
@@ -53,6 +57,10 @@ public sealed class ReplicaTrees
     private Key? _cursor;
     private Instant _nextScan;
     private Instant _checkAt = Instant.Never;
+    private int _failedScans;
+
+    // Set by the first request after a failed scan, so that the failure is reported however late that request comes.
+    private Instant _retryAt = Instant.Never;
 
     /// <summary>The trees of a partition, not built yet.</summary>
     /// <param name="partition">The partition.</param>
@@ -171,11 +179,13 @@ public sealed class ReplicaTrees
         {
             if (_listings.TryPeek(out var listing)) Scan(listing, effects);
             else Build(now, effects);
+            if (_view is not null) DiscardedRows.Report(_view.Self, _store, effects);
         }
         catch (StoreFailedException fault)
         {
             effects.Observe(new Observation.StoreFailed(fault.Message));
             Drop();
+            (_failedScans, _retryAt) = (Math.Min(_failedScans + 1, MaxFailedScans), Instant.Never);
             while (_listings.TryDequeue(out var failed))
                 effects.Send(failed.From, new LeafGetReply(failed.Asked.Id, TreeStatus.Failed, [], Last: true));
         }
@@ -187,6 +197,12 @@ public sealed class ReplicaTrees
         // The root is where every exchange begins, so an old tree never changes under one.
         if (_state == State.Ready && get.Level == 0 && now >= _checkAt)
             Doubt();
+        if (_state == State.None && _failedScans == MaxFailedScans)
+        {
+            if (_retryAt == Instant.Never) _retryAt = now + RetryAfterFailure;
+            if (now < _retryAt) return new TreeGetReply(get.Id, TreeStatus.Failed, []);
+        }
+
         if (_state == State.None && !IsEmpty())
         {
             if (_listings.Count == 0) _nextScan = now;
@@ -247,6 +263,7 @@ public sealed class ReplicaTrees
         }
 
         _state = State.Ready;
+        _failedScans = 0;
         // Partitions have their turn at different times, and a node that is started again and again comes to all of them.
         if (_isChecking) _checkAt = now + _settings.TreeExpiry;
         else if (_checkAt == Instant.Never) _checkAt = now + (_settings.TreeExpiry * Share(now));

@@ -132,6 +132,9 @@ internal sealed class SyncExchange
     /// <summary>Whether a key is being repaired, so that knowledge of it is held in memory here.</summary>
     public bool IsRepairing(Key key) => _repairs.Values.Any(repair => repair.Key.Equals(key));
 
+    /// <summary>Returns whether the exchange is waiting for this response to a tree or leaf request.</summary>
+    public bool Awaits(NodeId from, RequestId id) => SideOf(from, id) is not null;
+
     public void TimeOut() => End ??= SyncEnd.Failed;
 
     private Side? SideOf(NodeId from, RequestId id) =>
@@ -333,7 +336,20 @@ public readonly record struct SyncPair(PartitionId Partition, int NVal, NodeId P
     {
         if (view.Rings is null or { Settled.Number: 0 }) return [];
         var most = view.Buckets.NVals.Max;
-        return [.. store.Partitions().Where(partition => !view.Ring.PreferenceList(partition, most).Contains(view.Self))];
+        return [.. Held(store).Where(partition => !view.Ring.PreferenceList(partition, most).Contains(view.Self))];
+    }
+
+    // A damaged page fails on every attempt, and anti-entropy of the intact partitions must not stop because of it.
+    private static IEnumerable<PartitionId> Held(INodeStore store)
+    {
+        try
+        {
+            return store.Partitions();
+        }
+        catch (StoreFailedException) when (store.IsDamaged && store.Sizes() is { } sizes)
+        {
+            return sizes.Keys;
+        }
     }
 
     /// <summary>Every pair that a node has a part in: each of its partition replicas with each other owner, for each n_val in use.</summary>

@@ -95,13 +95,15 @@ public sealed class ListCoordinator
     public void OnReply(NodeId from, ListPageReply reply, Instant now, Effects effects)
     {
         if (Outcome is not null || !_asked.TryGetValue(from, out var question) || question.Page.Id != reply.Id) return;
-        _asked.Remove(from);
         if (reply.Failed)
         {
-            Outcome = new NotReady($"The store of {from} could not be read, so the listing would be incomplete.");
+            if (TryReplace(from)) GoOn(now, effects);
+            else Outcome = new NotReady($"The store of {from} could not be read and too few other owners are "
+                + "available, so the listing would be incomplete.");
             return;
         }
 
+        _asked.Remove(from);
         if (reply.IsUnfilled && _plan.Unfilled.Add(from) && question.Share is not null)
         {
             Outcome = new NotReady($"{from} has begun anew with an empty store meanwhile, so the listing would be incomplete; it can be asked for again.");
@@ -175,13 +177,20 @@ public sealed class ListCoordinator
     // What a silent node was to tell others are asked for, where there are any; else the same question is put to it once more.
     private void OnSilence(NodeId node, Question question, Instant now, Effects effects)
     {
-        if (!_asked.ContainsKey(node)) return;
+        if (!_asked.ContainsKey(node) || TryReplace(node)) return;
+        _asked[node] = question with { Until = now + _silence };
+        effects.Send(node, question.Page);
+    }
+
+    // Reassigns the rest of a node's partitions to other owners. Returns false if too few of them are available.
+    private bool TryReplace(NodeId node)
+    {
         _plan.Silent.Add(node);
         _plan.IsSurveyed = false;
         if (!_isPlanned)
         {
             _asked.Remove(node);
-            return;
+            return true;
         }
 
         var others = new List<ListShare>();
@@ -190,15 +199,13 @@ public sealed class ListCoordinator
         {
             var left = share.Left(_view.Ring.PartitionOf, out var after);
             others.AddRange(_plan.Divide(left, after, out var refusal));
-            if (refusal is null) continue;
-            _asked[node] = question with { Until = now + _silence };
-            effects.Send(node, question.Page);
-            return;
+            if (refusal is not null) return false;
         }
 
         foreach (var share in abandoned) share.Abandon();
         foreach (var (other, _) in _asked.Where(static a => a.Value.Share is { IsOver: true }).ToList()) _asked.Remove(other);
         _shares.AddRange(others);
+        return true;
     }
 
     private void GoOn(Instant now, Effects effects)

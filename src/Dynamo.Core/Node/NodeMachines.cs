@@ -26,7 +26,11 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
 
     /// <summary>Makes the <see cref="RingKeeper"/>.</summary>
     /// <exception cref="StoreFailedException">What the node remembers cannot be read.</exception>
-    public RingKeeper Ring() => new(self, founding, store, settings, entropy);
+    public RingKeeper Ring()
+    {
+        store.SetPartitionCount(founding.PartitionCount);
+        return new RingKeeper(self, founding, store, settings, entropy);
+    }
 
     /// <summary>Makes the coordinator of requests.</summary>
     public Coordinator Coordinator(ContextCodec contexts) =>
@@ -50,7 +54,7 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
     public Reaper Reaper() => new(settings, entropy(), Share, founding.ClusterId);
 
     /// <summary>Makes what answers pages of listings.</summary>
-    public PageReader Lister() => new(store, settings);
+    public PageReader Lister() => new(self, store, settings);
 
     /// <summary>Makes the gate that messages of other nodes come through.</summary>
     public FenceGate Gate() => new(self, settings, entropy());

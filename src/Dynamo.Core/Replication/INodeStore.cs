@@ -71,6 +71,21 @@ public interface INodeStore
     /// <summary>Keys that an earlier version stored and whose index fields are still to be looked for, about; 0 when the index is whole.</summary>
     long KeysToIndex => 0;
 
+    /// <summary>Whether a read has met structural damage, such as an unreadable page, which no retry repairs.</summary>
+    bool IsDamaged => false;
+
+    /// <summary>Sets the ring's partition count, by which the store can recognize rows whose key is corrupt.</summary>
+    void SetPartitionCount(int count)
+    {
+    }
+
+    /// <summary>Returns the rows that scans have discarded since the last call because their key was corrupt.</summary>
+    /// <remarks>
+    /// No write would ever replace such a row. Its original record is missing, so the partition's Merkle trees must be
+    /// rebuilt. The key is the original one if it could be reconstructed, and null if it is not a valid key.
+    /// </remarks>
+    IReadOnlyList<(PartitionId Partition, Key? Key)> TakeDiscardedRows() => [];
+
     /// <summary>The partitions for which this store has records, in order.</summary>
     IReadOnlyList<PartitionId> Partitions();
 

@@ -165,7 +165,7 @@ public static class KeyLister
 }
 
 /// <summary>Answers pages of listings and indexes out of the node's store, one after the other, so that they take one thread at most.</summary>
-internal sealed class PageReader(INodeStore store, NodeSettings settings) : INodeMachine
+internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings settings) : INodeMachine
 {
     public Instant Deadline => Instant.Never;
 
@@ -186,6 +186,8 @@ internal sealed class PageReader(INodeStore store, NodeSettings settings) : INod
                 effects.Send(from, KeyLister.Answer(store, (ListPage)message, settings.ListPageKeys));
                 break;
         }
+
+        DiscardedRows.Report(self, store, effects);
     }
 
     public void OnView(ClusterView view, Instant now, Effects effects)

@@ -9,7 +9,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     private const string HintColumns = "stamp, p, sum, generation, floor, body, large";
 
     private LargeBodies? _bodies;
-    private Statement? _record, _scan, _scanKeys, _scanBucket, _nextPartition, _lease, _hint, _scanHints, _cell;
+    private Statement? _record, _scan, _nextPartition, _lease, _hint, _scanHints, _cell;
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
@@ -53,35 +53,22 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <param name="partition">Their partition.</param>
     /// <param name="after">The key below the first; null for no bound.</param>
     /// <param name="outlines">Whether values may be left out, so that no long body is read.</param>
-    public IEnumerable<(Key Key, StoredRecord Item)> Records(PartitionId partition, Key? after, bool outlines)
+    /// <param name="corruptKeys">Collects the rows whose key is corrupt; null to skip the search for them.</param>
+    public IEnumerable<(Key Key, StoredRecord Item)> Records(
+        PartitionId partition, Key? after, bool outlines, CorruptKeys? corruptKeys = null)
     {
         var bodies = outlines ? null : Bodies;
-        return Walk<StoredRecord>(RecordsAfter(partition, after), row =>
-            TryReadKey(row, out var key) && Rows.TryReadRecord(row, 2, partition, key, bodies, out var stored)
-                ? (key, stored)
-                : null);
+        foreach (var (key, row, isSound) in ScanRecords(partition, new KeyRange(null, after), corruptKeys))
+            if (isSound && Rows.TryReadSoundRecord(row, 2, bodies, out var stored)) yield return (key, stored);
     }
 
-    /// <summary>Keys in order and whether they are deleted.</summary>
-    public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range)
-    {
-        Statement rows;
-        if (range.BucketUtf8 is null)
-        {
-            rows = _scanKeys ??= Prepare(
-                "SELECT b, n, deleted FROM record WHERE p = ?1 AND (b, n) > (?2, ?3) ORDER BY b, n");
-            BindAfter(rows, range.After);
-        }
-        else
-        {
-            rows = _scanBucket ??= Prepare(
-                "SELECT b, n, deleted FROM record WHERE p = ?1 AND b = ?2 AND n > ?3 ORDER BY n");
-            rows.Bind(2, range.BucketUtf8).Bind(3, range.After is null ? default : range.After.Name);
-        }
-
-        rows.Bind(1, partition.Index);
-        return Walk<bool>(rows, row => TryReadKey(row, out var key) ? (key, row.Number(2) == (long)RowKind.Deleted) : null);
-    }
+    /// <summary>Keys in order and whether they are deleted, including those of damaged records.</summary>
+    /// <param name="partition">Their partition.</param>
+    /// <param name="range">The keys to return.</param>
+    /// <param name="corruptKeys">Collects the rows whose key is corrupt; null to return those as well.</param>
+    public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>
+        ScanRecords(partition, range, corruptKeys)
+            .Select(static at => (at.Key, at.Row.Number(2) == (long)RowKind.Deleted));
 
     /// <summary>The partitions that have records, in order.</summary>
     public List<PartitionId> Partitions()
@@ -179,10 +166,44 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         }
     }
 
-    private Statement RecordsAfter(PartitionId partition, Key? after)
+    // The query has no upper bound, and the scan ends at the first intact row beyond the range: SQLite would stop at a
+    // row whose corrupt key merely looks as if it were beyond, and the rest of the range would be missing.
+    private IEnumerable<(Key Key, Statement Row, bool IsSound)> ScanRecords(
+        PartitionId partition, KeyRange range, CorruptKeys? corruptKeys)
     {
-        _scan ??= Prepare($"SELECT b, n, {RecordColumns} FROM record WHERE p = ?1 AND (b, n) > (?2, ?3) ORDER BY b, n");
-        return BindAfter(_scan.Bind(1, partition.Index), after);
+        var rows = _scan ??= Prepare(
+            $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n");
+        BindAfter(rows.Bind(1, partition.Index), range.After);
+        if (range.BucketUtf8 is { } only) rows.Bind(2, only);
+        try
+        {
+            Key? previous = null;
+            while (rows.Step())
+            {
+                var at = new PartitionId(unchecked((int)rows.Number(8)));
+                var isSound = Rows.IsSound(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
+                if (!isSound && corruptKeys?.TryAdd(rows, partition) == true) continue;
+                var order = at != partition ? at.CompareTo(partition)
+                    : range.BucketUtf8 is { } bucket ? rows.Bytes(0).SequenceCompareTo(bucket)
+                    : 0;
+                if (order > 0 && isSound) yield break;
+                // A corrupt key can also mislead the initial seek, which then starts too early.
+                if (order != 0 || !TryReadKey(rows, out var key)) continue;
+                if (range.After is { } after && key.CompareTo(after) <= 0) continue;
+                if (previous is not null && key.CompareTo(previous) <= 0)
+                {
+                    if (!isSound) continue;
+                    throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
+                }
+
+                if (isSound) previous = key;
+                yield return (key, rows, isSound);
+            }
+        }
+        finally
+        {
+            rows.Reset();
+        }
     }
 
     private static Statement BindAfter(Statement rows, Key? after) => after is null

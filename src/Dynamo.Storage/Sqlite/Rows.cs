@@ -96,8 +96,15 @@ internal static class Rows
         Statement row, int first, PartitionId partition, Key key, LargeBodies? bodies, out StoredRecord stored)
     {
         stored = null!;
-        if (!IsSound(row, first, partition, key.BucketUtf8, key.Name, out var body, out var large)
-            || !TryReadBody(body, large, bodies, out var record)) return false;
+        return IsSound(row, first, partition, key.BucketUtf8, key.Name, out _, out _)
+            && TryReadSoundRecord(row, first, bodies, out stored);
+    }
+
+    /// <summary>Reads the same columns of a row whose checksum has already been verified.</summary>
+    public static bool TryReadSoundRecord(Statement row, int first, LargeBodies? bodies, out StoredRecord stored)
+    {
+        stored = null!;
+        if (!TryReadBody(row.Bytes(first + 4), row.NumberOrNull(first + 5), bodies, out var record)) return false;
         stored = new StoredRecord(record, row.Unsigned(first + 2), row.Unsigned(first + 3));
         return true;
     }

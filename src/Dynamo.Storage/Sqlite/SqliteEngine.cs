@@ -50,6 +50,7 @@ public sealed partial class SqliteEngine : IStorageEngine
             _lastLarge = Schema.Begin(first, _path) << CountBits;
             _lastHintStamp = (ulong)_lastLarge;
             Schema.CheckCells(first, _path);
+            CorruptKeys.DiscardUnreachableHints(first);
             _hintCounts = HintCounts.Read(first);
             _sizes = PartitionSizes.Read(first);
             looked = FormatMover.CheckedAt(first);
@@ -183,7 +184,8 @@ public sealed partial class SqliteEngine : IStorageEngine
         var range = new KeyRange(bucket, after);
         if (range.IsEmpty) return [];
         var pending = PendingRecords(partition, range);
-        return Query(reader => MergedPage.Of<bool, (Key, bool)>(reader.Keys(partition, range), pending, limit, Show));
+        return ScanRecords((reader, corrupt) =>
+            MergedPage.Of<bool, (Key, bool)>(reader.Keys(partition, range, corrupt), pending, limit, Show));
 
         static bool Show(Key key, bool _, bool deleted, Pending? top, out (Key, bool) shown)
         {
@@ -228,7 +230,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     public StoreCounts Counts()
     {
         var (records, tombstones) = _writer.Counts;
-        return new StoreCounts(records, tombstones, Partitions().Count);
+        return new StoreCounts(records, tombstones, CountPartitions());
     }
 
     /// <inheritdoc/>
@@ -280,8 +282,9 @@ public sealed partial class SqliteEngine : IStorageEngine
     private List<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit, bool outlines)
     {
         var pending = PendingRecords(partition, new KeyRange(null, after));
-        return Query(reader => MergedPage.Of<StoredRecord, (Key, StoredRecord Stored)>(
-            reader.Records(partition, after, outlines), pending, limit, Show, LongestPage, static row => row.Stored.Record.BodyBytes));
+        return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord, (Key, StoredRecord Stored)>(
+            reader.Records(partition, after, outlines, corrupt), pending, limit, Show, LongestPage,
+            static row => row.Stored.Record.BodyBytes));
 
         static bool Show(Key key, bool _, StoredRecord stored, Pending? top, out (Key, StoredRecord) shown)
         {

@@ -234,11 +234,16 @@ internal sealed class Writer : IDisposable
             foreach (var change in write.Changes)
                 if (!_overlay.IsOverwritten(change, last)) connection.Apply(change);
         if (++_commits % CommitsPerSave == 0) connection.SaveSizes(_sizes.TakeUnsaved());
+        CommitAndCount(connection);
+    });
+
+    private void CommitAndCount(WriterConnection connection)
+    {
         var (records, tombstones) = connection.Commit();
         _sizes.Add(connection.More);
         Volatile.Write(ref _records, _records + records);
         Volatile.Write(ref _tombstones, _tombstones + tombstones);
-    });
+    }
 
     // The last thing before it closes. Where it fails, nothing is lost that the next opening would not set right.
     private void SaveSizes()
@@ -387,7 +392,7 @@ internal sealed class Writer : IDisposable
         {
             connection.Begin();
             work(connection);
-            connection.Commit();
+            writer.CommitAndCount(connection);
         }));
     }
 }

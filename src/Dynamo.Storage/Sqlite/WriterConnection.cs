@@ -204,6 +204,34 @@ internal sealed class WriterConnection : Connection
         if (Rows.TryReadKey(damaged.Bucket, damaged.Place.Name.Span, out var key)) Renew(new PartitionId(unchecked((int)damaged.Partition)), key);
     }
 
+    /// <summary>Deletes a row whose key is corrupt, inside the open transaction. Returns false if it is gone.</summary>
+    public bool Discard(CorruptKeyRow row)
+    {
+        // The row may be out of order, so it must be found by a scan and deleted at the cursor, not searched by key.
+        // The unary plus and the casts keep SQLite from using the key.
+        using var delete = new Statement(Handle, """
+            DELETE FROM record WHERE p BETWEEN ?1 AND ?2
+            AND +p = ?3 AND CAST(b AS BLOB) = ?4 AND CAST(n AS BLOB) = ?5 AND sum = ?6
+            """);
+        var (partition, bucket, name) = row.Stored;
+        delete.Bind(1, row.From).Bind(2, row.To).Bind(3, partition).Bind(4, bucket).Bind(5, name).Bind(6, row.Sum).Run();
+        if (raw.sqlite3_changes(Handle) == 0) return false;
+        var bytes = row.Bytes;
+        if (row.Large is { } id)
+        {
+            bytes += _bodies.LengthOf(id);
+            _bodies.Remove(id);
+        }
+
+        _moreRecords--;
+        if (row.IsDeleted) _moreTombstones--;
+        _moreInPartitions[row.Partition] =
+            _moreInPartitions.GetValueOrDefault(row.Partition) + new PartitionSize(-1, -bytes);
+        // The cache may still hold the record under its original key, which would hide the loss from anti-entropy.
+        _cache.Clear();
+        return true;
+    }
+
     private static byte[] OutlineOf(Record record) => RecordCodec.ToBytes(RecordCodec.OutlineOf(record));
 
     private void PutRecord(StoreChange.PutRecord put)
