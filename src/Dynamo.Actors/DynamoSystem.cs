@@ -214,6 +214,16 @@ public sealed class DynamoSystem
     /// <summary>Writes an event to the node's log.</summary>
     public void Say(NodeEvent said) => _wiring.Telemetry.Say(said);
 
+    /// <summary>Returns the status of the node's replication barrier, or null if the node has stopped.</summary>
+    /// <param name="start">Whether to start a new barrier first.</param>
+    public async Task<LinkBarrierStatus?> LinkBarrier(bool start)
+    {
+        var result = new TaskCompletionSource<LinkBarrierStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _wiring.Sync.Tell(new QueryLinkBarrier(start, result), ActorRefs.NoSender);
+        var first = await Task.WhenAny(result.Task, ActorSystem.WhenTerminated).ConfigureAwait(false);
+        return first == result.Task ? await result.Task.ConfigureAwait(false) : null;
+    }
+
     private async Task<SyncProgress?> AskSync(object question, ProgressAnswer answer)
     {
         _wiring.Sync.Tell(question, ActorRefs.NoSender);

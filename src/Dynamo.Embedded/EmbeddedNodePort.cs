@@ -108,6 +108,20 @@ internal sealed class EmbeddedNodePort(
 
     public LinkStanding? Link => _node?.Link;
 
+    public async Task<LinkBarrierStatus?> LinkBarrier(bool start)
+    {
+        if (_node is not { } running) return null;
+        try
+        {
+            return await running.Change((node, now, effects) => node.LinkBarrier(start, now, effects))
+                .ConfigureAwait(false);
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
     public Task<SyncProgress?> Repair() => AskSync(static (node, now) => node.Repair(now));
 
     public Task<SyncProgress?> RepairProgress() => AskSync(static (_, _) => { });

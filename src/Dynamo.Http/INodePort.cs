@@ -88,6 +88,10 @@ public interface INodePort
     /// <summary>How the link with another cluster stands, and what somebody must know who makes one; null while the node is down.</summary>
     LinkStanding? Link => null;
 
+    /// <summary>Returns the status of the node's replication barrier, or null while the node is down.</summary>
+    /// <param name="start">Whether to start a new barrier first.</param>
+    Task<LinkBarrierStatus?> LinkBarrier(bool start) => Task.FromResult<LinkBarrierStatus?>(null);
+
     /// <summary>The membership as this node knows it.</summary>
     Task<MembershipAnswer<MembershipStatus>> Membership();
 

@@ -12,6 +12,32 @@ internal static class LinkEndpoints
     /// <summary>GET: what this node knows of it.</summary>
     public static Task Get(Exchange x) => Show(x, 200);
 
+    /// <summary>/admin/link/barrier: GET returns the status of this node's barrier, and POST starts a new one.</summary>
+    public static async Task Barrier(Exchange x)
+    {
+        if (await x.Node.LinkBarrier(start: x.IsMethod("POST")).ConfigureAwait(false) is not { } barrier)
+        {
+            await Answer.Text(x, 503, $"{x.Node.Self} is not running.").ConfigureAwait(false);
+            return;
+        }
+
+        await Answer.Json(x, json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("state", barrier.State switch
+            {
+                LinkBarrierState.Running => "running",
+                LinkBarrierState.Complete => "complete",
+                _ => "none",
+            });
+            json.WriteString("problem", barrier.Problem);
+            json.WriteNumber("hints", barrier.Hints);
+            json.WriteNumber("partitions_to_compare", barrier.Partitions);
+            json.WriteNumber("behind_keys", barrier.Keys);
+            json.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
     /// <summary>POST /admin/link/check, which changes nothing, add, pause, resume and remove.</summary>
     public static async Task Change(Exchange x)
     {
@@ -137,6 +163,9 @@ internal static class LinkEndpoints
         json.WriteNumber("behind_seconds", Math.Round(standing.Behind.TotalSeconds, 3));
         json.WriteNumber("behind_keys", progress?.Keys ?? 0);
         json.WriteNumber("partitions_to_compare", progress?.Pairs ?? 0);
+        json.WriteStartArray("remote_unreachable");
+        foreach (var node in standing.RemoteUnreachable) json.WriteStringValue(node.Name);
+        json.WriteEndArray();
         json.WriteEndObject();
     }
 }

@@ -80,6 +80,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _plan = new(ReadOrAdminister, 0, 0, MembershipEndpoints.Plan);
     private readonly Route _commit = new(Administer, 0, 0, MembershipEndpoints.Commit);
     private readonly Route _link = new(Read, 0, 0, LinkEndpoints.Get);
+    private readonly Route _linkBarrier = new(ReadOrAdminister, 0, 0, LinkEndpoints.Barrier);
     private readonly Route _linkChange = new(Administer, 0, 0, LinkEndpoints.Change);
     private readonly Route _preflist = new(Read, 2, 3, AdminEndpoints.PreferenceList);
     private readonly Route _local = new(Read, 2, 3, AdminEndpoints.Local);
@@ -113,6 +114,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "cluster", "plan"] => _plan,
         ["admin", "cluster", "commit"] => _commit,
         ["admin", "link"] => _link,
+        ["admin", "link", "barrier"] => _linkBarrier,
         ["admin", "link", "check" or "add" or "pause" or "resume" or "remove"] => _linkChange,
         ["admin", "ring"] => _ring,
         ["admin", "node"] => _node,

@@ -25,6 +25,7 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node.View.BucketTypes;
     public Task<string> SetProperties(string bucket, BucketProperties? set) => _node.SetProperties(bucket, set);
     public LinkStanding? Link => _node.Link;
+    public Task<LinkBarrierStatus?> LinkBarrier(bool start) => _node.LinkBarrier(start);
     public Task<SyncProgress?> Repair() => _node.Repair();
     public Task<SyncProgress?> RepairProgress() => _node.RepairProgress();
 

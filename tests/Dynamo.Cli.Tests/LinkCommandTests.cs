@@ -84,6 +84,47 @@ public sealed class LinkCommandTests : IAsyncLifetime
         Assert.Contains("Do the same there: 'dynamo link remove shop'", run.Error);
     }
 
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("fra")]
+    public async Task An_unresponsive_node_of_either_cluster_is_reported_with_exit_code_1(string cluster)
+    {
+        Assert.Equal(0, (await Run("link", "add", "fra", _there["node1"].Url)).ExitCode);
+        Assert.Equal("[]", JsonNode.Parse((await Run("link", "--json")).Text)!["unresponsive"]!.ToJsonString());
+        (cluster == "shop" ? _here : _there).Kill("node2");
+
+        var run = await Run("link");
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains($"! {cluster}: node2 is unresponsive", run.Text);
+        run = await Run("link", "--json");
+        Assert.Equal(1, run.ExitCode);
+        Assert.Equal(
+            $$"""[{"cluster":"{{cluster}}","node":"node2"}]""", JsonNode.Parse(run.Text)!["unresponsive"]!.ToJsonString());
+    }
+
+    [Fact]
+    public async Task Wait_succeeds_only_when_the_remote_cluster_has_every_acknowledged_write()
+    {
+        Assert.Contains("is not linked", (await Run("link", "wait")).Error);
+        Assert.Equal(2, (await Run("link", "wait", "--timeout", "0")).ExitCode);
+        Assert.Equal(0, (await Run("link", "add", "fra", _there["node1"].Url)).ExitCode);
+        _here.CutLink();
+        for (var i = 0; i < 20; i++) Assert.IsType<Stored>(await _here["node1"].Put("notes", $"k{i}", "milk"));
+        var run = await Run("link", "wait", "--timeout", "1", "--json");
+        Assert.Equal((1, false), (run.ExitCode, (bool)JsonNode.Parse(run.Text)!["verified"]!));
+
+        _here.Heal();
+        _here.Kill("node2");
+        run = await Run("link", "wait", "--timeout", "1");
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("! node2: ", run.Error);
+
+        _here.Restart("node2");
+        run = await Run("link", "wait");
+        Assert.Equal((0, "fra has every write that shop acknowledged before this check.\n"), (run.ExitCode, run.Text));
+        for (var i = 0; i < 20; i++) Assert.IsType<Found>(await _there["node1"].Get("notes", $"k{i}"));
+    }
+
     private static Task<EmbeddedCluster> Start(string name, int partitions) =>
         EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 2, Partitions = partitions, HttpPort = 0, ClusterName = name });
 

@@ -25,6 +25,7 @@ public sealed class RightsTests
         ("/admin/types", "", "GET HEAD", "", ""), ("/admin/types/create", "", "", "", "POST"), ("/admin/cluster/join", "", "", "", "POST"),
         ("/admin/cluster/clear", "", "", "", "POST"), ("/admin/cluster/plan", "", "GET HEAD", "", "POST"), ("/admin/cluster/commit", "", "", "", "POST"),
         ("/admin/link", "", "GET HEAD", "", ""), ("/admin/link/add", "", "", "", "POST"),
+        ("/admin/link/barrier", "", "GET HEAD", "", "POST"),
         ("/admin/preflist/b/k", "", "GET HEAD", "", ""), ("/admin/local/b/k", "", "GET HEAD", "", ""), ("/admin/inspect/b/k", "", "GET HEAD", "", ""),
         ("/mapred", "", "GET HEAD POST PUT DELETE", "", ""), ("/search/x", "", "GET HEAD POST PUT DELETE", "", ""),
         ("/buckets/b/index/f/v", "", "GET HEAD", "", ""), ("/buckets/b/keys/k/_,_,1", "", "GET HEAD POST PUT DELETE", "", ""),

@@ -4,7 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>Two linked clusters, step by step.</summary>
-public sealed class LinkTests
+public sealed partial class LinkTests
 {
     private const long Second = 1_000_000;
     private static readonly Key Cart = Key.Of("carts", "alice");

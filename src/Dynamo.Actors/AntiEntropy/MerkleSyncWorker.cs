@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Dynamo.Core;
 
 namespace Dynamo.Actors;
@@ -37,6 +38,9 @@ internal sealed class MerkleSyncWorker : MachineActor
                 Wiring.Telemetry.Linked = (linked is { Problem.Length: > 0 } && Wiring.AbroadTrouble is { Length: > 0 } trouble
                     ? linked with { Problem = $"{linked.Problem} {trouble}" } : linked, linked?.BehindAt(now) ?? default);
                 return true;
+            case QueryLinkBarrier query:
+                query.Result.TrySetResult(_worker.LinkBarrier(query.Start, now, Effects));
+                return true;
             case RepairProgress asked:
                 asked.Answer.Give(_worker.Progress);
                 return true;
@@ -47,3 +51,7 @@ internal sealed class MerkleSyncWorker : MachineActor
 
     protected override void OnStep() => Wiring.Restore = _worker.Restore;
 }
+
+/// <summary>A request for the status of the replication barrier, after starting a new one if requested.</summary>
+internal sealed record QueryLinkBarrier(bool Start, TaskCompletionSource<LinkBarrierStatus> Result)
+    : INoSerializationVerificationNeeded;

@@ -9,46 +9,49 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo link</c>: two clusters that share their keys.</summary>
+/// <summary><c>dynamo link</c>: manages cross-cluster replication.</summary>
 internal static class LinkCommand
 {
-    private const string Summary = "Links the cluster with another one: what is written in either is soon in both.";
+    private const string Summary = "Manage asynchronous, two-way replication with a remote cluster.";
 
     private const string Lesson = """
-        Without a word behind it, it shows how far each cluster is behind the other, and what is to be done.
+        Without a subcommand, show the replication lag in both directions and any problems. The figures are a recent
+        sample; use 'dynamo link wait' to verify that the remote cluster has caught up.
 
-        Both are asked over HTTP, at the addresses that their nodes tell, and both are changed. Where the other one cannot be
-        reached from here, this one is changed alone, and you are told to do the same there.
+        The command contacts both clusters over HTTP, at the addresses that their nodes advertise, and applies changes
+        to both. If the remote cluster is unreachable, it changes only this one and prints the command to run there.
 
         Examples:
-          dynamo link add frankfurt fra1:8098   link this cluster with that of the node at fra1
-          dynamo link                           how far each side is behind
-          dynamo link pause frankfurt           let writes wait; deleted keys keep their tombstones meanwhile
+          dynamo link add frankfurt fra1:8098   link this cluster with the cluster of the node at fra1
+          dynamo link                           show the lag in both directions
+          dynamo link wait                      wait until frankfurt has every write acknowledged so far
+          dynamo link pause frankfurt           suspend replication; tombstones are kept meanwhile
           dynamo link resume frankfurt
-          dynamo link remove frankfurt          two clusters again, each with what it has
+          dynamo link remove frankfurt          end replication; both clusters keep their data
 
         Exit codes:
-          0  done, or the link is well
-          1  refused, or something keeps the link from working: the sentence says what
-          3  no node answered at the address
-          4  the node cannot do it now
+          0  the change was made, or the link is healthy
+          1  the change was rejected, replication is held up, or a node of either cluster is unresponsive
+          3  no node responded at the address
+          4  the node is temporarily unable to handle the request
         """;
 
     private const string AddLesson = """
-        HOST:PORT is where a node of the other cluster serves HTTP, 8098 unless it was configured otherwise. From there both
-        clusters learn where the other one's nodes listen for nodes (dynamo.remote.port, 9001): that port must be open between
-        them. With TLS each side must trust the other's certificates, and these bear the same name (docs/operations/cross-cluster-replication.md).
+        HOST:PORT is the HTTP address of any node of the remote cluster (port 8098 by default). Through it, the clusters
+        learn each other's node-to-node addresses (dynamo.remote.port, 9001 by default); that port must be open between
+        them. With TLS, each cluster must trust the other's certificates, and all certificates must have the same first
+        DNS name. See docs/operations/cross-cluster-replication.md.
 
-        The clusters must have different names, as many partitions, the same bucket types, and buckets with the same n_val,
-        allow_mult and last_write_wins. Both keep what they have: keys that both know are merged.
+        The clusters must have different names, the same number of partitions and the same bucket types, and each bucket
+        must have the same n_val, allow_mult and last_write_wins. Both keep their data; keys in both are merged.
 
-        Clusters that were linked before are linked again only if you accept, with --force, that what was deleted since on one side
-        may return from the other. Let one side begin empty, and nothing can.
+        Linking clusters that were linked before requires --force, because keys deleted in one cluster since then may
+        return from the other. To rule that out, start one of them empty.
 
         Examples:
           dynamo link add frankfurt fra1:8098
           dynamo link add frankfurt https://fra1:8098 --there-token-file fra.token --there-ca-file fra.crt
-          dynamo link add frankfurt fra1:8098 --their-nodes gate.example.org:19001      they are reached elsewhere than they say
+          dynamo link add frankfurt fra1:8098 --their-nodes gate.example.org:19001      connect through a gateway
         """;
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200), HeardWithin = TimeSpan.FromSeconds(15);
@@ -59,9 +62,10 @@ internal static class LinkCommand
         var command = new TaughtCommand("link", Summary, Lesson)
         {
             Add(session, there),
-            Change(session, there, "pause", "Lets writes wait on both sides until the link goes on.", "has paused"),
-            Change(session, there, "resume", "Lets a link go on.", "goes on"),
-            Change(session, there, "remove", "Ends a link: two clusters again, each with what it has.", "has ended"),
+            LinkWaitCommand.Create(session),
+            Change(session, there, "pause", "Suspend replication in both directions until it is resumed.", "has paused"),
+            Change(session, there, "resume", "Resume replication.", "goes on"),
+            Change(session, there, "remove", "End replication. Both clusters keep their data.", "has ended"),
         };
         foreach (var option in there.All) command.Options.Add(option);
         session.Bind(command, async (parse, node, cancel) =>
@@ -75,13 +79,13 @@ internal static class LinkCommand
 
     private static TaughtCommand Add(Session session, AccessOptions thereAccess)
     {
-        var name = Name("What the other cluster is called here, 1 to 32 letters, digits, '-' or '_'.");
-        var address = new Argument<Uri>("HOST:PORT") { Description = "Where any node of it serves HTTP.", CustomParser = Address };
-        var own = new Option<string?>("--as") { Description = "What this cluster is called there; its own name when not given.", HelpName = "NAME" };
-        var theirs = new Option<string?>("--their-nodes") { Description = "Where this side reaches the nodes there, separated by commas; where they say when not given.", HelpName = "HOST:PORT" };
-        var ours = new Option<string?>("--our-nodes") { Description = "Where the other side reaches the nodes here.", HelpName = "HOST:PORT" };
-        var force = new Option<bool>("--force") { Description = "Link clusters that were linked before: what was deleted on one side since may return." };
-        var command = new TaughtCommand("add", "Links the cluster with that of another node.", AddLesson) { name, address, own, theirs, ours, force };
+        var name = Name("The local name for the remote cluster: 1 to 32 letters, digits, '-' or '_'.");
+        var address = new Argument<Uri>("HOST:PORT") { Description = "The HTTP address of any node of the remote cluster.", CustomParser = Address };
+        var own = new Option<string?>("--as") { Description = "The remote cluster's name for this cluster. Default: this cluster's own name.", HelpName = "NAME" };
+        var theirs = new Option<string?>("--their-nodes") { Description = "Comma-separated addresses at which this cluster reaches the remote nodes. Default: their advertised addresses.", HelpName = "HOST:PORT" };
+        var ours = new Option<string?>("--our-nodes") { Description = "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.", HelpName = "HOST:PORT" };
+        var force = new Option<bool>("--force") { Description = "Link clusters that were linked before. Keys deleted since then may return." };
+        var command = new TaughtCommand("add", "Link this cluster with a remote cluster.", AddLesson) { name, address, own, theirs, ours, force };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var access = thereAccess.Read(parse);
@@ -123,7 +127,7 @@ internal static class LinkCommand
 
     private static Command Change(Session session, AccessOptions thereAccess, string verb, string summary, string done)
     {
-        var name = Name("What the other cluster is called here.");
+        var name = Name("The local name of the remote cluster.");
         var command = new Command(verb, summary) { name };
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -177,12 +181,14 @@ internal static class LinkCommand
                 await here.AskAll(limit.Token);
                 await there.AskAll(limit.Token);
             }
-            while (here.Link is not { Problem: null } || there.Link is not { Problem: null });
+            while (!IsHealthy(here) || !IsHealthy(there));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             // What is shown next says what is missing.
         }
+
+        static bool IsHealthy(LinkedSide side) => side is { Link: { Problem: null, RemoteUnreachable: [] }, Unresponsive: [] };
     }
 
     private static async Task<int> Show(Session session, ParseResult parse, LinkedSide here, NodeAccess access, CancellationToken cancel)
@@ -197,12 +203,15 @@ internal static class LinkCommand
 
         var (trouble, isAsked) = ("", false);
         LinkDocument? back = null;
+        IEnumerable<string> downHere = here.Unresponsive, downThere = link.RemoteUnreachable;
         try
         {
             using var there = await here.Other(access, cancel);
             await there.AskAll(cancel);
             isAsked = true;
             back = there.Link?.Cluster == here.Cluster.Id ? there.Link : null;
+            downHere = downHere.Union(back?.RemoteUnreachable ?? []);
+            downThere = downThere.Union(back is null ? [] : there.Unresponsive);
             if (back is null) trouble = $"{link.Name} knows nothing of this link, or has ended it: 'dynamo link remove {link.Name}' ends it here as well.";
         }
         catch (CommandFailure failure)
@@ -210,38 +219,46 @@ internal static class LinkCommand
             trouble = failure.Message;
         }
 
+        List<UnresponsiveNode> unresponsive =
+        [
+            .. downHere.Order(StringComparer.Ordinal).Select(node => new UnresponsiveNode(here.Cluster.Name, node)),
+            .. downThere.Order(StringComparer.Ordinal).Select(node => new UnresponsiveNode(link.Name, node)),
+        ];
         if (json)
         {
-            terminal.Json(new { Cluster = here.Cluster.Name, Link = link, Back = back, Error = trouble.Length == 0 ? null : trouble });
+            var error = trouble.Length == 0 ? null : trouble;
+            terminal.Json(new { Cluster = here.Cluster.Name, Link = link, Back = back, Unresponsive = unresponsive, Error = error });
         }
         else
         {
             var table = new Table().RoundedBorder().AddColumns("writes of", "on their way to", "behind", "keys waiting", "partitions to compare");
-            Row(here.Cluster.Name, link.Name, link);
-            Row(link.Name, here.Cluster.Name, back);
+            Row(here.Cluster.Name, link.Name, link, isPartial: downHere.Any());
+            Row(link.Name, here.Cluster.Name, back, isPartial: downThere.Any());
             terminal.Pretty.Write(table);
             if (link.Problem is not null) terminal.Text.WriteLine($"! {here.Cluster.Name}: {link.Problem}");
             if (back?.Problem is not null) terminal.Text.WriteLine($"! {link.Name}: {back.Problem}");
             if (trouble.Length > 0) terminal.Text.WriteLine(isAsked || link.Problem is not null ? $"! {trouble}" : trouble);
             if (!isAsked && link.Problem is not null && !link.Paused)
                 terminal.Text.WriteLine($"Both sides serve, and catch up by themselves when they hear each other. If {link.Name} is gone for good: 'dynamo link remove {link.Name}'.");
-            if (here.Silent.Count > 0) terminal.Text.WriteLine($"! Not counted, since they do not answer: {string.Join(", ", here.Silent)}.");
+            foreach (var (cluster, node) in unresponsive)
+                terminal.Text.WriteLine($"! {cluster}: {node} is unresponsive and may hold writes that have not been replicated.");
 
-            void Row(string from, string to, LinkDocument? of) => table.AddRow(
-                Markup.Escape(from), Markup.Escape(to), Behind(of),
+            void Row(string from, string to, LinkDocument? of, bool isPartial) => table.AddRow(
+                Markup.Escape(from), Markup.Escape(to), Behind(of, isPartial || of?.PartitionsToCompare > 0),
                 of is null ? "?" : $"{of.BehindKeys}", of is null ? "?" : $"{of.PartitionsToCompare}");
         }
 
         // Its HTTP port may be closed to this side while the link works.
-        return link.Problem is null && (!isAsked || back is { Problem: null }) ? ExitCode.Success : ExitCode.Failure;
+        var isHealthy = link.Problem is null && unresponsive.Count == 0 && (!isAsked || back is { Problem: null });
+        return isHealthy ? ExitCode.Success : ExitCode.Failure;
     }
 
-    // What partitions that are still to be compared lack, and since when, nobody knows.
-    private static string Behind(LinkDocument? link) => link switch
+    // The lag of unresponsive nodes and of partitions that have not been compared is unknown.
+    private static string Behind(LinkDocument? link, bool isLowerBound) => link switch
     {
-        null or { BehindSeconds: 0, PartitionsToCompare: > 0 } => "?",
-        { BehindSeconds: 0 } => "-",
-        _ => string.Create(CultureInfo.InvariantCulture, $"{link.BehindSeconds:0.0} s{(link.PartitionsToCompare > 0 ? " or more" : "")}"),
+        null => "?",
+        { BehindSeconds: 0 } => isLowerBound ? "?" : "-",
+        _ => string.Create(CultureInfo.InvariantCulture, $"{link.BehindSeconds:0.0} s{(isLowerBound ? " or more" : "")}"),
     };
 
     private static Argument<string> Name(string description)
@@ -263,4 +280,6 @@ internal static class LinkCommand
         result.AddError($"'{text}' is not where a node serves HTTP, such as fra1:8098.");
         return null!;
     }
+
+    private sealed record UnresponsiveNode(string Cluster, string Node);
 }

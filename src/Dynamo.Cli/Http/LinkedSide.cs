@@ -17,7 +17,22 @@ internal sealed record LinkAnswer(
 
 /// <summary>A link as a node sees it, and how far the other cluster is behind for what that node is to bring.</summary>
 internal sealed record LinkDocument(
-    string Name, string Cluster, string Address, bool Paused, string? Problem, double BehindSeconds, long BehindKeys, int PartitionsToCompare);
+    string Name, string Cluster, string Address, bool Paused, string? Problem, double BehindSeconds, long BehindKeys, int PartitionsToCompare)
+{
+    /// <summary>The nodes that the remote cluster reports as unreachable.</summary>
+    public IReadOnlyList<string> RemoteUnreachable { get; init; } = [];
+}
+
+/// <summary><c>/admin/link/barrier</c>: the status of a node's replication barrier.</summary>
+internal sealed record BarrierDocument(string State, string? Problem, long Hints, int PartitionsToCompare, long BehindKeys)
+{
+    public bool IsComplete => State == "complete";
+
+    public bool IsStarted => IsComplete || State == "running";
+}
+
+/// <summary>A node's barrier status, or null and the reason why the node did not return one.</summary>
+internal sealed record NodeBarrier(string Name, BarrierDocument? Barrier, string Error = "");
 
 /// <summary>One of two linked clusters: what its nodes say together.</summary>
 internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposable
@@ -34,8 +49,8 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
     /// <summary>The link with what all nodes say of it: the longest time, all keys and partitions, and the first problem; null when there is none.</summary>
     public LinkDocument? Link { get; private set; }
 
-    /// <summary>Nodes that have not said how far they are.</summary>
-    public IReadOnlyList<string> Silent { get; private set; } = [];
+    /// <summary>The nodes that did not report their progress, or that the queried node cannot reach.</summary>
+    public IReadOnlyList<string> Unresponsive { get; private set; } = [];
 
     /// <summary>Asks a node alone.</summary>
     /// <exception cref="CommandFailure">It does not answer, or knows no links.</exception>
@@ -63,16 +78,26 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
         if (Link is null) return;
         var cluster = await node.Json<ClusterAnswer>(NodeClient.ClusterPath, cancel);
         var members = new Members(node, cluster.Self, cluster.Id, access);
-        var said = await Task.WhenAll(cluster.Members.Select(async member => (member.Name, Link: await Ask(members, member, cancel))));
+        var said = await Task.WhenAll(cluster.Members.Select(async member => (member.Name, member.Reachable, Link: await Ask(members, member, cancel))));
         List<LinkDocument> all = [.. said.Select(static one => one.Link).OfType<LinkDocument>()];
-        Silent = [.. said.Where(static one => one.Link is null).Select(static one => one.Name)];
+        Unresponsive = [.. said.Where(static one => one.Link is null || !one.Reachable).Select(static one => one.Name)];
         if (all.Count > 0) Link = Link with
         {
             Problem = all.Select(static link => link.Problem).FirstOrDefault(static problem => problem is not null),
             BehindSeconds = all.Max(static link => link.BehindSeconds),
             BehindKeys = all.Sum(static link => link.BehindKeys),
             PartitionsToCompare = all.Sum(static link => link.PartitionsToCompare),
+            RemoteUnreachable = [.. all.SelectMany(static link => link.RemoteUnreachable).Distinct()],
         };
+    }
+
+    /// <summary>Reads (GET) or starts (POST) the replication barrier of every member.</summary>
+    /// <exception cref="CommandFailure">The queried node does not respond, or a node rejects the request.</exception>
+    public async Task<List<NodeBarrier>> Barriers(HttpMethod method, CancellationToken cancel)
+    {
+        var cluster = await node.Json<ClusterAnswer>(NodeClient.ClusterPath, cancel);
+        var members = new Members(node, cluster.Self, cluster.Id, access);
+        return [.. await Task.WhenAll(cluster.Members.Select(member => Barrier(members, member, method, cancel)))];
     }
 
     /// <summary>Changes the link on this side.</summary>
@@ -107,6 +132,30 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
     }
 
     public void Dispose() => node.Dispose();
+
+    private static async Task<NodeBarrier> Barrier(
+        Members members, MemberAnswer member, HttpMethod method, CancellationToken cancel)
+    {
+        const string BarrierPath = $"{Path}/barrier";
+        var isPermanent = false;
+        try
+        {
+            using var client = (await members.Reach(member.Name, member.Url, AnswerLimit, cancel)).Client;
+            using var response = await client.Ask(method, BarrierPath, "", cancel);
+            // Waiting does not help with a missing route or a rejected token.
+            isPermanent = (int)response.StatusCode is 401 or 403 or 404;
+            if (response.StatusCode == System.Net.HttpStatusCode.NotFound)
+                throw new CommandFailure(
+                    ExitCode.Failure, $"{member.Name} runs a version without 'dynamo link wait'. Upgrade it first.");
+            await response.Check(cancel);
+            var document = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel))!;
+            return new NodeBarrier(member.Name, client.Shape<BarrierDocument>(document, BarrierPath));
+        }
+        catch (CommandFailure failure) when (!isPermanent)
+        {
+            return new NodeBarrier(member.Name, null, $"Its status is unavailable. {failure.Message.Trim()}");
+        }
+    }
 
     private static async Task<LinkDocument?> Ask(Members members, MemberAnswer member, CancellationToken cancel)
     {

@@ -134,6 +134,13 @@ public sealed class SyncWorker : INodeMachine
         return _repairPairs = _schedule.Pairs;
     }
 
+    /// <summary>Returns the status of the replication barrier, after starting a new one if requested.</summary>
+    internal LinkBarrierStatus LinkBarrier(bool start, Instant now, Effects effects)
+    {
+        if (start) _link.StartBarrier(now, effects);
+        return _link.CheckBarrier();
+    }
+
     /// <summary>Whether a record of a key may be held in memory here.</summary>
     public bool IsRepairing(Key key) => _exchange?.IsRepairing(key) == true;
 

@@ -24,25 +24,27 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     /// <summary>When to call <see cref="GoOn"/> while the link is open.</summary>
     public Instant Deadline => _exchange is not null ? _silentAt : _inOrder.Count > 0 ? _inOrder.Min.Due : Instant.Never;
 
-    /// <summary>The owner that sees to a partition.</summary>
-    public static NodeId FirstOwner(ClusterView view, PartitionId partition, int nVal)
-    {
-        foreach (var node in view.Ring.PreferenceList(partition, nVal))
-            if (view.IsReachable(node)) return node;
-        return default;
-    }
+    /// <summary>Chooses the remote owner to compare a partition with; by default, the first responsive one.</summary>
+    public Func<PartitionId, int, Instant, NodeId> ChoosePeer { get; init; } = peers.Owner;
 
-    /// <summary>Takes on the partitions that are this node's by a view, and lets the others go.</summary>
-    /// <param name="view">The view.</param>
-    /// <param name="due">When those are compared that were another node's.</param>
-    public void TakeOver(ClusterView view, Instant due)
+    /// <summary>Whether a key that differs is sent even if another remote owner already has it.</summary>
+    public bool SendsUnconditionally { get; init; }
+
+    /// <summary>Takes over the partitions whose first reachable owner is this node, and releases the others.</summary>
+    public void TakeOver(ClusterView view, Instant now)
     {
         var own = new SortedSet<(int Partition, int NVal)>();
         for (var p = 0; p < view.Ring.PartitionCount; p++)
             foreach (var nVal in view.Buckets.NVals.Values)
                 if (FirstOwner(view, new PartitionId(p), nVal) == self) own.Add((p, nVal));
-        foreach (var pair in _due.Keys.Where(pair => !own.Contains(pair)).ToList()) Forget(pair);
-        foreach (var pair in own.Where(pair => !_due.ContainsKey(pair))) Hurry(pair, due);
+        Assign(own, now);
+    }
+
+    /// <summary>Sets the trees to compare. Those that are new are compared at once.</summary>
+    public void Assign(SortedSet<(int Partition, int NVal)> trees, Instant now)
+    {
+        foreach (var pair in _due.Keys.Where(pair => !trees.Contains(pair)).ToList()) Forget(pair);
+        foreach (var pair in trees.Where(pair => !_due.ContainsKey(pair))) Hurry(pair, now);
     }
 
     /// <summary>Anything may differ.</summary>
@@ -59,10 +61,11 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     }
 
     /// <summary>Takes an answer of this node's replica, or of one there.</summary>
-    public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    public void OnMessage(NodeId from, RequestId id, Message message, Instant now, Effects effects)
     {
+        if (_exchange is null || !_exchange.Awaits(from, id)) return;
         _silentAt = now + LinkPeers.Timeout;
-        _exchange?.OnMessage(from, message, effects);
+        _exchange.OnMessage(from, message, effects);
     }
 
     /// <summary>Hands on what differs, and begins the next comparison that is due; true when it has found keys. The link is open.</summary>
@@ -71,7 +74,7 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
         var hasFound = _exchange is not null && HandOn(_exchange, now, effects);
         while (_exchange is null && _inOrder.Count > 0 && _inOrder.Min is var (due, partition, nVal) && due <= now)
         {
-            var peer = peers.Owner(new PartitionId(partition), nVal, now);
+            var peer = ChoosePeer(new PartitionId(partition), nVal, now);
             Plan((partition, nVal), peer.IsNone ? now + LinkPeers.Again : Instant.Never);
             if (peer.IsNone) continue;
             _exchange = new SyncExchange(self, new SyncPair(new PartitionId(partition), nVal + ReplicaTrees.OfLinked, peer), nextId);
@@ -80,6 +83,13 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
         }
 
         return hasFound;
+    }
+
+    private static NodeId FirstOwner(ClusterView view, PartitionId partition, int nVal)
+    {
+        foreach (var node in view.Ring.PreferenceList(partition, nVal))
+            if (view.IsReachable(node)) return node;
+        return default;
     }
 
     private bool HandOn(SyncExchange exchange, Instant now, Effects effects)
@@ -91,7 +101,7 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
         {
             // What this side does not have at all the other one finds by itself.
             if (exchange.TakeNext(effects) is not { } key) continue;
-            if (sender.TryAdd(new KeyIn(exchange.Pair.Partition, key), now)) hasFound = true;
+            if (sender.TryAdd(new KeyIn(exchange.Pair.Partition, key), now, SendsUnconditionally)) hasFound = true;
             else Hurry(exchange.Pair.Partition, now);
         }
 

@@ -35,11 +35,20 @@ public sealed record LinkStanding(ImmutableArray<string> Addresses)
     /// <summary>What must be the same in both clusters, of active types and of buckets that are not as their type.</summary>
     public ImmutableSortedDictionary<string, string> Buckets { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>The nodes of the remote cluster that it reports as unreachable, by their names there.</summary>
+    public ImmutableArray<NodeId> RemoteUnreachable { get; init; } = [];
+
     /// <summary>That of a node.</summary>
     /// <param name="view">The cluster as it sees it.</param>
     /// <param name="addresses">Where its nodes are reached.</param>
     /// <param name="progress">How far it has come.</param>
     /// <param name="behind">For how long the other cluster has lacked something.</param>
     public static LinkStanding Of(ClusterView view, ImmutableArray<string> addresses, LinkProgress? progress, TimeSpan behind) =>
-        new(addresses) { Progress = progress, Behind = behind, Buckets = Agreement.Of(view.Buckets) };
+        new(addresses)
+        {
+            Progress = progress,
+            Behind = behind,
+            Buckets = Agreement.Of(view.Buckets),
+            RemoteUnreachable = view.Abroad is { } remote ? [.. remote.Away.Select(Abroad.OwnNameOf)] : [],
+        };
 }

@@ -19,6 +19,9 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
 {
     private const int KeysAsked = 256, MostQuestions = 8, MostSent = 512, MostKeys = 200_000, FailuresTold = 3, MostPauses = 8;
     private static readonly TimeSpan UntilDurable = TimeSpan.FromMilliseconds(20), AfterRefusal = TimeSpan.FromMinutes(1);
+
+    // Records in flight queue up on the connection, so the failover timeout allows for 250 kB/s.
+    private const int MicrosecondsPerByte = 4;
     private readonly Dictionary<Key, Waiting> _keys = [];
     private readonly Queue<Waiting> _queued = new();
     private readonly Dictionary<RequestId, Question> _asked = [];
@@ -31,6 +34,13 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     private long _bytesUnderWay;
     private double _credit;
     private Instant _creditAt;
+    private Instant _nextTimeout = Instant.Never;
+
+    /// <summary>The latest time at which a key was added.</summary>
+    public Instant LastAdded { get; private set; }
+
+    /// <summary>Whether keys were skipped because their bucket's properties differ between the clusters.</summary>
+    public bool HasSkippedKeys => _passedOver.Count > 0;
 
     /// <summary>How many keys wait, wherever they are.</summary>
     public int Count => _keys.Count;
@@ -47,16 +57,21 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
 
     /// <summary>When to call <see cref="GoOn"/> while the link is open.</summary>
     public Instant Deadline => Instant.Min(
-        _resting.TryPeek(out _, out var due) ? due : Instant.Never,
+        Instant.Min(_nextTimeout, _resting.TryPeek(out _, out var due) ? due : Instant.Never),
         _answered.Count == 0 || HasCredit ? Instant.Never : _creditAt + TimeSpan.FromSeconds(0.001 - (_credit / bytesPerSecond)));
 
     private bool HasCredit => bytesPerSecond == 0 || _credit > 0;
 
     /// <summary>A key may have changed; false when too many wait, and the trees will have to find it.</summary>
-    public bool TryAdd(KeyIn key, Instant now)
+    /// <param name="key">The key.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="unconditionally">Whether to send the record even if the remote owner reports having it.</param>
+    public bool TryAdd(KeyIn key, Instant now, bool unconditionally = false)
     {
+        if (now > LastAdded) LastAdded = now;
         if (_keys.TryGetValue(key.Key, out var known))
         {
+            known.IsUnconditional |= unconditionally;
             known.ChangedAt = Instant.Min(known.ChangedAt, now);
             // It may be acceptable now.
             if (known is { IsRefused: true, IsResting: true }) Queue(known);
@@ -64,7 +79,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
 
         if (_keys.Count >= MostKeys) return false;
-        _keys.Add(key.Key, known = new Waiting(key) { Since = now });
+        _keys.Add(key.Key, known = new Waiting(key) { Since = now, IsUnconditional = unconditionally });
         Queue(known);
         return true;
     }
@@ -94,29 +109,34 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         else Failed(sent.Key, reply.Outcome.Sentence, reply.Outcome is TooLarge or BadRequest, now);
     }
 
-    /// <summary>Lets keys begin anew whose answer is overdue, or would have to come from a node that is away.</summary>
-    public void GiveUpUnanswered(Instant now)
+    /// <summary>Requeues the keys of requests that timed out or whose destination is unreachable.</summary>
+    public void RetryTimedOut(Instant now)
     {
-        foreach (var (id, question) in _asked.Where(asked => IsLost(asked.Value.Owner, asked.Value.At)).ToList())
+        var questions = _asked.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
+        var records = _sent.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
+        foreach (var (id, question) in questions)
         {
             _asked.Remove(id);
             peers.OnSilent(question.Owner, now);
             question.Keys.ForEach(Queue);
         }
 
-        foreach (var (id, sent) in _sent.Where(sent => IsLost(sent.Value.Owner, sent.Value.At)).ToList())
+        foreach (var (id, sent) in records)
         {
             _sent.Remove(id);
             _bytesUnderWay -= sent.Bytes;
+            peers.OnSilent(sent.Owner, now);
             Queue(sent.Key);
         }
 
-        bool IsLost(NodeId owner, Instant at) => now > at + LinkPeers.Timeout || peers.IsAway(owner);
+        var timeouts = _asked.Values.Select(TimeoutOf).Concat(_sent.Values.Select(TimeoutOf));
+        _nextTimeout = timeouts.DefaultIfEmpty(Instant.Never).Min();
     }
 
     /// <summary>Sends and asks as much as there is room for; the link is open.</summary>
     public void GoOn(ClusterView view, Instant now, Effects effects)
     {
+        if (now >= _nextTimeout) RetryTimedOut(now);
         while (_resting.TryPeek(out var rested, out var due) && due <= now)
         {
             _resting.Dequeue();
@@ -127,6 +147,19 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         while (_sent.Count < MostSent && _bytesUnderWay < NodeSettings.BackgroundBytes && HasCredit && _answered.TryDequeue(out var next))
             Give(next.Key, next.Owner, next.Theirs, view, now, effects);
         while (_queued.Count > 0 && _asked.Count < MostQuestions && _answered.Count < KeysAsked) Ask(view, now, effects);
+    }
+
+    private Instant TimeoutOf(Question question) => TimeoutOf(question.At, question.CanFailOver);
+
+    private Instant TimeoutOf(Sent sent) => TimeoutOf(sent.At, sent.CanFailOver);
+
+    // A request goes to an unresponsive owner only if no other is left. It then gets the full timeout, so that a slow
+    // connection still makes progress.
+    private Instant TimeoutOf(Instant sentAt, bool canFailOver)
+    {
+        var latest = sentAt + LinkPeers.Timeout;
+        var transfer = TimeSpan.FromMicroseconds(_bytesUnderWay * MicrosecondsPerByte);
+        return canFailOver ? Instant.Min(latest, sentAt + peers.FailoverTimeout + transfer) : latest;
     }
 
     private void Queue(Waiting key)
@@ -175,7 +208,9 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         foreach (var (owner, keys) in groups)
         {
             var id = nextId();
-            _asked.Add(id, new Question(owner, keys, now));
+            var question = new Question(owner, keys, now, CanFailOver: !peers.IsSilent(owner, now));
+            _asked.Add(id, question);
+            _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(question));
             effects.Send(owner, new OutlineGet(id, keys.Select(static key => key.In).ToImmutableArray()));
         }
     }
@@ -194,12 +229,20 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     {
         if (IsPassedOver(key, view)) return;
         key.ChangedAt = Instant.Never;
-        var read = Read(key.In, theirs, out var isKnown);
+        var read = Read(key.In, key.IsUnconditional ? Record.Empty : theirs, out var isKnown);
         if (isKnown) Done(key);
         else if (read.Stored is not { Record: var record }) Rest(key, now + LinkPeers.Again);
         // What is not durable may yet vanish, and its dot be issued again.
         else if (read.Queued) Rest(key, now + UntilDurable);
-        else Send(key, to, record, now, effects);
+        else Send(key, Destination(key, to, view, now), record, now, effects);
+    }
+
+    // The owner that returned the outline may have failed since.
+    private NodeId Destination(Waiting key, NodeId owner, ClusterView view, Instant now)
+    {
+        if (!peers.IsSilent(owner, now)) return owner;
+        var other = peers.Owner(key.In.Partition, view.PropertiesOf(key.In.Key.Bucket).NVal, now);
+        return other.IsNone ? owner : other;
     }
 
     // A long value is read only when the other side lacks it. A store that fails must not end the step: what is noted
@@ -229,9 +272,10 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
 
         var id = nextId();
-        var sent = new Sent(key, to, record.Weight, now);
+        var sent = new Sent(key, to, record.Weight, now, CanFailOver: !peers.IsSilent(to, now));
         _sent.Add(id, sent);
         _bytesUnderWay += sent.Bytes;
+        _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(sent));
         _credit -= sent.Bytes;
         effects.Send(to, new ForwardMerge(id, whole, record));
     }
@@ -244,9 +288,9 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         _creditAt = now;
     }
 
-    private readonly record struct Question(NodeId Owner, List<Waiting> Keys, Instant At);
+    private readonly record struct Question(NodeId Owner, List<Waiting> Keys, Instant At, bool CanFailOver);
 
-    private readonly record struct Sent(Waiting Key, NodeId Owner, long Bytes, Instant At);
+    private readonly record struct Sent(Waiting Key, NodeId Owner, long Bytes, Instant At, bool CanFailOver);
 
     private sealed class Waiting(KeyIn key)
     {
@@ -268,5 +312,8 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         public bool IsRefused { get; set; }
 
         public bool IsResting { get; set; }
+
+        /// <summary>Whether the record is sent even if the remote owner reports having it.</summary>
+        public bool IsUnconditional { get; set; }
     }
 }

@@ -2,16 +2,15 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>A node's part in a link with another cluster: it sees that the other one comes to know what this one knows.</summary>
+/// <summary>A node's part in cross-cluster replication: it brings the remote cluster up to date with this one.</summary>
 /// <remarks>
 /// <code>
-///   an owner's row changes -------------.
-///   hash trees differ (LinkComparisons) -+--> keys (LinkSender) --> what does an owner there know? --> ForwardMerge
-///   a reaper finds no agreement --------'
+///   a local row changes (LinkStandby) -----.
+///   Merkle trees differ (LinkComparisons) -+--> keys (LinkSender) --> remote owner's outline --> ForwardMerge
+///   the reaper finds a difference ---------'
 /// </code>
-/// The first owner of a partition that can be reached does it for the partition; when another one becomes that, it
-/// compares the trees. The other cluster does the same for what it knows. The worker itself asks how the other cluster
-/// stands, and tells it the same of this one.
+/// A partition's first reachable owner is its sender. A node that becomes the sender compares the Merkle trees at once.
+/// The remote cluster does the same in the other direction. The worker itself exchanges cluster status with it.
 /// </remarks>
 internal sealed class LinkWorker
 {
@@ -25,6 +24,8 @@ internal sealed class LinkWorker
     private readonly LinkPeers _peers = new();
     private LinkSender _sender;
     private LinkComparisons _comparisons;
+    private LinkStandby _standby;
+    private LinkBarrier? _barrier;
     private ulong _nextId;
     private ClusterView? _view;
     private ClusterLink? _link;
@@ -42,13 +43,12 @@ internal sealed class LinkWorker
     {
         (_self, _settings, _random, _store, _contexts) = (self, settings, random, store, contexts);
         _nextId = (random.Next() >> 16) | RequestId.SyncBit | LinkBit;
-        (_sender, _comparisons) = Begin();
+        (_sender, _comparisons, _standby) = Begin();
     }
 
     /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline => _link is null ? Instant.Never
-        : IsOpen ? Instant.Min(_askAt, Instant.Min(_sender.Deadline, _comparisons.Deadline))
-        : _askAt;
+    public Instant Deadline =>
+        _link is null ? Instant.Never : Instant.Min(Instant.Min(_askAt, _standby.Deadline), SendingDeadline);
 
     /// <summary>How far the other cluster is behind, as far as this node sees to it; null when there is no link.</summary>
     public LinkProgress? Progress => _link is null ? null : new LinkProgress(_link.Name)
@@ -64,6 +64,9 @@ internal sealed class LinkWorker
 
     private bool IsOpen => _peers.Abroad is { IsOpen: true };
 
+    private Instant SendingDeadline => !IsOpen ? Instant.Never
+        : Instant.Min(Instant.Min(_sender.Deadline, _comparisons.Deadline), _barrier?.Deadline ?? Instant.Never);
+
     /// <summary>Whether a question has a number of this worker.</summary>
     public static bool IsOwn(RequestId id) => id.IsSync && (id.Value & LinkBit) != 0;
 
@@ -71,9 +74,9 @@ internal sealed class LinkWorker
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         // What waits outlasts a pause, but not the link.
-        if (view.Rings?.AnyLink?.Id != _view?.Rings?.AnyLink?.Id) (_sender, _comparisons) = Begin();
+        if (view.Rings?.AnyLink?.Id != _view?.Rings?.AnyLink?.Id) (_sender, _comparisons, _standby) = Begin();
         var link = view.Rings?.Link;
-        var isNew = !ReferenceEquals(_view?.Ring, view.Ring) || link != _link;
+        if (_barrier is not null && (link != _link || HasMovedKeys(_view!, view))) _barrier = null;
         _view = view;
         if (link != _link)
         {
@@ -81,7 +84,7 @@ internal sealed class LinkWorker
             See(null, effects);
         }
 
-        if (_link is not null) _comparisons.TakeOver(view, isNew ? now : now + _settings.SyncAfterReturn);
+        if (_link is not null) _comparisons.TakeOver(view, now);
         GoOn(now, effects);
     }
 
@@ -99,17 +102,23 @@ internal sealed class LinkWorker
             case LinkKeys keys:
                 if (_view?.Rings?.AnyLink is null) return true;
                 foreach (var key in keys.Keys)
-                    if ((from != _self || IsOurs(key, _view)) && !_sender.TryAdd(key, now)) _comparisons.Hurry(key.Partition, now);
+                {
+                    if (from != _self) Enqueue(key, now);
+                    else if (_view.PropertiesOf(key.Key.Bucket).Replicate) _standby.Add(key, _view, now);
+                }
+
                 break;
             case OutlineGetReply reply when IsOwn(reply.Id):
-                _sender.OnOutlines(reply, now);
+                if (_view is not null && !_standby.OnReply(from, reply, _view, now)) _sender.OnOutlines(reply, now);
                 break;
             case ForwardReply reply when IsOwn(reply.Id):
                 _sender.OnMerged(reply, now);
                 break;
-            case TreeGetReply { Id: var id } when IsOwn(id):
-            case LeafGetReply { Id: var other } when IsOwn(other):
-                _comparisons.OnMessage(from, message, now, effects);
+            case TreeGetReply reply when IsOwn(reply.Id):
+                OnComparisonReply(from, reply.Id, reply, now, effects);
+                break;
+            case LeafGetReply reply when IsOwn(reply.Id):
+                OnComparisonReply(from, reply.Id, reply, now, effects);
                 break;
             default:
                 return false;
@@ -129,28 +138,85 @@ internal sealed class LinkWorker
             if (now > _heardAt + LinkPeers.Silence) See(null, effects);
             var asked = _peers.Any(_random, now) ?? Abroad.Anybody(_link);
             effects.Send(asked, new AbroadAsk(NextId(), _peers.Abroad?.RingDigest ?? 0, AgreementOf(_view), now));
-            _sender.GiveUpUnanswered(now);
+            _sender.RetryTimedOut(now);
         }
 
         GoOn(now, effects);
     }
 
-    private (LinkSender, LinkComparisons) Begin()
+    /// <summary>Starts a new <see cref="LinkBarrier"/>, unless the state of either cluster prevents it.</summary>
+    public void StartBarrier(Instant now, Effects effects)
+    {
+        _barrier = BarrierObstacle() is null ? new LinkBarrier(_view!, _peers, _sender, NextId, now) : null;
+        GoOn(now, effects);
+    }
+
+    /// <summary>Returns the status of the most recently started barrier.</summary>
+    public LinkBarrierStatus CheckBarrier()
+    {
+        _barrier?.Check();
+        var state = _barrier is null ? LinkBarrierState.None
+            : _barrier.IsComplete ? LinkBarrierState.Complete
+            : LinkBarrierState.Running;
+        var problem = state == LinkBarrierState.Complete ? null
+            : BarrierObstacle() ?? (Progress!.Problem is { Length: > 0 } failure ? failure : null);
+        var hints = _store.HintOwners().Sum(_store.HintCount);
+        return new LinkBarrierStatus(state, problem, hints, _barrier?.TreesLeft ?? 0, _sender.Count);
+    }
+
+    private static bool HasMovedKeys(ClusterView before, ClusterView after) =>
+        !ReferenceEquals(before.Ring, after.Ring) || (!ReferenceEquals(before.Buckets, after.Buckets)
+            && after.Buckets.MovedSince(before.Buckets)?.Any() != false);
+
+    private string? BarrierObstacle()
+    {
+        if (_link is null || _view is not { } view)
+            return "The cluster is not linked, or not every node knows of the latest change to the link.";
+        if (_peers.Abroad is not { Problem.Length: 0 } remote) return Progress!.Problem;
+        if (view.Everybody.FirstOrDefault(node => !view.IsReachable(node)) is { IsNone: false } unreachable)
+            return $"{unreachable} is unreachable, and may hold writes that no other node has.";
+        if (!IsSettled(view)) return "A membership change is in progress.";
+        if (remote.Away is [var away, ..]) return $"{Abroad.OwnNameOf(away)} of {_link.Name} is unreachable.";
+        if (!remote.IsAtRest) return $"A membership change is in progress in {_link.Name}.";
+        return _sender.HasSkippedKeys ? $"The properties of a bucket differ in {_link.Name}." : null;
+    }
+
+    private static bool IsSettled(ClusterView view) =>
+        view.Rings is { Next: null, Leaving.IsEmpty: true, Newcomers.IsEmpty: true };
+
+    private (LinkSender, LinkComparisons, LinkStandby) Begin()
     {
         var sender = new LinkSender(_store, _peers, _settings.LinkBytesPerSecond, NextId);
-        return (sender, new LinkComparisons(_self, _peers, sender, _settings.SyncEvery, NextId));
+        var comparisons = new LinkComparisons(_self, _peers, sender, _settings.SyncEvery, NextId);
+        return (sender, comparisons, new LinkStandby(_self, _settings, _store, NextId, Enqueue));
     }
 
     private RequestId NextId() => new(++_nextId);
 
-    private bool IsOurs(KeyIn key, ClusterView view) => view.PropertiesOf(key.Key.Bucket) is { Replicate: true } properties
-        && LinkComparisons.FirstOwner(view, key.Partition, properties.NVal) == _self;
+    private void Enqueue(KeyIn key, Instant now)
+    {
+        if (!_sender.TryAdd(key, now)) _comparisons.Hurry(key.Partition, now);
+    }
+
+    private void OnComparisonReply(NodeId from, RequestId id, Message reply, Instant now, Effects effects)
+    {
+        _comparisons.OnMessage(from, id, reply, now, effects);
+        _barrier?.OnMessage(from, id, reply, now, effects);
+    }
 
     private void GoOn(Instant now, Effects effects)
     {
-        if (!IsOpen) return;
-        _sender.GoOn(_view!, now, effects);
-        if (_comparisons.GoOn(now, effects)) _sender.GoOn(_view!, now, effects);
+        if (_link is not null) _standby.Advance(_view!, now, effects);
+        if (IsOpen)
+        {
+            _sender.GoOn(_view!, now, effects);
+            var hasQueued = _comparisons.GoOn(now, effects);
+            hasQueued |= _barrier?.Advance(now, effects) == true;
+            if (hasQueued) _sender.GoOn(_view!, now, effects);
+        }
+
+        // What a barrier has compared so far is valid only while the owners stay the same and no key is skipped.
+        if (_barrier is { IsComplete: false } && BarrierObstacle() is not null) _barrier = null;
     }
 
     private ulong AgreementOf(ClusterView view)
@@ -167,7 +233,7 @@ internal sealed class LinkWorker
             ask.Id, digest, [.. view.Ring.Nodes], digest == ask.RingDigest ? [] : view.Ring.OwnerIndexes,
             [.. view.Ring.Nodes.ToArray().Where(node => !view.IsReachable(node))])
         {
-            IsSettled = rings is { Next: null, Leaving.IsEmpty: true, Newcomers.IsEmpty: true },
+            IsSettled = IsSettled(view),
             Partitions = view.Ring.PartitionCount,
             Properties = ask.Agreement == AgreementOf(view) ? null : view.Properties,
             ContextKeys = _contexts().Keys(),
@@ -181,7 +247,7 @@ internal sealed class LinkWorker
         if (_link is not { } link || _view is not { } view) return;
         if (!from.Name.StartsWith(Abroad.Anybody(link).Name, StringComparison.Ordinal)) return;
         _heardAt = now;
-        _peers.OnHeard(from);
+        _peers.OnHeard(from, now - answer.Asked);
         var known = _peers.Abroad;
         var ring = known?.RingDigest == answer.RingDigest ? known.Ring : RingOf(link, answer);
         // It was asked when another ring was known.
@@ -201,7 +267,9 @@ internal sealed class LinkWorker
         if (known?.ContextKeys.Span.SequenceEqual(answer.ContextKeys.Span) != true)
             effects.Write(new WriteId(++_nextId), [ContextsAbroad.Keep(link, answer.ContextKeys)]);
         See(abroad, effects);
-        if (_sender.TakeAgreed(view) || known?.RingDigest != answer.RingDigest) _comparisons.HurryAll(now);
+        if (!_sender.TakeAgreed(view) && known?.RingDigest == answer.RingDigest) return;
+        _comparisons.HurryAll(now);
+        _barrier = null;
     }
 
     private string ClocksDiffer(AbroadIs answer, Instant now)
@@ -227,54 +295,4 @@ internal sealed class LinkWorker
         _peers.Abroad = abroad;
         if (!isSame) effects.Send(_self, new AbroadSeen(abroad));
     }
-}
-
-/// <summary>Which nodes of the linked cluster are worth asking.</summary>
-internal sealed class LinkPeers
-{
-    /// <summary>How long an answer is waited for.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
-
-    /// <summary>How long it takes until what has failed is tried again.</summary>
-    public static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
-
-    /// <summary>For how long others are asked instead of a node that has failed, and a cluster that says nothing is believed.</summary>
-    public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
-
-    private readonly SortedDictionary<NodeId, Instant> _silent = [];
-
-    /// <summary>What a node there has said lately; null when none has.</summary>
-    public Abroad? Abroad { get; set; }
-
-    /// <summary>A node has answered.</summary>
-    public void OnHeard(NodeId node) => _silent.Remove(node);
-
-    /// <summary>A node has failed, or not answered.</summary>
-    public void OnSilent(NodeId node, Instant now) => _silent[node] = now + Silence;
-
-    /// <summary>Whether an answer of a node is not worth waiting for: its own cluster misses it.</summary>
-    public bool IsAway(NodeId node) => Abroad is { } abroad && (abroad.Away.Contains(node) || !abroad.Ring.Nodes.Contains(node));
-
-    /// <summary>Draws a node that may answer; null when none is known.</summary>
-    public NodeId? Any(Prng random, Instant now)
-    {
-        List<NodeId> nodes = Abroad is null ? [] : [.. Abroad.Ring.Nodes.ToArray().Where(node => !IsAway(node) && !IsSilent(node, now))];
-        return nodes.Count == 0 ? null : nodes[random.Below(nodes.Count)];
-    }
-
-    /// <summary>The first owner of a partition there that may answer; none when all are away.</summary>
-    public NodeId Owner(PartitionId partition, int nVal, Instant now)
-    {
-        NodeId first = default;
-        foreach (var node in Abroad!.Ring.PreferenceList(partition, nVal))
-        {
-            if (Abroad.Away.Contains(node)) continue;
-            if (!IsSilent(node, now)) return node;
-            if (first.IsNone) first = node;
-        }
-
-        return first;
-    }
-
-    private bool IsSilent(NodeId node, Instant now) => _silent.GetValueOrDefault(node) > now;
 }

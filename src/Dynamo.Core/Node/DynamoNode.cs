@@ -172,6 +172,14 @@ public sealed class DynamoNode
         return pairs;
     }
 
+    /// <summary>Returns the status of the replication barrier, after starting a new one if requested.</summary>
+    internal LinkBarrierStatus LinkBarrier(bool start, Instant now, Effects effects)
+    {
+        LinkBarrierStatus status = null!;
+        Do(_sync, (_, at, e) => status = _worker.LinkBarrier(start, at, e), now, effects);
+        return status;
+    }
+
     /// <summary>Takes another node's message; a stranger's is ignored, but one that was a member may ask what has become of it.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {

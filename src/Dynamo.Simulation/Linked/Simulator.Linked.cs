@@ -50,6 +50,14 @@ internal sealed partial class Simulator
             neighbour.After(delay + _diskRandom.Below((int)LongestLateness), () => neighbour.HearAbroad(id, from, receiver, bytes));
     }
 
+    /// <summary>Returns the status of a node's replication barrier, or null if the node is down.</summary>
+    public LinkBarrierStatus? LinkBarrier(SimulatedNode node, bool start)
+    {
+        LinkBarrierStatus? status = null;
+        if (node.Machine is not null) Step(node, (machine, now, effects) => status = machine.LinkBarrier(start, now, effects));
+        return status;
+    }
+
     /// <summary>A node is told something over the link.</summary>
     public void HearAbroad(ulong link, NodeId from, NodeId to, byte[] bytes)
     {

@@ -1,0 +1,112 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Dynamo.Cli.Http;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo link wait</c>: verifies that the remote cluster has every write acknowledged so far.</summary>
+internal static class LinkWaitCommand
+{
+    private const string Summary = "Wait until the remote cluster has every write that this cluster has acknowledged.";
+
+    private const string Details = """
+        Use it for a planned switch-over: stop the writers, run this command, and move the clients when it exits with 0.
+
+        Every node delivers its hints, compares all of its replicas with the remote cluster, and sends what is missing.
+        All nodes of both clusters must be up, and no membership change may be in progress. Writes acknowledged after
+        the command started are not covered. To check the other direction, run the command against the remote cluster.
+
+        Examples:
+          dynamo link wait
+          dynamo link wait --timeout 60 --json
+
+        Exit codes:
+          0  verified: every write acknowledged before the command started is stored in the remote cluster
+          1  not verified within the timeout; the output names the nodes and the reasons
+          3  no node responded at the address
+        """;
+
+    private const int DefaultTimeoutSeconds = 300, MaxTimeoutSeconds = 86_400;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    public static Command Create(Session session)
+    {
+        var timeout = new Option<int>("--timeout")
+        {
+            Description = "Give up after this many seconds.",
+            HelpName = "SECONDS",
+            DefaultValueFactory = static _ => DefaultTimeoutSeconds,
+        };
+        var command = new TaughtCommand("wait", Summary, Details) { timeout };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var seconds = parse.GetValue(timeout);
+            if (seconds is < 1 or > MaxTimeoutSeconds)
+                throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
+            using var local = new LinkedSide(node, session.Access(parse));
+            var cluster = await local.Ask(cancel);
+            var link = cluster.Link ?? throw new CommandFailure(
+                ExitCode.Failure, $"The cluster {cluster.Name} is not linked. See 'dynamo link add --help'.");
+            var pending = await Wait(local, TimeSpan.FromSeconds(seconds), cancel);
+            var terminal = session.Terminal;
+            if (session.WantsJson(parse))
+            {
+                terminal.Json(new { Cluster = cluster.Name, Link = link.Name, Verified = pending.Count == 0, Pending = pending });
+            }
+            else if (pending.Count == 0)
+            {
+                terminal.Text.WriteLine($"{link.Name} has every write that {cluster.Name} acknowledged before this check.");
+            }
+            else
+            {
+                terminal.Error.WriteLine($"Not verified after {seconds} s: {link.Name} may lack acknowledged writes.");
+                foreach (var (name, reason) in pending) terminal.Error.WriteLine($"! {name}: {reason}");
+            }
+
+            return pending.Count == 0 ? ExitCode.Success : ExitCode.Failure;
+        });
+        return command;
+    }
+
+    // Returns the nodes that have not confirmed. A write may exist only as a hint, which no barrier covers, so the
+    // barriers start only after every node has reported that it has no hints. If any barrier is lost, all start again.
+    private static async Task<List<PendingNode>> Wait(LinkedSide local, TimeSpan timeout, CancellationToken cancel)
+    {
+        var began = Stopwatch.GetTimestamp();
+        List<string> started = [];
+        while (true)
+        {
+            var nodes = await local.Barriers(HttpMethod.Get, cancel);
+            if (!Running(nodes).SequenceEqual(started) || started.Count != nodes.Count) started = [];
+            if (started.Count == 0 && nodes.TrueForAll(static node => node.Barrier is { Problem: null, Hints: 0 }))
+            {
+                var drained = nodes.ConvertAll(static node => node.Name);
+                nodes = await local.Barriers(HttpMethod.Post, cancel);
+                if (nodes.Count == drained.Count && Running(nodes).SequenceEqual(drained)) started = drained;
+            }
+
+            var isStarted = started.Count > 0;
+            if (isStarted && nodes.TrueForAll(static node => node.Barrier!.IsComplete)) return [];
+            if (Stopwatch.GetElapsedTime(began) >= timeout) return Pending(nodes, isStarted);
+            await Task.Delay(PollInterval, cancel);
+        }
+
+        static IEnumerable<string> Running(List<NodeBarrier> nodes) =>
+            nodes.Where(static node => node.Barrier is { IsStarted: true }).Select(static node => node.Name);
+    }
+
+    private static List<PendingNode> Pending(List<NodeBarrier> nodes, bool isStarted) => nodes
+        .Where(node => !isStarted || !node.Barrier!.IsComplete)
+        .Select(node => new PendingNode(node.Name, node.Barrier switch
+        {
+            null => node.Error,
+            { Problem: { } problem } => problem,
+            { } barrier when isStarted =>
+                $"{barrier.PartitionsToCompare} partitions are left to compare and {barrier.BehindKeys} keys to send.",
+            { Hints: > 0 and var hints } => $"{hints} hints have not been delivered yet.",
+            _ => "Ready, but waiting for the other nodes.",
+        }))
+        .ToList();
+
+    private sealed record PendingNode(string Node, string Reason);
+}
