@@ -20,7 +20,8 @@ public sealed class DamagedStoreTests : IAsyncLifetime, IDisposable
             new EmbeddedOptions { Nodes = 3, Partitions = 16, HttpPort = 0, DataFolder = _data.FullName });
         await _cluster.WhenConnected();
         var all = new PutOptions { W = QuorumSize.Of(3), DW = QuorumSize.Of(3) };
-        var puts = await Task.WhenAll(Names.Select(name => _cluster["node1"].Put("b", name, new string('v', 300), options: all)));
+        var puts = await Task.WhenAll(
+            Names.Select(name => _cluster["node1"].Put("b", name, new string('v', 300), options: all)));
         Assert.All(puts, static outcome => Assert.IsType<Stored>(outcome));
         await _cluster.Repair();
     }
@@ -55,9 +56,11 @@ public sealed class DamagedStoreTests : IAsyncLifetime, IDisposable
             Assert.Equal(["b"], await List(node, "/buckets?buckets=true", "buckets"));
         }
 
-        foreach (var path in (string[])["/admin/cluster", "/admin/link", "/stats", "/metrics"]) await Get("node2", path);
+        foreach (var path in (string[])["/admin/cluster", "/admin/link", "/stats", "/metrics"])
+            await Get("node2", path);
         Assert.Contains("is damaged", await Get("node2", "/admin/node"));
-        var repair = await ToolRun.Of(["repair", "node1", "--url", _cluster["node1"].Url]).WaitAsync(TimeSpan.FromMinutes(2));
+        var repair = await ToolRun.Of(["repair", "node1", "--url", _cluster["node1"].Url])
+            .WaitAsync(TimeSpan.FromMinutes(2));
         Assert.Equal(1, repair.ExitCode);
         Assert.Contains("comparisons failed", repair.Error);
     }
@@ -99,5 +102,6 @@ public sealed class DamagedStoreTests : IAsyncLifetime, IDisposable
     }
 
     private async Task<string[]> List(string node, string path, string field) =>
-        [.. JsonNode.Parse(await Get(node, path))![field]!.AsArray().Select(static name => (string)name!).Order(StringComparer.Ordinal)];
+        [.. JsonNode.Parse(await Get(node, path))![field]!.AsArray().Select(static name => (string)name!)
+            .Order(StringComparer.Ordinal)];
 }

@@ -70,7 +70,8 @@ public sealed partial class LinkTests
         _crossing.Keeps = static message => message is OutlineGet;
         var keys = PutMany("healthy");
         _here.Run(10 * Second);
-        var senders = _crossing.Kept.SelectMany(static kept => ((OutlineGet)kept.Message).Keys.Select(key => (kept.From, key)))
+        var senders = _crossing.Kept
+            .SelectMany(static kept => ((OutlineGet)kept.Message).Keys.Select(key => (kept.From, key)))
             .Where(static asked => asked.From.Name.StartsWith('n')).ToList();
         Assert.Equal(keys.Length, senders.Count);
         Assert.All(senders, asked => Assert.Equal(_here.Ring.OwnerOf(asked.key.Partition), asked.From));
@@ -83,9 +84,11 @@ public sealed partial class LinkTests
         var key = Key.Of("carts", "unqueued");
         Put(_here, "milk", key: key);
         _here.Run(5 * Second);
-        var (partition, record) = (_here.Ring.PartitionOf(key), _here.Nodes[0].Disk.Read(_here.Ring.PartitionOf(key), key).Stored!);
+        var partition = _here.Ring.PartitionOf(key);
+        var record = _here.Nodes[0].Disk.Read(partition, key).Stored!;
         // As after a crash: one owner that is not the sender has a write, and the others know nothing of it.
-        var hidden = Enumerable.Range(0, 1_000).Select(static i => Key.Of("carts", $"h{i}")).First(k => _here.Ring.PartitionOf(k) == partition);
+        var hidden = Enumerable.Range(0, 1_000).Select(static i => Key.Of("carts", $"h{i}"))
+            .First(k => _here.Ring.PartitionOf(k) == partition);
         var last = _here.NodeOf(_here.Ring.PreferenceList(partition, 3)[2]);
         _here.Kill(last);
         last.Disk.Durable.SetRecord(partition, hidden, record);
@@ -135,7 +138,8 @@ public sealed partial class LinkTests
         Barriers(start: true);
         if (fault == "local node") _here.Kill(_here.Nodes[0]);
         if (fault == "remote node") _there.Kill(_there.Nodes[0]);
-        if (fault == "bucket") _there.SetProperties(_there.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
+        if (fault == "bucket")
+            _there.SetProperties(_there.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
         if (fault == "pause") Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at, isPaused: true)));
         _here.Run(10 * Second);
         foreach (var start in (bool[])[false, true])

@@ -22,7 +22,7 @@ public sealed class SqliteCorruptKeyTests : IDisposable
     [InlineData(5, 0x01)]
     public void A_row_with_a_flipped_bit_in_its_key_is_discarded_and_its_neighbors_stay_readable(int offset, byte bit)
     {
-        Fill(engine => engine.Store([.. Enumerable.Range(0, Count).Select(i => Put(KeyOf(i), Stored(1, new string('v', 100))))]));
+        FillSeveralPages();
         var intact = File.ReadAllBytes(_folder.Database);
         for (var victim = offset; victim < Count; victim += 13)
         {
@@ -102,7 +102,7 @@ public sealed class SqliteCorruptKeyTests : IDisposable
     [Fact]
     public void Counts_are_available_although_a_page_is_unreadable()
     {
-        Fill(engine => engine.Store([.. Enumerable.Range(0, Count).Select(i => Put(KeyOf(i), Stored(1, new string('v', 100))))]));
+        FillSeveralPages();
         var bytes = File.ReadAllBytes(_folder.Database);
         bytes.AsSpan(bytes.AsSpan().LastIndexOf("bk0000"u8) / 4096 * 4096, 4096).Clear();
         File.WriteAllBytes(_folder.Database, bytes);
@@ -111,6 +111,9 @@ public sealed class SqliteCorruptKeyTests : IDisposable
         Assert.True(engine.IsDamaged);
         Assert.Throws<StoreFailedException>(engine.Partitions);
     }
+
+    private void FillSeveralPages() => Fill(engine => engine.Store(
+        [.. Enumerable.Range(0, Count).Select(static i => Put(KeyOf(i), Stored(1, new string('v', 100))))]));
 
     private void Fill(Action<SqliteEngine> fill)
     {

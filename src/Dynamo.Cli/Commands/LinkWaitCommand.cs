@@ -51,11 +51,13 @@ internal static class LinkWaitCommand
             var terminal = session.Terminal;
             if (session.WantsJson(parse))
             {
-                terminal.Json(new { Cluster = cluster.Name, Link = link.Name, Verified = pending.Count == 0, Pending = pending });
+                terminal.Json(
+                    new { Cluster = cluster.Name, Link = link.Name, Verified = pending.Count == 0, Pending = pending });
             }
             else if (pending.Count == 0)
             {
-                terminal.Text.WriteLine($"{link.Name} has every write that {cluster.Name} acknowledged before this check.");
+                terminal.Text.WriteLine(
+                    $"{link.Name} has every write that {cluster.Name} acknowledged before this check.");
             }
             else
             {

@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>Verifies that the remote cluster has every record that this node held when the barrier was started.</summary>
+/// <summary>Verifies that the remote cluster has every record that this node held when the barrier started.</summary>
 /// <remarks>
 /// <code>
 ///   comparing: the Merkle tree of every local replica --> draining: the keys queued until then --> complete

@@ -9,7 +9,7 @@ internal sealed class LinkPeers
     /// <summary>The delay before a failed operation is retried.</summary>
     public static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time for which a failed node is avoided, and for which the remote cluster's status is valid.</summary>
+    /// <summary>The time for which a failed node is avoided and the remote cluster's status is valid.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MinFailoverTimeout = TimeSpan.FromMilliseconds(250);

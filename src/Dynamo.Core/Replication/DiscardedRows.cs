@@ -3,7 +3,7 @@ namespace Dynamo.Core;
 /// <summary>The follow-up to scans that discarded rows with a corrupt key.</summary>
 internal static class DiscardedRows
 {
-    /// <summary>Reports each discarded row and has its Merkle trees rebuilt, so that anti-entropy restores it.</summary>
+    /// <summary>Reports each discarded row and has its Merkle trees rebuilt, so anti-entropy restores it.</summary>
     public static void Report(NodeId self, INodeStore store, Effects effects)
     {
         foreach (var (partition, key) in store.TakeDiscardedRows())

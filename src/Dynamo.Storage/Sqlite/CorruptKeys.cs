@@ -92,7 +92,8 @@ internal sealed class CorruptKeys(int partitionCount)
     private static bool IsReachableHint(Connection connection, Statement row)
     {
         if (!Rows.TryReadKey(row.Bytes(1), row.Bytes(2), out var key)) return false;
-        using var search = new Statement(connection.Handle, "SELECT stamp FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
+        using var search = new Statement(
+            connection.Handle, "SELECT stamp FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
         return search.Bind(1, row.Text(0)).Bind(2, key.BucketUtf8).Bind(3, key.Name).Step()
             && search.Number(0) == row.Number(3);
     }
