@@ -56,7 +56,8 @@ internal static class PrivateFiles
     /// </remarks>
     public static void TryCreateEmpty(string path)
     {
-        if (Path.Exists(path)) return;
+        // ":memory:" is SQLite's name for a database that has no file.
+        if (path == ":memory:" || Path.Exists(path)) return;
         try
         {
             Open(path, FileMode.CreateNew, share: FileShare.ReadWrite).Dispose();
