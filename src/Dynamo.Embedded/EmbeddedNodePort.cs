@@ -67,6 +67,8 @@ internal sealed class EmbeddedNodePort(
 
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node?.View?.BucketTypes ?? Core.BucketTypes.None;
 
+    public IEnumerable<string>? ConfiguredBuckets => _node?.View?.Properties.Keys;
+
     public async Task<string> SetProperties(string bucket, BucketProperties? properties)
     {
         var outcome = await Call((node, answer) => node.SetProperties(bucket, properties, answer)).ConfigureAwait(false);

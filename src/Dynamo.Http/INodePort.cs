@@ -35,6 +35,9 @@ public interface INodePort
     /// <summary>The bucket types that there are besides the default one, active or not, by name.</summary>
     ImmutableSortedDictionary<string, BucketType> BucketTypes => Core.BucketTypes.None;
 
+    /// <summary>The buckets and types whose properties were ever set or reset; null if unknown.</summary>
+    IEnumerable<string>? ConfiguredBuckets => null;
+
     /// <summary>Sets a bucket's properties on every node (null resets them): "" once durable here, else one sentence.</summary>
     Task<string> SetProperties(string bucket, BucketProperties? properties);
 

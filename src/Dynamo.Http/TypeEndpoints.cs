@@ -31,12 +31,21 @@ internal static class TypeEndpoints
     {
         json.WriteStartObject();
         json.WriteStartArray("types");
+        var configured = x.Target.Query("buckets") == "true" ? x.Node.ConfiguredBuckets?.ToList() : null;
         foreach (var type in x.Node.BucketTypes.Values.Prepend(BucketTypes.Default(x.Node.Properties)))
         {
             json.WriteStartObject();
             json.WriteString("name", type.Name);
             json.WriteBoolean("active", type.IsActive);
             PropertiesEndpoint.Write(json, null, type.Properties);
+            if (configured is not null)
+            {
+                json.WriteBoolean("configured", configured.Contains(TypedBucket.OfType(type.Name)));
+                json.WriteStartArray("buckets");
+                foreach (var bucket in ConfiguredBuckets.OfType(configured, type.Name)) json.WriteStringValue(bucket);
+                json.WriteEndArray();
+            }
+
             json.WriteEndObject();
         }
 

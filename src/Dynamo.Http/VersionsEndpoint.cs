@@ -13,7 +13,9 @@ internal static class VersionsEndpoint
     // An answer ends behind the record that makes it this long.
     private const int FullBytes = 8 << 20;
 
-    private static readonly GetOptions Whole = new() { ShowsRecord = true };
+    // A copy must not mistake an empty or stale replica for the key's state, whatever the bucket's quorums are.
+    private static readonly GetOptions FromAll = new() { ShowsRecord = true, R = QuorumSize.All, NotFoundOk = true };
+    private static readonly GetOptions Degraded = new() { ShowsRecord = true, NotFoundOk = false, BasicQuorum = false };
 
     public static async Task Read(Exchange x)
     {
@@ -26,13 +28,16 @@ internal static class VersionsEndpoint
 
         var news = new List<(int Index, KeyNews News)>();
         var (about, bytes) = (0, 0L);
+        var withTombstones = x.Target.Query("tombstones") == "true";
         while (about < questions.Count && bytes < FullBytes)
         {
             var asked = questions.Skip(about).Take(AtATime).ToList();
-            var told = await Task.WhenAll(asked.Select(question => NewsOf(x.Node, question.Key))).ConfigureAwait(false);
+            var told = await Task.WhenAll(asked.Select(question => NewsOf(x.Node, question.Key, withTombstones)))
+                .ConfigureAwait(false);
             for (var i = 0; i < told.Length; i++)
             {
-                if (told[i] is { Record.IsEmpty: false } found && found.Digest == asked[i].Known) continue;
+                if (told[i] is { Record.IsEmpty: false, IsDeleted: false } found && found.Digest == asked[i].Known)
+                    continue;
                 news.Add((about + i, told[i]));
                 bytes += told[i].Record.Weight;
             }
@@ -82,13 +87,16 @@ internal static class VersionsEndpoint
         }).ConfigureAwait(false);
     }
 
-    private static async Task<KeyNews> NewsOf(INodePort node, Key key)
+    private static async Task<KeyNews> NewsOf(INodePort node, Key key, bool withTombstones)
     {
-        var outcome = await node.Execute(new GetRequest(key, Whole)).ConfigureAwait(false);
+        var outcome = await node.Execute(new GetRequest(key, FromAll)).ConfigureAwait(false);
+        if (outcome is Unavailable or TimedOut)
+            outcome = await node.Execute(new GetRequest(key, Degraded)).ConfigureAwait(false);
         return outcome switch
         {
             Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } => new KeyNews(Record.Empty, Why: $"None of the owners of {key} can be asked."),
             Found { Record: { } record } => new KeyNews(record, RecordCodec.DigestOf(record)),
+            NotFound { Record: { IsEmpty: false } record } when withTombstones => new KeyNews(record, IsDeleted: true),
             NotFound => new KeyNews(Record.Empty),
             _ => new KeyNews(Record.Empty, Why: outcome.Sentence),
         };
@@ -117,6 +125,7 @@ internal static class VersionsEndpoint
 ///   answer:    1, how many keys it is about, then of those with news:  index, 0 = nothing lives there
 ///                                                                            1 = found, digest, record
 ///                                                                            2 = cannot be told now, sentence
+///                                                                            3 = deleted, 0, record (?tombstones=true)
 ///   merge:     1, count, (key, record)*
 /// </code>
 /// Numbers, texts and records as in <see cref="RecordCodec"/>.
@@ -188,7 +197,7 @@ internal static class VersionsForm
     public static void AddNews(WireWriter to, int index, KeyNews news)
     {
         to.Count(index);
-        to.Byte(news.Why.Length > 0 ? (byte)2 : news.Record.IsEmpty ? (byte)0 : (byte)1);
+        to.Byte(news.Why.Length > 0 ? (byte)2 : news.Record.IsEmpty ? (byte)0 : news.IsDeleted ? (byte)3 : (byte)1);
         if (news.Why.Length > 0) to.Text(news.Why);
         if (news.Why.Length > 0 || news.Record.IsEmpty) return;
         to.Fixed64(news.Digest);
@@ -209,10 +218,10 @@ internal static class VersionsForm
                 case 0:
                     news[index] = new KeyNews(Record.Empty);
                     break;
-                case 1:
+                case (1 or 3) and var kind:
                     var digest = from.Fixed64();
                     if (!RecordCodec.TryRead(from.Bytes(MaxBytes).ToArray(), out var record)) from.Fail("A record cannot be read.");
-                    news[index] = new KeyNews(record, digest);
+                    news[index] = new KeyNews(record, digest, IsDeleted: kind == 3);
                     break;
                 case 2:
                     news[index] = new KeyNews(Record.Empty, Why: from.Text(MaxBytes));
@@ -267,4 +276,5 @@ internal static class VersionsForm
 /// <param name="Record">All that is known of it; empty when nothing lives there.</param>
 /// <param name="Digest">Names these versions, and is given back with the next question.</param>
 /// <param name="Why">Why it cannot be told now; else "".</param>
-internal sealed record KeyNews(Record Record, ulong Digest = 0, string Why = "");
+/// <param name="IsDeleted">Whether readers see nothing of the record, because it was deleted or has expired.</param>
+internal sealed record KeyNews(Record Record, ulong Digest = 0, string Why = "", bool IsDeleted = false);

@@ -23,6 +23,7 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
     public IAsyncEnumerable<Outcome> List(ListRequest request, CancellationToken cancel) => _node.List(request, cancel);
     public BucketProperties Properties(string bucket) => _node.View.PropertiesOf(bucket);
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node.View.BucketTypes;
+    public IEnumerable<string>? ConfiguredBuckets => _node.View.Properties.Keys;
     public Task<string> SetProperties(string bucket, BucketProperties? set) => _node.SetProperties(bucket, set);
     public LinkStanding? Link => _node.Link;
     public Task<LinkBarrierStatus?> LinkBarrier(bool start) => _node.LinkBarrier(start);

@@ -49,6 +49,9 @@ public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : O
     /// </summary>
     public bool IsWithoutOwners { get; init; }
 
+    /// <summary>The tombstones and expired values, if <see cref="GetOptions.ShowsRecord"/> is set; else null.</summary>
+    internal Record? Record { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => (DeletedAt is null ? "Not found." : "Not found: it was deleted.")

@@ -39,7 +39,12 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
         if (_get?.Result is not { } read) return Refusal;
         if (request.Options.PlainContext) read = read with { Fastest = default };
         var outcome = read.ToOutcome(request.Key, Node.Contexts, now);
-        return request.Options.ShowsRecord && outcome is Found found ? found with { Record = read.Merged } : outcome;
+        return !request.Options.ShowsRecord ? outcome : outcome switch
+        {
+            Found found => found with { Record = read.Merged },
+            NotFound notFound => notFound with { Record = read.Merged },
+            _ => outcome,
+        };
     }
 
     public override string Describe() => _get?.Describe() ?? base.Describe();
