@@ -37,12 +37,13 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         foreach (var bucket in (string[])["fx", "fxmult", "exch", "exchmult"])
             _riak.Show($"/buckets/{bucket}/keys?keys=stream", "stream keys of an empty bucket").Show($"/buckets/{bucket}/props", "get props");
 
+        // The recorded listing has five more keys, which were not recorded themselves and so return 404.
         var run = await Copy();
-        Assert.Equal((0, ""), (run.ExitCode, run.Error));
+        Assert.Equal((1, 5), (run.ExitCode, run.Error.Split("Riak lists it, but no replica returns it.").Length - 1));
         Assert.Contains("Riak does not list its bucket types over HTTP", run.Text);
-        Assert.Contains("default/demo: 10 keys, 5 brought, 5 unchanged; properties: allow_mult=false", run.Text);
+        Assert.Contains("default/demo: 10 keys, 5 brought, 0 unchanged; 5 not taken; properties: allow_mult=false", run.Text);
         Assert.Contains("default/demomult: 2 keys, 2 brought, 0 unchanged; properties: n_val=2, r=all", run.Text);
-        Assert.EndsWith("12 keys in 2 buckets: 7 brought, 0 not taken.\n", run.Text);
+        Assert.EndsWith("12 keys in 2 buckets: 7 brought, 5 not taken.\n", run.Text);
 
         Assert.Equal("v1", await Text("demo", "a"));
         Assert.Equal(("", "enc", "old"), (await Text("demo", "empty"), await Text("demo", "a/b c"), await Text("demo", "oldkey")));
@@ -63,10 +64,11 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         Assert.IsType<Stored>(await Node.Delete("demo", "oldkey"));
         await Node.Put("demo", "empty", "mine", ContextOf(await Node.Get("demo", "empty")));
         _riak.Asked.Clear();
+        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a", "meta", "empty", "a/b c", "oldkey");
         _riak.Show("/buckets/demo/keys/a", "If-None-Match different (200)");
         run = await Copy();
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.EndsWith("12 keys in 2 buckets: 1 brought, 0 not taken.\n", run.Text);
+        Assert.EndsWith("7 keys in 2 buckets: 1 brought, 0 not taken.\n", run.Text);
         Assert.Contains("GET /buckets/demo/keys/meta?notfound_ok=false \"2PXfV9z6V3uuoKi21P9sLF\"", _riak.Asked);
         Assert.Equal(("v3", "mine"), (await Text("demo", "a"), await Text("demo", "empty")));
         Assert.IsType<NotFound>(await Node.Get("demo", "oldkey"));
@@ -91,7 +93,7 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         string[] types = ["--type", "kv", "--type", "sets", "--type", "maps", "--type", "counters", "--type", "hlls", "--type", "gsets"];
         var run = await Copy(types);
         Assert.Equal(1, run.ExitCode);
-        Assert.Equal("hlls/demo/k: not taken. Riak tells how many distinct things were counted, 3, and not which: count them anew.\n", run.Error);
+        Assert.Equal("hlls/demo/k: not taken. Riak exposes only the estimate of a HyperLogLog (3). Add its elements again.\n", run.Error);
         Assert.Contains("sets: the bucket type is made here.\nsets: left out, since there is no such thing here: precommit (1)", run.Text);
         Assert.Contains("kv: left out, since there is no such thing here: old_vclock=86401", run.Text);
         Assert.Equal(["one", "three", "two"], (await Found("kv", "demo", "s")).Select(TextOf).Order());

@@ -1,54 +1,75 @@
+using System.Collections.Immutable;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Backup;
 
-/// <summary>The backups of a cluster's nodes, read as one store: what several of them have of a key is merged, as among owners. Thread-safe.</summary>
-/// <remarks>They are read as they lie there; nothing is written.</remarks>
+/// <summary>A read-only view that merges the backups of a cluster's nodes like replicas. Thread-safe.</summary>
+/// <remarks>In each partition, only the backups that <see cref="BackupCoverage"/> allows are read.</remarks>
 internal sealed class BackupStores : INodeStore, IDisposable
 {
     private readonly List<ReaderPool> _stores;
     private readonly List<NodeId> _hinted;
+    private readonly int _partitionCount;
 
-    private BackupStores(List<ReaderPool> stores, string cluster)
+    private BackupStores(
+        List<ReaderPool> stores, List<BackupManifest> manifests, IEnumerable<string> members, bool allowStale)
     {
-        (_stores, Cluster) = (stores, cluster);
+        (_stores, Manifests) = (stores, manifests);
         _hinted = [.. Each(OwnersOf).SelectMany(static owners => owners).Distinct().Order()];
-        Partitions = [.. Each(static store => store.Partitions()).SelectMany(static partitions => partitions).Distinct().OrderBy(static p => p.Index)];
-        Count = CountPartitions();
+        Partitions = [.. Each(static store => store.Partitions()).SelectMany(static all => all).Distinct().Order()];
         var entries = Gossip.Recall((ReadOnlyMemory<byte>?)null);
         foreach (var kept in Each(static store => CellsOf(store).ToList()).SelectMany(static cells => cells))
             foreach (var (bucket, entry) in Gossip.Recall(kept))
                 if (entry.CompareTo(entries.GetValueOrDefault(bucket)) > 0) entries = entries.SetItem(bucket, entry);
         Properties = PropertyTable.Of(entries);
+        Infos = Each(static store => StoreInfo.Of(store.Cell));
+        var rings = Each(RingOf);
+        _partitionCount = rings.Find(static ring => ring is not null)?.PartitionCount ?? CountPartitions();
+        var backups = manifests.Select((manifest, i) => new NodeBackup(
+            new NodeId(manifest.Node), new Instant((manifest.TakenAt - DateTime.UnixEpoch).Ticks / 10), rings[i],
+            Infos[i].IsRefilling, stores[i].Read(MarksOf)));
+        Coverage = new BackupCoverage([.. backups], members.Select(static name => new NodeId(name)), allowStale);
     }
 
-    /// <summary>The cluster's id.</summary>
-    public string Cluster { get; }
+    /// <summary>The manifest of each backup.</summary>
+    public IReadOnlyList<BackupManifest> Manifests { get; }
 
-    /// <summary>The properties of its buckets and types.</summary>
+    /// <summary>The store id and refill state of each backup.</summary>
+    public IReadOnlyList<StoreInfo> Infos { get; }
+
+    /// <summary>The properties of the buckets and bucket types.</summary>
     public PropertyTable Properties { get; }
 
     /// <summary>The partitions that have records.</summary>
     public IReadOnlyList<PartitionId> Partitions { get; }
 
-    /// <summary>How many partitions its ring has; where all records are in the first one, the least that there can be.</summary>
-    public int Count { get; }
+    /// <summary>The backups that are read in each partition, and the data that they lack.</summary>
+    public BackupCoverage Coverage { get; }
 
-    /// <summary>Opens the backups in some folders.</summary>
-    /// <exception cref="CommandFailure">One is damaged, or they are of several clusters.</exception>
-    public static BackupStores Open(IReadOnlyList<string> folders)
+    /// <summary>Opens the backups in some directories.</summary>
+    /// <param name="folders">One directory per node.</param>
+    /// <param name="members">The nodes that should have a backup; null if unknown.</param>
+    /// <param name="allowStale">Whether to use stale backups for partitions that have no other.</param>
+    /// <exception cref="CommandFailure">A backup is damaged, or they belong to several clusters.</exception>
+    public static BackupStores Open(IReadOnlyList<string> folders, IEnumerable<string>? members, bool allowStale)
     {
         var stores = new List<ReaderPool>();
         try
         {
             var manifests = folders.Select(BackupManifest.Verify).ToList();
             if (manifests.Select(static manifest => manifest.Cluster).Distinct().Count() > 1)
-                throw new CommandFailure(ExitCode.Failure, $"The backups in {Path.GetDirectoryName(folders[0])} are of several clusters.");
-            foreach (var folder in folders)
-                stores.Add(new ReaderPool(Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder, IsBackup = true }));
-            return new BackupStores(stores, manifests[0].Cluster);
+            {
+                throw new CommandFailure(
+                    ExitCode.Failure,
+                    $"The backups in {Path.GetDirectoryName(folders[0])} belong to several clusters. Separate them.");
+            }
+
+            stores.AddRange(folders.Select(static folder => new ReaderPool(
+                Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder, IsBackup = true })));
+            members ??= manifests.Select(static manifest => manifest.Node).Distinct();
+            return new BackupStores(stores, manifests, members, allowStale);
         }
         catch (Exception fault) when (fault is StorageOpenException or SqliteFailure)
         {
@@ -57,34 +78,49 @@ internal sealed class BackupStores : INodeStore, IDisposable
         }
     }
 
-    /// <summary>All that the backups have of a key, a data type's rows together.</summary>
-    public Record Find(Key key)
+    /// <summary>Returns the merged record of a key, including hints and all rows of a data type.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="isDamaged">Whether some part of the key is corrupt and no backup has an intact copy of it.</param>
+    public Record Find(Key key, out bool isDamaged)
     {
-        var found = Record.Empty;
-        foreach (var record in Each(store => _hinted.Select(owner => Hinted(store, owner, key)).Aggregate(Own(store, key), static (all, one) => all.Merge(one))))
-            found = found.Merge(record);
+        var (found, partition) = (Record.Empty, PartitionId.Of(key.Position, _partitionCount));
+        var corrupt = new List<byte[]>();
+        foreach (var backup in Used(partition, key.Bucket))
+        {
+            found = found.Merge(backup.Read(store => _hinted.Select(owner => Hinted(store, owner, key))
+                .Aggregate(Own(store, partition, key, corrupt), static (all, one) => all.Merge(one))));
+        }
+
+        isDamaged = corrupt.Exists(path => key.IsData ? found.Rows?.Find(path) is null : found.IsEmpty);
         return found;
     }
 
-    /// <summary>Whether an owner's backup has something of a key.</summary>
-    public bool IsOwned(Key key) => Each(store => Own(store, key)).Exists(static record => !record.IsEmpty);
-
-    /// <summary>Keys that were only kept for other nodes, too.</summary>
+    /// <summary>Returns the keys that the backups hold as hints; a key may occur several times.</summary>
     public IEnumerable<Key> HintedKeys() =>
-        _hinted.SelectMany(owner => Each(store => store.Hints(owner, null).Select(static hint => hint.Key).ToList())).SelectMany(static keys => keys).Distinct();
+        from owner in _hinted
+        from backup in Enumerable.Range(0, _stores.Count)
+        from key in _stores[backup].Read(store => store.Hints(owner, null).Select(static hint => hint.Key).ToList())
+        where Coverage.IsUsed(backup, PartitionId.Of(key.Position, _partitionCount), NValOf(key.Bucket))
+        select key;
 
     public StoreRead Read(PartitionId partition, Key key) =>
-        Find(key) is { IsEmpty: false } found ? new StoreRead(StoreReadStatus.Found, new StoredRecord(found, 0, 0)) : new StoreRead(StoreReadStatus.Missing);
+        Find(key, out _) is { IsEmpty: false } found
+            ? new StoreRead(StoreReadStatus.Found, new StoredRecord(found, 0, 0))
+            : new StoreRead(StoreReadStatus.Missing);
 
-    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(PartitionId partition, string? bucket, Key? after, int limit)
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit)
     {
         var range = new KeyRange(bucket, after);
         if (range.IsEmpty) return [];
-        var pages = Each(store => store.Keys(partition, range).Take(limit).ToList());
+        // Buckets are listed from all backups, so that one with only stale data is still reported.
+        var pages = (bucket is null ? _stores : Used(partition, bucket))
+            .Select(backup => backup.Read(store => store.Keys(partition, range).Take(limit).ToList())).ToList();
         // Behind the last of a full page its store may have more.
         var end = pages.Where(page => page.Count == limit).Select(static page => page[^1].Key).Min();
         return [.. pages.SelectMany(static page => page).Where(row => end is null || row.Key.CompareTo(end) <= 0)
-            .GroupBy(static row => row.Key).OrderBy(static rows => rows.Key).Select(static rows => (rows.Key, rows.All(static row => row.Item)))];
+            .GroupBy(static row => row.Key).OrderBy(static rows => rows.Key)
+            .Select(static rows => (rows.Key, rows.All(static row => row.Item)))];
     }
 
     public ReadOnlyMemory<byte>? Cell(string name) => null;
@@ -95,7 +131,8 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     public long HintCount(NodeId owner) => 0;
 
-    public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit) => throw new NotSupportedException();
+    public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit) =>
+        throw new NotSupportedException();
 
     public GenerationLease? Lease(PartitionId partition) => throw new NotSupportedException();
 
@@ -109,22 +146,46 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     public void Dispose() => _stores.ForEach(static store => store.Dispose());
 
-    private Record Own(ReaderConnection store, Key key)
+    private int NValOf(string bucket) => Properties.PropertiesOf(bucket).NVal;
+
+    private IEnumerable<ReaderPool> Used(PartitionId partition, string bucket) =>
+        _stores.Where((_, backup) => Coverage.IsUsed(backup, partition, NValOf(bucket)));
+
+    private static Record Own(ReaderConnection store, PartitionId partition, Key key, List<byte[]> corrupt)
     {
-        var partition = PartitionId.Of(key.Position, Count);
-        if (!key.IsData) return store.Record(partition, key, longerThan: null, longest: 0, out _).Stored?.Record ?? Record.Empty;
+        if (!key.IsData)
+        {
+            var read = store.Record(partition, key, longerThan: null, longest: 0, out _);
+            if (read.Status == StoreReadStatus.Corrupt) corrupt.Add([]);
+            return read.Stored?.Record ?? Record.Empty;
+        }
+
         var rows = new List<DataRow>();
         store.ReadRows(partition, key, null, [], int.MaxValue, long.MaxValue, (name, record) =>
         {
-            // Damaged ones are left out: other nodes have them too.
-            if (!record.IsEmpty) rows.Add(new DataRow(name[key.PathAt..].ToArray(), RecordCodec.OfBytes(record.ToArray())));
+            var path = name[key.PathAt..].ToArray();
+            if (record.IsEmpty) corrupt.Add(path);
+            else rows.Add(new DataRow(path, RecordCodec.OfBytes(record.ToArray())));
         });
         return Record.Of(DataRows.Of([.. rows]));
     }
 
+    private static Ring? RingOf(ReaderConnection store)
+    {
+        if (store.Cell(Membership.Cell) is not { } cell) return null;
+        var reader = new WireReader(cell.Span);
+        if (MembershipHistory.Read(ref reader)?.Fold() is not { } history) return null;
+        var mark = store.Cell(BackupMark.Cell) is { } bytes ? BackupMark.Read(bytes.Span) : null;
+        return (history.Find(mark?.Ring ?? 0) ?? history.Current).Ring;
+    }
+
+    private ImmutableArray<ReapMark> MarksOf(ReaderConnection store) =>
+        [.. Enumerable.Range(0, _partitionCount).Select(p => ReapMark.Read(store.Cell(ReapMark.CellOf(new(p)))))];
+
     private static Record Hinted(ReaderConnection store, NodeId owner, Key key) => !key.IsData
         ? store.Hint(new HintRow(owner, key), out _)?.Stored.Record ?? Record.Empty
-        : Record.Of(DataRows.Of([.. store.Hints(owner, key).TakeWhile(row => row.Key.IsRowOf(key)).Where(static row => row.Item.Hint is not null)
+        : Record.Of(DataRows.Of([.. store.Hints(owner, key).TakeWhile(row => row.Key.IsRowOf(key))
+            .Where(static row => row.Item.Hint is not null)
             .Select(static row => new DataRow(row.Key.Path.ToArray(), row.Item.Hint!.Stored.Record))]));
 
     private static List<NodeId> OwnersOf(ReaderConnection store)
@@ -136,16 +197,19 @@ internal sealed class BackupStores : INodeStore, IDisposable
     }
 
     private static IEnumerable<ReadOnlyMemory<byte>> CellsOf(ReaderConnection store) =>
-        Enumerable.Range(0, PropertyParts.Count).Select(static part => $"{Gossip.PropertiesCell}/{part}").Prepend(Gossip.PropertiesCell)
+        Enumerable.Range(0, PropertyParts.Count).Select(static part => $"{Gossip.PropertiesCell}/{part}")
+            .Prepend(Gossip.PropertiesCell)
             .Select(store.Cell).OfType<ReadOnlyMemory<byte>>();
 
     // A key's place among so many partitions says in which it lies: any record that is not in the first one tells.
     private int CountPartitions()
     {
         var (last, all) = (Partitions.Count == 0 ? default : Partitions[^1], new KeyRange(null, null));
-        var key = last.Index == 0 ? null : Each(store => store.Keys(last, all).Take(1).ToList()).SelectMany(static keys => keys).Select(static row => row.Key).FirstOrDefault();
+        var key = last.Index == 0 ? null : Each(store => store.Keys(last, all).Take(1).ToList())
+            .SelectMany(static keys => keys).Select(static row => row.Key).FirstOrDefault();
         var count = PartitionId.MinCount;
-        while (key is not null && count < PartitionId.MaxCount && PartitionId.Of(key.Position, count) != last) count *= 2;
+        while (key is not null && count < PartitionId.MaxCount && PartitionId.Of(key.Position, count) != last)
+            count *= 2;
         return count;
     }
 

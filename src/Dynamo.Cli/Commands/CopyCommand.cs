@@ -1,7 +1,4 @@
 using System.CommandLine;
-using System.Net;
-using System.Text;
-using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy;
 using Dynamo.Cli.Http;
 using Dynamo.Storage;
@@ -9,140 +6,187 @@ using Dynamo.Storage;
 namespace Dynamo.Cli.Commands;
 
 /// <summary><c>dynamo copy</c>.</summary>
-internal static class CopyCommand
+internal sealed class CopyCommand
 {
-    private const string Summary = "Brings buckets out of Riak, another cluster or a backup, while both serve.";
+    private const string Summary = "Copy buckets from Riak, another cluster or a backup, while both sides are online.";
 
-    private const string Lesson = """
-        Types, properties, values with their siblings, metadata and links, counters, sets and maps. What clients have written here
-        stays. Run it again for what has changed there since; Ctrl-C ends it, and the next run goes on.
+    private const string Details = """
+        Copies bucket types, properties, values with their siblings, metadata, index terms and links, counters,
+        sets and maps. Writes made by clients of the target are preserved. Run it again to copy later changes.
+        It is safe to interrupt with Ctrl-C: the next run continues.
 
-        What was brought is noted in a file, dynamo-copy.notes where you stand. Keep it until the last run.
+        Progress is recorded in a notes file, ./dynamo-copy.notes by default. Keep it until the last run.
+        Copying a backup into the cluster it was taken from restores keys that were deleted since.
 
         Examples:
           dynamo copy --from http://riak:8098 --type sets --type maps
           dynamo copy --from http://old:8098 --to http://new:8098 --bucket carts --rate 500
-          dynamo copy --from /var/backups/shop --bucket carts       out of what 'dynamo backup --all' has gathered
-          dynamo copy --from http://old:8098 --dry-run              what there is
-          dynamo copy --from http://old:8098 --deletes              the last run, when nobody writes there any more
+          dynamo copy --from /var/backups/shop --bucket carts    from the output of 'dynamo backup --all'
+          dynamo copy --from http://old:8098 --dry-run           count the keys
+          dynamo copy --from http://old:8098 --deletes           the last run, after writes have stopped
+          dynamo copy --from http://old:8098 --verify            compare the source with the target
 
         Exit codes:
-          0  everything is here
-          1  keys or a bucket could not be taken; each is named
-          3  the source or the target does not answer; run it again
-          4  one of them cannot do it now; run it again
+          0  everything was copied and read back; with --verify, there are no differences
+          1  some keys or buckets were not copied, do not exist, or differ; each is named
+          2  the options are invalid, or the notes file does not match the source and the target
+          3  the source or the target is unreachable; run it again
+          4  the source or the target is temporarily unavailable; run it again
         """;
 
-    private const int AtATime = 16;
+    private const int DefaultParallel = 16;
 
     // Longer than a node takes to restart.
     private static readonly Persistence Persistence = new(TimeSpan.FromMinutes(1));
 
-    public static Command Create(Session session)
+    private readonly Option<string> _from = new("--from")
     {
-        var from = new Option<string>("--from") { Description = "The address of any node of the source, or a folder with backups.", Required = true, HelpName = "URL|FOLDER" };
-        var to = new Option<Uri?>("--to") { Description = "Any node of the cluster to bring it to; else --url.", HelpName = "URL", CustomParser = Session.Address };
-        var types = Several("--type", "A bucket type, as often as there are some; all that the source lists when none is named.", "TYPE");
-        var buckets = Several("--bucket", "A bucket, as often as you like; all when none is named.", "BUCKET");
-        var deletes = new Option<bool>("--deletes") { Description = "Delete here what was brought and is gone there." };
-        var dry = new Option<bool>("--dry-run") { Description = "Say what there is, and write nothing." };
-        var rate = new Option<int?>("--rate") { Description = "The most keys a second; as many as both sides can do when not given.", HelpName = "KEYS" };
-        var parallel = new Option<int?>("--parallel") { Description = $"The most questions to Riak at a time; {AtATime} by default.", HelpName = "COUNT" };
-        var notes = new Option<string>("--notes") { Description = "The file with what was brought.", HelpName = "FILE", DefaultValueFactory = static _ => "dynamo-copy.notes" };
-        var access = new AccessOptions(session.Terminal, "--from-", "DYNAMO_FROM_", isRecursive: false);
-        var command = new TaughtCommand("copy", Summary, Lesson) { from, to, types, buckets, deletes, dry, rate, parallel, notes };
-        foreach (var option in access.All) command.Options.Add(option);
+        Description = "The URL of any node of the source, or a directory with backups.",
+        Required = true,
+        HelpName = "URL|DIR",
+    };
+
+    private readonly Option<Uri?> _to = new("--to")
+    {
+        Description = "The URL of any node of the target. Default: --url.",
+        HelpName = "URL",
+        CustomParser = Session.Address,
+    };
+
+    private readonly Option<string> _notes = new("--notes")
+    {
+        Description = "The file that records what has been copied.",
+        HelpName = "FILE",
+        DefaultValueFactory = static _ => "dynamo-copy.notes",
+    };
+
+    private readonly Option<string[]> _types =
+        Valued<string[]>("--type", "TYPE", "Copy this bucket type. Repeatable. Default: all that the source lists.");
+
+    private readonly Option<string[]> _buckets =
+        Valued<string[]>("--bucket", "BUCKET", "Copy this bucket. Repeatable. Default: all buckets.");
+
+    private readonly Option<int?> _rate =
+        Valued<int?>("--rate", "KEYS", "Write, or verify, at most this many keys per second. Default: no limit.");
+
+    private readonly Option<int?> _parallel =
+        Valued<int?>("--parallel", "COUNT",
+            $"Send at most this many concurrent requests to Riak. Default: {DefaultParallel}.");
+
+    private readonly Option<string?> _sourceId = Valued<string?>(
+        "--source-id", "NAME",
+        "Identify a Riak source by this name. Default: the notes file, then its first ring member.");
+
+    private readonly Option<bool> _deletes = Flag("--deletes", "Delete copied keys that the source no longer has.");
+    private readonly Option<bool> _dryRun = Flag("--dry-run", "List buckets and count their keys, without writing.");
+
+    private readonly Option<bool> _verify =
+        Flag("--verify", "Compare the source with the target and report every difference, without writing.");
+
+    private readonly Option<bool> _allowStale =
+        Flag("--allow-stale", "Read stale backups where there are no current ones. Deleted keys may return.");
+
+    private readonly Session _session;
+    private readonly AccessOptions _sourceAccess;
+
+    private CopyCommand(Session session) =>
+        (_session, _sourceAccess) = (session, new(session.Terminal, "--from-", "DYNAMO_FROM_", isRecursive: false));
+
+    public static Command Create(Session session) => new CopyCommand(session).Build();
+
+    private TaughtCommand Build()
+    {
+        var command = new TaughtCommand("copy", Summary, Details)
+        {
+            _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
+        };
+        foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
         {
-            if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
-            if (result.GetValue(parallel) is < 1 or > 1000) result.AddError("--parallel must be 1 to 1000.");
+            if (result.GetValue(_rate) < 1) result.AddError("--rate must be 1 or more.");
+            if (result.GetValue(_parallel) is < 1 or > 1000) result.AddError("--parallel must be 1 to 1000.");
+            if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
+                result.AddError("--verify cannot be combined with --deletes or --dry-run.");
         });
-        command.SetAction(async (parse, cancel) =>
-        {
-            var options = new CopyOptions
-            {
-                Types = parse.GetValue(types) ?? [],
-                Buckets = parse.GetValue(buckets) ?? [],
-                Deletes = parse.GetValue(deletes),
-                IsDryRun = parse.GetValue(dry),
-                Rate = parse.GetValue(rate),
-            };
-            var report = new CopyReport(session.Terminal, session.WantsJson(parse), options.IsDryRun);
-            using var source = await Open(parse.GetValue(from)!, access.Read(parse), parse.GetValue(parallel) ?? AtATime, cancel);
-            var there = parse.GetValue(to) ?? parse.GetValue(session.Url)!;
-            using var target = await CopyTarget.Open(new NodeClient(there, session.Access(parse)) { Advice = "--to can name any other node of the target." }, Persistence, cancel);
-            var isItself = source.Id == target.Id;
-            if (isItself && source is not BackupSource) throw new CommandFailure(ExitCode.Usage, $"Both addresses are of the cluster {target.Name}: there is nothing to copy.");
-            using var kept = Notes(options.IsDryRun || isItself ? ":memory:" : Files.Tidy(parse.GetValue(notes)!), source, target);
-            report.Print($"From {source.Name} to the cluster {target.Name}.");
-            if (source.Remark.Length > 0 && (options.Types.Count == 0 || source is BackupSource)) report.Print(source.Remark);
-            if (source is BackupSource backups && isItself)
-            {
-                backups.Own = target.AsSource();
-                report.Print("They are its own: what was deleted since comes back, but for deletes that a node still remembers. That takes two minutes.");
-            }
-
-            try
-            {
-                await new CopyRun(source, target, kept, options, report, Persistence).Run(cancel);
-            }
-            catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
-            {
-                throw new CommandFailure(failure.ExitCode, $"{failure.Message} What has come is noted: run it again and it goes on.");
-            }
-
-            report.Sum();
-            return report.IsWhole ? ExitCode.Success : ExitCode.Failure;
-        });
+        command.SetAction(Run);
         return command;
     }
 
-    private static Option<string[]> Several(string name, string description, string help) =>
-        new(name) { Description = description, HelpName = help, AllowMultipleArgumentsPerToken = false };
-
-    // Who answers decides what it is.
-    private static async Task<ICopySource> Open(string from, NodeAccess access, int parallel, CancellationToken cancel)
+    private async Task<int> Run(ParseResult parse, CancellationToken cancel)
     {
-        if (!Uri.TryCreate(Files.Tidy(from), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
-            return BackupSource.Open(Path.GetFullPath(Files.Tidy(from)));
-        if (url.UserInfo.Split(':', 2) is [{ Length: > 0 } user, ..] login)
+        var sources = new CopySources(
+            _sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel,
+            parse.GetValue(_allowStale), Persistence);
+        using var source = await sources.Open(Files.Tidy(parse.GetValue(_from)!), cancel);
+        if (parse.GetValue(_sourceId) is not null && source is not RiakSource)
+            throw new CommandFailure(ExitCode.Usage, "--source-id applies only to Riak. Omit it.");
+        var access = _session.Access(parse);
+        var node = new NodeClient(parse.GetValue(_to) ?? parse.GetValue(_session.Url)!, access)
         {
-            access = access with { User = Uri.UnescapeDataString(user), Token = login.Length > 1 ? Uri.UnescapeDataString(login[1]) : access.Token };
-            url = new UriBuilder(url) { UserName = "", Password = "" }.Uri;
-        }
-
-        var node = new NodeClient(url, access, headers: Encoding.Latin1) { Advice = "--from can name any other node of the source." };
-        using var cluster = await node.Ask(HttpMethod.Get, "/admin/cluster", "", cancel);
-        if (cluster.StatusCode == HttpStatusCode.NotFound) return await RiakSource.Open(node, url, parallel, Persistence, cancel);
-        if (!cluster.IsSuccessStatusCode)
-            throw new CommandFailure(ExitCode.Failure, $"{url.Authority}: {(await cluster.Content.ReadAsStringAsync(cancel)).Trim()}");
-        using var known = await node.Ask(HttpMethod.Head, "/admin/versions/read", "", cancel);
-        if (known.StatusCode != HttpStatusCode.MethodNotAllowed)
-            throw new CommandFailure(ExitCode.Failure, $"The node at {url.Authority} has a version that cannot be copied from: upgrade its cluster first.");
-        return new DynamoSource(node, JsonNode.Parse(await cluster.Content.ReadAsStringAsync(cancel))!, Persistence);
+            Advice = "--to can name any other node of the target.",
+        };
+        using var target = await CopyTarget.Open(node, access, Persistence, cancel);
+        var options = new CopyOptions
+        {
+            Types = parse.GetValue(_types) ?? [],
+            Buckets = parse.GetValue(_buckets) ?? [],
+            Deletes = parse.GetValue(_deletes),
+            IsDryRun = parse.GetValue(_dryRun),
+            IsOwnBackup = IsOwnBackup(source, target.Reader),
+            Rate = parse.GetValue(_rate),
+        };
+        var report = new CopyReport(_session.Terminal, _session.WantsJson(parse), options.IsDryRun);
+        report.Print($"From {source.Name} to {target.Reader.Name}.");
+        foreach (var remark in source.Remarks(options)) report.Print(remark);
+        if (parse.GetValue(_verify)) await new CopyVerifier(source, target, options, report).Run(cancel);
+        else await Copy(parse, source, target, options, report, cancel);
+        return report.IsSuccess ? ExitCode.Success : ExitCode.Failure;
     }
 
-    // Those of another copy would say that much is here which is not.
-    private static CopyNotes Notes(string path, ICopySource source, CopyTarget target)
+    private async Task Copy(
+        ParseResult parse, ICopySource source, CopyTarget target, CopyOptions options, CopyReport report,
+        CancellationToken cancel)
     {
-        CopyNotes notes;
+        if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
+        var path = options.IsDryRun || options.IsOwnBackup ? ":memory:" : Files.Tidy(parse.GetValue(_notes)!);
+        using var notes = OpenNotes(path);
         try
         {
-            notes = new CopyNotes(path);
+            await new NotesBinding(notes, path, source, target, report)
+                .Bind(parse.GetValue(_sourceId), options.Deletes, cancel);
+            await new CopyRun(source, target, notes, options, report).Run(cancel);
+        }
+        catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
+        {
+            throw new CommandFailure(failure.ExitCode, $"{failure.Message} Run the copy again to continue.");
+        }
+
+        report.Summarize();
+    }
+
+    // A rebuilt cluster has the id of the original. Where store ids are unavailable, the cluster id has to decide.
+    private static bool IsOwnBackup(ICopySource source, DynamoSource target)
+    {
+        if (source.Id != target.Id) return false;
+        if (source is BackupSource backups) return target.Stores.Continues(backups.Stores.Known) != false;
+        return target.Stores.Continues(((DynamoSource)source).Stores.Known) == false ? false : throw new CommandFailure(
+            ExitCode.Usage, $"Both addresses are of the cluster {target.Address}: there is nothing to copy.");
+    }
+
+    private static CopyNotes OpenNotes(string path)
+    {
+        try
+        {
+            return new CopyNotes(path);
         }
         catch (StorageOpenException fault)
         {
             throw new CommandFailure(ExitCode.Failure, fault.Message);
         }
-
-        var about = $"{source.Id} > {target.Id}";
-        if (notes.Said("copy") is { } other && other != about)
-        {
-            notes.Dispose();
-            throw new CommandFailure(ExitCode.Usage, $"{path} has the notes of another copy, {other}; this one is {about}. Name another file with --notes.");
-        }
-
-        notes.Keep("copy", about);
-        return notes;
     }
+
+    private static Option<T> Valued<T>(string name, string helpName, string description) =>
+        new(name) { Description = description, HelpName = helpName };
+
+    private static Option<bool> Flag(string name, string description) => new(name) { Description = description };
 }

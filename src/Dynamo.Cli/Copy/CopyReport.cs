@@ -1,126 +1,149 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 
 namespace Dynamo.Cli.Copy;
 
-/// <summary>Says how far a copy is: a line for each bucket, and for each key that could not be taken. Thread-safe.</summary>
-/// <param name="terminal">Where.</param>
-/// <param name="isJson">Whether as JSON.</param>
-/// <param name="isDryRun">Whether nothing is brought.</param>
+/// <summary>Prints the progress of a copy: a line per bucket, and an error per key that failed. Thread-safe.</summary>
+/// <param name="terminal">The output.</param>
+/// <param name="isJson">Whether standard output has only one JSON object per bucket.</param>
+/// <param name="isDryRun">Whether the run only lists keys.</param>
 internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
 {
     private readonly Lock _lock = new();
-    private readonly TimeSpan _pause = terminal.IsInteractive ? TimeSpan.FromSeconds(0.5) : TimeSpan.FromSeconds(30);
-    private readonly List<CopyTally> _ended = [];
-    private long _looked = Stopwatch.GetTimestamp();
-    private CopyTally? _now;
-    private bool _isOpen;
+    private readonly TimeSpan _interval = TimeSpan.FromSeconds(terminal.IsInteractive ? 0.5 : 30);
+    private readonly List<CopyTally> _finished = [];
+    private long _refreshed = Stopwatch.GetTimestamp();
+    private CopyTally? _current;
+    private bool _hasProgressLine;
 
-    /// <summary>Whether everything is there.</summary>
-    public bool IsWhole => _ended.TrueForAll(static tally => tally.NotTaken == 0 && tally.Error.Length == 0);
+    /// <summary>The number of errors and differences reported so far.</summary>
+    public long Failures { get; private set; }
 
-    public void Print(string sentence) => Write(sentence);
+    /// <summary>Whether no error or difference has been reported.</summary>
+    public bool IsSuccess => Failures == 0;
 
-    public void Refuse(string key, string why)
+    /// <summary>Formats a number with a singular or plural noun.</summary>
+    public static string Count(long number, string noun) => $"{Number(number)} {noun}{(number == 1 ? "" : "s")}";
+
+    /// <summary>Formats a list of unsupported properties.</summary>
+    public static string LeftOut(IEnumerable<string> properties) =>
+        $"left out, since there is no such thing here: {string.Join(", ", properties)}";
+
+    /// <summary>Prints a line, unless the output is JSON.</summary>
+    public void Print(string line)
     {
+        if (isJson) return;
         lock (_lock)
         {
-            Clear();
-            terminal.Error.WriteLine($"{key}: not taken. {why}");
+            ClearProgress();
+            terminal.Text.WriteLine(line);
         }
     }
 
-    /// <summary>Its keys are being brought.</summary>
-    public void Begin(CopyTally tally)
+    /// <summary>Reports an error or a difference, which makes the command fail.</summary>
+    public void Fail(string subject, string message)
     {
-        lock (_lock) _now = tally;
+        lock (_lock)
+        {
+            Failures++;
+            ClearProgress();
+            terminal.Error.WriteLine($"{subject}: {message}");
+        }
     }
 
-    /// <summary>Tells how far it is, unless that was told a moment ago.</summary>
+    /// <summary>Reports a key that was not copied.</summary>
+    public void Reject(string key, string reason) => Fail(key, $"not taken. {reason}");
+
+    /// <summary>Starts reporting progress for a bucket.</summary>
+    public void Begin(CopyTally tally)
+    {
+        lock (_lock) _current = tally;
+    }
+
+    /// <summary>Prints the progress, unless it was printed recently.</summary>
     public void Refresh()
     {
         lock (_lock)
         {
-            if (_now is null || isJson || Stopwatch.GetElapsedTime(_looked) < _pause) return;
-            _looked = Stopwatch.GetTimestamp();
-            var line = $"{Name(_now)}: {Count(_now.Keys, "key")} so far, {Number(_now.Brought)} brought";
-            if (!terminal.IsInteractive)
-            {
-                terminal.Error.WriteLine(line);
-                return;
-            }
-
-            terminal.Text.Write($"\r{line}\e[K");
-            _isOpen = true;
+            if (_current is not { } tally || isJson || Stopwatch.GetElapsedTime(_refreshed) < _interval) return;
+            _refreshed = Stopwatch.GetTimestamp();
+            var line = $"{Name(tally)}: {Count(tally.Keys, "key")} so far, {Number(tally.Brought)} brought";
+            _hasProgressLine = terminal.IsInteractive;
+            if (_hasProgressLine) terminal.Text.Write($"\r{line}\e[K");
+            else terminal.Error.WriteLine(line);
         }
     }
 
-    /// <summary>It is over with a bucket.</summary>
+    /// <summary>Prints the result of copying a bucket.</summary>
     public void End(CopyTally tally)
     {
         lock (_lock)
         {
-            _now = null;
-            _ended.Add(tally);
+            _current = null;
+            _finished.Add(tally);
         }
 
         if (isJson) terminal.Json(tally);
-        else if (Line(tally) is { Length: > 0 } line) Write(line);
-        if (tally.Error.Length > 0) terminal.Error.WriteLine($"{Name(tally)}: {tally.Error}");
+        else if (string.Join("; ", Describe(tally)) is { Length: > 0 } line) Print($"{Name(tally)}: {line}");
+        if (tally.Error.Length > 0) Fail(Name(tally), tally.Error);
     }
 
-    /// <summary>What it all came to.</summary>
-    public void Sum()
+    /// <summary>Prints the result of verifying a bucket.</summary>
+    public void Verified(VerifiedBucket result)
     {
-        var keys = _ended.Sum(static tally => tally.Keys);
-        var buckets = Count(_ended.Count(static tally => tally.Keys > 0), "bucket");
-        Write(isDryRun ? $"{Count(keys, "key")} in {buckets}. Nothing was written."
-            : $"{Count(keys, "key")} in {buckets}: {Number(_ended.Sum(static tally => tally.Brought))} brought, {Number(_ended.Sum(static tally => tally.NotTaken))} not taken.");
+        if (isJson) terminal.Json(result);
+        Print($"{result.Type}/{result.Bucket}: {Count(result.Keys, "key")}, {Count(result.Different, "difference")}");
     }
 
-    private string Line(CopyTally tally)
+    /// <summary>Prints the totals of a copy.</summary>
+    public void Summarize()
     {
-        var parts = new StringBuilder();
-        if (isDryRun) Add(Count(tally.Keys, "key"));
-        else if (tally.Keys > 0 || tally.Deleted > 0) Add($"{Count(tally.Keys, "key")}, {Number(tally.Brought)} brought, {Number(tally.Unchanged)} unchanged");
-        if (tally.Deleted > 0) Add($"{Number(tally.Deleted)} deleted");
-        if (tally.NotTaken > 0) Add($"{Number(tally.NotTaken)} not taken");
-        if (tally.Gone > 0) Add($"{Number(tally.Gone)} gone there and left here (--deletes takes them along)");
-        if (tally.Properties.Length > 0) Add($"properties: {tally.Properties}");
-        if (tally.LeftOut.Count > 0) Add($"left out, since there is no such thing here: {string.Join(", ", tally.LeftOut)}");
-        return parts.Length == 0 ? "" : $"{Name(tally)}: {parts}";
+        var total = $"{Count(_finished.Sum(static tally => tally.Keys), "key")} in "
+            + Count(_finished.Count(static tally => tally.Keys > 0), "bucket");
+        Print(isDryRun ? $"{total}. Nothing was written."
+            : $"{total}: {Number(_finished.Sum(static tally => tally.Brought))} brought, "
+            + $"{Number(_finished.Sum(static tally => tally.NotTaken))} not taken.");
+    }
 
-        void Add(string part) => parts.Append(parts.Length == 0 ? "" : "; ").Append(part);
+    private IEnumerable<string> Describe(CopyTally tally)
+    {
+        if (isDryRun) yield return Count(tally.Keys, "key");
+        else if (tally.Keys > 0 || tally.Deleted > 0)
+        {
+            yield return $"{Count(tally.Keys, "key")}, {Number(tally.Brought)} brought, "
+                + $"{Number(tally.Unchanged)} unchanged";
+        }
+
+        if (tally.Deleted > 0) yield return $"{Number(tally.Deleted)} deleted";
+        if (tally.Superseded > 0) yield return $"{Number(tally.Superseded)} superseded in the target";
+        if (tally.Vanished > 0) yield return $"{Number(tally.Vanished)} deleted or expired in the source";
+        if (tally.NotTaken > 0)
+        {
+            yield return $"{Number(tally.NotTaken)} not taken"
+                + (tally.Hidden > 0 ? $" ({Number(tally.Hidden)} deleted in the target)" : "");
+        }
+
+        if (tally.Gone > 0) yield return $"{Number(tally.Gone)} gone there and left here (--deletes takes them along)";
+        if (tally.Properties.Length > 0) yield return $"properties: {tally.Properties}";
+        if (tally.LeftOut.Count > 0) yield return LeftOut(tally.LeftOut);
     }
 
     private static string Name(CopyTally tally) => $"{tally.Type}/{tally.Bucket}";
 
     private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    private static string Count(long number, string of) => $"{Number(number)} {of}{(number == 1 ? "" : "s")}";
-
-    private void Write(string line)
+    private void ClearProgress()
     {
-        if (isJson) return;
-        lock (_lock)
-        {
-            Clear();
-            terminal.Text.WriteLine(line);
-        }
-    }
-
-    private void Clear()
-    {
-        if (_isOpen) terminal.Text.Write("\r\e[K");
-        _isOpen = false;
+        if (_hasProgressLine) terminal.Text.Write("\r\e[K");
+        _hasProgressLine = false;
     }
 }
 
-/// <summary>What has become of a bucket's keys. Thread-safe.</summary>
+/// <summary>The result of copying a bucket, as <c>--json</c> prints it. Its counters are thread-safe.</summary>
 internal sealed class CopyTally(CopyBucket bucket)
 {
-    private long _keys, _brought, _unchanged, _deleted, _refused;
+    private readonly long[] _results = new long[(int)KeyResult.Failed + 1];
+    private long _keys;
 
     public string Type => bucket.Type;
 
@@ -129,47 +152,55 @@ internal sealed class CopyTally(CopyBucket bucket)
     /// <summary>Keys that the source has listed.</summary>
     public long Keys => _keys;
 
-    /// <summary>Keys of which something was brought.</summary>
-    public long Brought => _brought;
+    /// <summary>Keys that were written to the target and read back.</summary>
+    public long Brought => _results[(int)KeyResult.Copied];
 
-    /// <summary>Keys that were brought before and are what they were.</summary>
-    public long Unchanged => _unchanged;
+    /// <summary>Keys that have not changed in the source since they were copied.</summary>
+    public long Unchanged => _results[(int)KeyResult.Unchanged];
 
-    /// <summary>Keys that were deleted here, since they are gone there.</summary>
-    public long Deleted => _deleted;
+    /// <summary>Keys that were deleted in the target because the source no longer has them.</summary>
+    public long Deleted => _results[(int)KeyResult.Deleted];
 
-    /// <summary>Keys that are gone there and were left here.</summary>
+    /// <summary>Copied keys that the source no longer has, and that were left in the target.</summary>
     public long Gone { get; set; }
 
-    /// <summary>Keys that could not be taken; each was named.</summary>
-    public long NotTaken => _refused;
+    /// <summary>Keys that were not copied, including the hidden ones.</summary>
+    public long NotTaken => _results[(int)KeyResult.Failed] + Hidden;
 
-    /// <summary>Properties that were set here.</summary>
+    /// <summary>Keys that a delete in the target hides.</summary>
+    public long Hidden => _results[(int)KeyResult.Hidden];
+
+    /// <summary>Keys whose values the target had already replaced.</summary>
+    public long Superseded => _results[(int)KeyResult.Superseded];
+
+    /// <summary>Listed keys that turned out to be deleted or expired.</summary>
+    public long Vanished => _results[(int)KeyResult.Vanished];
+
+    /// <summary>The properties that were set in the target.</summary>
     public string Properties { get; set; } = "";
 
-    /// <summary>Properties that cannot be had here.</summary>
+    /// <summary>The properties that the target does not support.</summary>
     public IReadOnlyList<string> LeftOut { get; set; } = [];
 
-    /// <summary>Why the bucket is not whole; "" when it is.</summary>
-    public string Error { get; set; } = "";
+    /// <summary>Why the bucket is incomplete, apart from individual keys; "" if it is not.</summary>
+    public string Error { get; private set; } = "";
+
+    /// <summary>Adds an error; "" is ignored.</summary>
+    public void Fail(string error) => Error = $"{Error} {error}".Trim();
 
     public void Listed(long keys) => Interlocked.Add(ref _keys, keys);
 
-    public void Count(CopyEnd end)
-    {
-        ref var count = ref _unchanged;
-        if (end == CopyEnd.Brought) count = ref _brought;
-        else if (end == CopyEnd.Deleted) count = ref _deleted;
-        else if (end == CopyEnd.NotTaken) count = ref _refused;
-        Interlocked.Increment(ref count);
-    }
+    public void Count(KeyResult result, long keys = 1) => Interlocked.Add(ref _results[(int)result], keys);
 }
 
-/// <summary>What has become of a key; of its parts the last of these counts.</summary>
-internal enum CopyEnd
+/// <summary>The result of copying a key. For a name with several storage keys, the highest one counts.</summary>
+internal enum KeyResult
 {
+    Vanished,
     Unchanged,
+    Superseded,
     Deleted,
-    Brought,
-    NotTaken,
+    Copied,
+    Hidden,
+    Failed,
 }

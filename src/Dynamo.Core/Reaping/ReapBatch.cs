@@ -240,9 +240,12 @@ public readonly record struct ReapMark(ulong Term, ulong Reaped)
     public static string CellOf(PartitionId partition) => $"reaped/{partition.Index}";
 
     /// <summary>The mark of a partition; zeros when the store has none.</summary>
-    public static ReapMark Of(INodeStore store, PartitionId partition)
+    public static ReapMark Of(INodeStore store, PartitionId partition) => Read(store.Cell(CellOf(partition)));
+
+    /// <summary>Decodes a stored mark; returns zeros if there is none.</summary>
+    internal static ReapMark Read(ReadOnlyMemory<byte>? stored)
     {
-        var reader = new WireReader(store.Cell(CellOf(partition)) is { } cell ? cell.Span : default);
+        var reader = new WireReader(stored is { } cell ? cell.Span : default);
         var mark = new ReapMark(reader.Fixed64(), reader.Fixed64());
         return reader.Failed ? default : mark;
     }

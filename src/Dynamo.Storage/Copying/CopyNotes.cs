@@ -2,11 +2,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>What a copy has brought so far, in a file beside whoever runs it, so that it goes on where it ended and brings nothing twice.</summary>
+/// <summary>The local record of what has been copied, which makes a copy resumable and incremental.</summary>
 /// <remarks>
 /// <code>
-///   brought  b | n | run | tag | versions      key by key: the last run that saw it, how the source names its state, CopiedVersions.Outline
-///   said     name | text                       whose notes these are, and properties as the source had them
+///   brought  b | n | run | tag | versions      per key: last run that saw it, source's tag, CopiedVersions.Outline
+///   said     name | text                       settings: source, target, store ids, the source's properties
 /// </code>
 /// Thread-safe. A process that dies loses nothing of what a call has written when it returned.
 /// </remarks>
@@ -30,7 +30,8 @@ internal sealed class CopyNotes : IDisposable
         _path = path;
         try
         {
-            _file = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(Path.GetFullPath(path))! }, readOnly: false);
+            _file = new Connection(
+                path, new SqliteOptions { Folder = Path.GetDirectoryName(Path.GetFullPath(path))! }, readOnly: false);
             _file.Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; {Tables}");
             _find = _file.Prepare("SELECT tag, versions FROM brought WHERE b = ?1 AND n = ?2");
             _keep = _file.Prepare("INSERT OR REPLACE INTO brought VALUES (?1, ?2, ?3, ?4, ?5)");
@@ -132,6 +133,14 @@ internal sealed class CopyNotes : IDisposable
     public void Keep(string name, string text) => Do(() =>
     {
         _say.Bind(1, name).Bind(2, text).Run();
+        return true;
+    });
+
+    /// <summary>Removes the settings whose names start with a prefix.</summary>
+    public void Forget(string prefix) => Do(() =>
+    {
+        using var forget = new Statement(_file.Handle, "DELETE FROM said WHERE instr(name, ?1) = 1");
+        forget.Bind(1, prefix).Run();
         return true;
     });
 

@@ -1,0 +1,166 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Dynamo.Cli.Backup;
+using Dynamo.Core;
+using Dynamo.Http;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>A directory with the backups of a cluster, or the backup of one node.</summary>
+internal sealed class BackupSource : ICopySource
+{
+    private const int PageKeys = 1_000;
+
+    private readonly string _folder;
+    private readonly BackupStores _backups;
+    private readonly Dictionary<(int NVal, QuorumSize W), string> _gaps = [];
+
+    private BackupSource(string folder, BackupStores backups) => (_folder, _backups) = (folder, backups);
+
+    public string Name => $"the backups in {_folder}";
+
+    public string Id => $"dynamo {_backups.Manifests[0].Cluster}";
+
+    /// <summary>The ids of the stores that were backed up.</summary>
+    public StoreIds Stores => StoreIds.Of(
+        [.. _backups.Infos.Select(static info => info.Id),
+            .. _backups.Coverage.Absent.Select(static _ => (string?)null)]);
+
+    /// <summary>When the most recent of the backups was taken, in UTC.</summary>
+    public DateTime TakenAt => _backups.Manifests.Max(static manifest => manifest.TakenAt);
+
+    /// <summary>Opens the backups in a directory.</summary>
+    /// <exception cref="CommandFailure">It contains no backup, or a damaged one.</exception>
+    public static BackupSource Open(string folder, bool allowStale)
+    {
+        if (IsBackup(folder)) return new BackupSource(folder, BackupStores.Open([folder], null, allowStale));
+        if (!Directory.Exists(folder))
+        {
+            throw new CommandFailure(
+                ExitCode.Usage, $"{folder} is neither a directory nor an HTTP URL such as http://riak:8098.");
+        }
+
+        // Nodes that have left the cluster may have old backups with keys that were deleted since.
+        var members = GatheredCluster.Read(folder)?.Members;
+        var found = Directory.GetDirectories(folder)
+            .Where(node => IsBackup(node) && members?.Contains(Path.GetFileName(node)) != false)
+            .Order(StringComparer.Ordinal).ToList();
+        return found.Count > 0
+            ? new BackupSource(folder, BackupStores.Open(found, members, allowStale))
+            : throw new CommandFailure(ExitCode.Failure, $"{folder} contains no backup.");
+
+        static bool IsBackup(string directory) => File.Exists(Path.Combine(directory, BackupManifest.FileName));
+    }
+
+    public IEnumerable<string> Remarks(CopyOptions options)
+    {
+        var coverage = _backups.Coverage;
+        foreach (var (i, manifest) in _backups.Manifests.Index())
+        {
+            var stale = coverage.CountStale(i);
+            yield return FormattableString.Invariant($"{manifest.Node}: backup taken {manifest.TakenAt:u}, ")
+                + $"{Age(DateTime.UtcNow - manifest.TakenAt)} ago"
+                + (stale > 0 ? $"; stale in {stale} of {coverage.Partitions} partitions" : "")
+                + (_backups.Infos[i].IsRefilling ? "; incomplete, because the node was still refilling" : "");
+        }
+
+        foreach (var node in coverage.Absent) yield return $"{node}: no backup";
+    }
+
+    public Task<IReadOnlyList<CopyType>> Types(IReadOnlyList<string> named, CancellationToken cancel)
+    {
+        var table = _backups.Properties;
+        var types = table.Types.Values.Prepend(BucketTypes.Default(table.PropertiesOf))
+            .Select(type => new CopyType(type.Name, ToJson(type.Properties))
+            {
+                IsActive = type.IsActive,
+                IsConfigured = table.Entries.ContainsKey(TypedBucket.OfType(type.Name)),
+                ConfiguredBuckets = ConfiguredBuckets.OfType(table.Entries.Keys, type.Name).ToHashSet(),
+            });
+        return Task.FromResult(CopyType.Select([.. types], named, Name));
+    }
+
+    public IAsyncEnumerable<string> Buckets(string type, string query, CancellationToken cancel) =>
+        List(type == TypedBucket.Default ? null : TypedBucket.OfType(type)).SelectMany(static page => page)
+            .Concat(_backups.HintedKeys()).Select(CopyBucket.Of).Where(bucket => bucket.Type == type)
+            .Select(static bucket => bucket.Name).Distinct().ToAsyncEnumerable();
+
+    public Task<JsonObject> Properties(string type, string bucket, CancellationToken cancel) =>
+        Task.FromResult(ToJson(PropertiesOf(type, bucket)));
+
+    public IAsyncEnumerable<IReadOnlyList<byte[]>> Keys(CopyBucket bucket, string query, CancellationToken cancel) =>
+        List(TypedBucket.Name(bucket.Type, bucket.Name))
+            .Concat(_backups.HintedKeys().Where(bucket.Contains).Chunk(PageKeys))
+            .Select(static page => (IReadOnlyList<byte[]>)[.. page.Select(static key => key.UserName.ToArray())])
+            .ToAsyncEnumerable();
+
+    public string Gap(string type, string? bucket)
+    {
+        var properties = PropertiesOf(type, bucket);
+        if (_gaps.TryGetValue((properties.NVal, properties.W), out var known)) return known;
+        return _gaps[(properties.NVal, properties.W)] = _backups.Coverage.GapOf(properties) is not { } gap ? ""
+            : $"Keys may be missing in {gap.Missing + gap.Stale} of {_backups.Coverage.Partitions} partitions, "
+            + $"which need a current, complete backup of {string.Join(", ", gap.Nodes)}."
+            + (gap.Stale > 0 ? " --allow-stale reads stale backups, from which deleted keys may return." : "");
+    }
+
+    public async Task<IReadOnlyList<ReadResponse>> Read(
+        IReadOnlyList<ReadRequest> requests, ulong stamp, CancellationToken cancel) =>
+        await Task.Run(() => requests.Select(Read).ToArray(), cancel);
+
+    public void Dispose() => _backups.Dispose();
+
+    private BucketProperties PropertiesOf(string type, string? bucket) =>
+        _backups.Properties.PropertiesOf(bucket is null ? TypedBucket.OfType(type) : TypedBucket.Name(type, bucket));
+
+    private ReadResponse Read(ReadRequest request)
+    {
+        var found = _backups.Find(request.Key, out var isDamaged);
+        if (isDamaged) return ReadResponse.Failed("Its record is corrupt, and no backup has an intact copy.");
+        var lastWriteWins = _backups.Properties.PropertiesOf(request.Key.Bucket).IsLastWriteWins;
+        if (RecordComparison.Visible(found, lastWriteWins, CopyClock.Now).IsEmpty) return ReadResponse.Absent;
+        var tag = DynamoSource.TagOf(found);
+        return tag == request.Tag ? ReadResponse.Unchanged : ReadResponse.Found(found, tag);
+    }
+
+    private IEnumerable<IReadOnlyList<Key>> List(string? bucket)
+    {
+        Key? after = null;
+        for (var left = _backups.Partitions; left.Count > 0;)
+        {
+            var page = KeyLister.Answer(_backups, new ListPage(RequestId.None, [.. left], bucket, after), PageKeys);
+            if (page.Failed) throw new CommandFailure(ExitCode.Failure, $"A backup in {_folder} is damaged.");
+            yield return page.Keys;
+            (left, after) = (page.Rest, page.After);
+        }
+    }
+
+    private static string Age(TimeSpan age) => age switch
+    {
+        { TotalDays: >= 2 } => $"{(int)age.TotalDays} days",
+        { TotalHours: >= 2 } => $"{(int)age.TotalHours} hours",
+        { TotalMinutes: >= 2 } => $"{(int)age.TotalMinutes} minutes",
+        _ => $"{Math.Max(0, (int)age.TotalSeconds)} s",
+    };
+
+    private static JsonObject ToJson(BucketProperties properties)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes))
+        {
+            json.WriteStartObject();
+            PropertiesEndpoint.Write(json, null, properties);
+            json.WriteEndObject();
+        }
+
+        return (JsonObject)JsonNode.Parse(bytes.WrittenSpan)!["props"]!.DeepClone();
+    }
+}
+
+/// <summary>The local time, by which a copy judges expiry and numbers its runs.</summary>
+internal static class CopyClock
+{
+    public static Instant Now => new((DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+}

@@ -1,0 +1,60 @@
+using Dynamo.Core;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>Applies <c>--type</c> and <c>--bucket</c> to a source, and reports selections that match nothing.</summary>
+internal sealed class BucketSelection(ICopySource source, CopyOptions options, CopyReport report)
+{
+    private readonly HashSet<string> _found = [];
+    private bool _hasTypes;
+
+    /// <summary>Returns the selected bucket types.</summary>
+    public async Task<IReadOnlyList<CopyType>> Types(CancellationToken cancel)
+    {
+        var types = await source.Types(options.Types, cancel);
+        _hasTypes = types.Any(static type => type.Name != TypedBucket.Default || type.IsConfigured == true);
+        if (source is DynamoSource && options.Buckets.Count == 0 && types.Any(static t => t.ConfiguredBuckets is null))
+            report.Print(
+                "The source's version cannot list buckets that have properties but no keys. Name them with --bucket.");
+        return [.. types.Where(type => type.IsActive || options.Buckets.Count == 0 || options.Types.Count > 0)];
+    }
+
+    /// <summary>Returns the selected buckets of an active type.</summary>
+    /// <param name="type">The type.</param>
+    /// <param name="lister">The lister of the source.</param>
+    /// <param name="others">Further buckets to visit unless specific buckets were named.</param>
+    /// <param name="cancel">Cancels the listing.</param>
+    public async Task<List<CopyBucket>> Buckets(
+        CopyType type, SourceLister lister, IEnumerable<string> others, CancellationToken cancel)
+    {
+        IEnumerable<string> names = options.Buckets;
+        if (options.Buckets.Count == 0)
+        {
+            // Whole buckets may be missing from the listing.
+            if (source.Gap(type.Name, null) is { Length: > 0 } gap) report.Fail(type.Name, gap);
+            names = (await lister.Buckets(type.Name, cancel))
+                .Concat(type.ConfiguredBuckets?.Order(StringComparer.Ordinal).AsEnumerable() ?? []).Concat(others);
+        }
+
+        var buckets = new List<CopyBucket>();
+        foreach (var bucket in names.Distinct().Select(type.Bucket))
+        {
+            if (TypedBucket.TryName(bucket.Type, bucket.Name, out _) is not { Length: > 0 } error) buckets.Add(bucket);
+            else report.Fail(bucket.ToString(), error);
+        }
+
+        return buckets;
+    }
+
+    /// <summary>Records that a bucket has keys or properties.</summary>
+    public void Found(CopyBucket bucket) => _found.Add(bucket.Name);
+
+    /// <summary>Reports an error for each named bucket that does not exist, and for an empty source.</summary>
+    public void ReportUnmatched()
+    {
+        foreach (var name in options.Buckets.Except(_found))
+            report.Fail(name, "The source has no keys or properties in such a bucket. Check --bucket and --type.");
+        if (options.Buckets.Count == 0 && _found.Count == 0 && !_hasTypes)
+            report.Fail("--from", $"No keys or properties were found in {source.Name}. Check --from and --type.");
+    }
+}

@@ -1,0 +1,76 @@
+using System.Text.Json.Nodes;
+using Dynamo.Http;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>Selects and compares the properties of buckets and bucket types.</summary>
+internal static class CopiedProperties
+{
+    // Riak's own properties with their defaults. Those with null have no meaning outside Riak.
+    private static readonly Dictionary<string, string?> OfRiak = new()
+    {
+        ["name"] = null,
+        ["active"] = null,
+        ["claimant"] = null,
+        ["dvv_enabled"] = null,
+        ["repl"] = null,
+        ["hll_precision"] = null,
+        ["big_vclock"] = "50",
+        ["small_vclock"] = "50",
+        ["old_vclock"] = "86400",
+        ["young_vclock"] = "20",
+        ["chash_keyfun"] = """{"mod":"riak_core_util","fun":"chash_std_keyfun"}""",
+        ["linkfun"] = """{"mod":"riak_kv_wm_link_walker","fun":"mapreduce_linkfun"}""",
+        ["precommit"] = "[]",
+        ["postcommit"] = "[]",
+        ["node_confirms"] = "0",
+        ["sync_on_write"] = "\"backend\"",
+        ["write_once"] = "false",
+        ["consistent"] = "false",
+        ["search"] = "false",
+        ["search_index"] = "\"_dont_index_\"",
+    };
+
+    /// <summary>Returns the properties that Dynamo supports.</summary>
+    public static JsonObject Of(JsonObject source)
+    {
+        var known = new JsonObject();
+        foreach (var (name, value) in source)
+            if (PropertyNames.All.Contains(name)) known[name] = value?.DeepClone();
+        return known;
+    }
+
+    /// <summary>Returns the source's values of the properties that the target has set differently.</summary>
+    public static JsonObject Differing(JsonObject source, JsonObject target)
+    {
+        var differing = Of(source);
+        foreach (var name in differing.Select(static property => property.Key).ToList())
+            if (name == "datatype" || JsonNode.DeepEquals(differing[name], ValueOf(target, name)))
+                differing.Remove(name);
+        return differing;
+    }
+
+    /// <summary>Returns a property's value, including the defaults that nodes omit.</summary>
+    public static JsonNode? ValueOf(JsonObject properties, string name) =>
+        properties[name] ?? name switch { "ttl" => 0, "replicate" => (JsonNode)true, _ => null };
+
+    /// <summary>Returns the properties with an omitted default written out, for comparisons.</summary>
+    public static JsonObject WithDefault(JsonObject properties, string name)
+    {
+        var complete = (JsonObject)properties.DeepClone();
+        complete[name] = ValueOf(properties, name)?.DeepClone();
+        return complete;
+    }
+
+    /// <summary>Formats properties as a list of name=value pairs.</summary>
+    public static string Show(JsonObject properties) =>
+        string.Join(", ", properties.Select(static property => $"{property.Key}={property.Value}"));
+
+    /// <summary>Returns the unsupported properties that the source has changed from their defaults.</summary>
+    public static IReadOnlyList<string> LeftOut(JsonObject source) => [.. source
+        .Where(static property => !PropertyNames.All.Contains(property.Key)
+            && (!OfRiak.TryGetValue(property.Key, out var standard)
+                || (standard is not null && property.Value?.ToJsonString() != standard)))
+        .Select(static property => property.Value is JsonArray { Count: > 0 } several
+            ? $"{property.Key} ({several.Count})" : $"{property.Key}={property.Value?.ToJsonString()}")];
+}

@@ -1,0 +1,47 @@
+using System.Diagnostics;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>What to copy or verify, and how fast.</summary>
+internal sealed record CopyOptions
+{
+    /// <summary>The bucket types; empty for all that the source lists.</summary>
+    public IReadOnlyList<string> Types { get; init; } = [];
+
+    /// <summary>The buckets; empty for all.</summary>
+    public IReadOnlyList<string> Buckets { get; init; } = [];
+
+    /// <summary>Whether to delete copied keys that the source no longer has.</summary>
+    public bool Deletes { get; init; }
+
+    /// <summary>Whether to list the source without writing anything.</summary>
+    public bool IsDryRun { get; init; }
+
+    /// <summary>Whether the source is a backup of the target, so that deletes are undone.</summary>
+    public bool IsOwnBackup { get; init; }
+
+    /// <summary>The maximum number of keys written, or verified, per second; null for no limit.</summary>
+    public int? Rate { get; init; }
+}
+
+/// <summary>Spaces out batches so that their average rate stays below a limit. Thread-safe.</summary>
+/// <param name="perSecond">The maximum number of keys per second; null for no limit.</param>
+internal sealed class KeyRateLimit(int? perSecond)
+{
+    private readonly Lock _lock = new();
+    private readonly long _started = Stopwatch.GetTimestamp();
+    private TimeSpan _next;
+
+    /// <summary>Waits until a batch of keys may proceed.</summary>
+    public Task Wait(int keys, CancellationToken cancel)
+    {
+        if (perSecond is not { } rate || keys == 0) return Task.CompletedTask;
+        lock (_lock)
+        {
+            var now = Stopwatch.GetElapsedTime(_started);
+            var turn = _next > now ? _next : now;
+            _next = turn + TimeSpan.FromSeconds((double)keys / rate);
+            return Task.Delay(turn - now, cancel);
+        }
+    }
+}

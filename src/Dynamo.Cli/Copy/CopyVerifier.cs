@@ -1,0 +1,154 @@
+using System.Text.Json.Nodes;
+using Dynamo.Core;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>Compares a source with a target in both directions, without writing to either.</summary>
+internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOptions options, CopyReport report)
+{
+    private readonly SourceLister _source = new(source), _target = new(target.Reader);
+    private readonly BucketSelection _selection = new(source, options, report);
+    private readonly KeyRateLimit _rate = new(options.Rate);
+    private long _keys;
+
+    /// <summary>Compares everything that the options select, and reports each difference.</summary>
+    /// <exception cref="CommandFailure">The source or the target has become unreachable.</exception>
+    public async Task Run(CancellationToken cancel)
+    {
+        var types = await _selection.Types(cancel);
+        foreach (var type in types)
+        {
+            if (CompareType(type) is not { } held) continue;
+            List<string> others = options.Buckets.Count > 0 ? []
+                : [.. await _target.Buckets(type.Name, cancel), .. held.ConfiguredBuckets?.AsEnumerable() ?? []];
+            foreach (var bucket in await _selection.Buckets(type, _source, others, cancel))
+                await CompareBucket(type, bucket, cancel);
+        }
+
+        // Riak cannot list its types.
+        if (options is { Types.Count: 0, Buckets.Count: 0 } && source is not RiakSource)
+        {
+            foreach (var name in target.Types.Keys.Except(types.Select(static type => type.Name)))
+                report.Fail(name, "the bucket type exists only in the target.");
+        }
+
+        _selection.ReportUnmatched();
+        report.Print($"{CopyReport.Count(_keys, "key")} compared: "
+            + (report.IsSuccess ? "no differences." : $"{CopyReport.Count(report.Failures, "difference")}."));
+    }
+
+    // Returns the target's type if both are active, so that their buckets can be compared.
+    private CopyType? CompareType(CopyType type)
+    {
+        if (target.Types.GetValueOrDefault(type.Name) is not { } held)
+        {
+            report.Fail(type.Name, "the bucket type is missing in the target.");
+            return null;
+        }
+
+        if (held.IsActive != type.IsActive)
+            report.Fail(type.Name, $"the bucket type is active only in the {(type.IsActive ? "source" : "target")}.");
+        if (options.Buckets.Count == 0) CompareProperties(type.Name, type.Properties, held.Properties);
+        return held.IsActive && type.IsActive ? held : null;
+    }
+
+    private void CompareProperties(string subject, JsonObject expected, JsonObject actual)
+    {
+        // Riak has neither of these properties, so any value in the target agrees with it.
+        if (source is not RiakSource)
+            expected = CopiedProperties.WithDefault(CopiedProperties.WithDefault(expected, "ttl"), "replicate");
+        var names = CopiedProperties.Differing(expected, actual).Select(static property => property.Key).ToList();
+        if (!JsonNode.DeepEquals(expected["datatype"], actual["datatype"])) names.Add("datatype");
+        if (names.Count == 0) return;
+        var details = names.Select(name =>
+            $"{name} is {expected[name] ?? "unset"} in the source, "
+            + $"{CopiedProperties.ValueOf(actual, name) ?? "unset"} in the target");
+        report.Fail(subject, $"properties differ: {string.Join("; ", details)}.");
+    }
+
+    private async Task CompareBucket(CopyType type, CopyBucket bucket, CancellationToken cancel)
+    {
+        var before = report.Failures;
+        using KeySpool inSource = new(), inTarget = new();
+        string[] errors =
+        [
+            await _source.Keys(bucket, inSource, cancel), await _target.Keys(bucket, inTarget, cancel),
+            source.Gap(bucket.Type, bucket.Name),
+        ];
+        foreach (var error in errors.Where(static error => error.Length > 0)) report.Fail(bucket.ToString(), error);
+        if (options.Buckets.Count == 0 || !inSource.IsEmpty || await _source.IsConfigured(type, bucket.Name, cancel))
+            _selection.Found(bucket);
+        else if (inTarget.IsEmpty) return;
+
+        var (expected, actual) = (new JsonObject(), new JsonObject());
+        try
+        {
+            expected = await source.Properties(bucket.Type, bucket.Name, cancel);
+            actual = await target.Reader.Properties(bucket.Type, bucket.Name, cancel);
+            CompareProperties(bucket.ToString(), expected, actual);
+        }
+        catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
+        {
+            report.Fail(bucket.ToString(), $"properties cannot be read: {failure.Message}");
+        }
+
+        var compared = new ComparedBucket(bucket, IsLastWriteWins(expected), IsLastWriteWins(actual));
+        var keys = 0L;
+        await SourceLister.ForEachBatch(inSource, (names, token) => Compare(names, true, token), cancel);
+        await SourceLister.ForEachBatch(
+            inTarget, (names, token) => Compare(names.FindAll(name => !inSource.Contains(name)), false, token), cancel);
+        _keys += keys;
+        report.Verified(new VerifiedBucket(bucket.Type, bucket.Name, keys, report.Failures - before));
+
+        async Task Compare(List<byte[]> names, bool isListed, CancellationToken token)
+        {
+            Interlocked.Add(ref keys, names.Count);
+            await _rate.Wait(names.Count, token);
+            await CompareKeys(compared, names, isListed, token);
+        }
+    }
+
+    private async Task CompareKeys(ComparedBucket compared, List<byte[]> names, bool isListed, CancellationToken cancel)
+    {
+        var bucket = compared.Bucket;
+        var (ofSource, ofTarget) = (new List<Key>(), new List<Key>());
+        foreach (var name in names)
+        {
+            if (source.PartsOf(bucket, name, ofSource) is { Length: > 0 } error) report.Fail(bucket.Show(name), error);
+            else bucket.PartsOf(name, ofTarget);
+        }
+
+        var expected = await Read(source, ofSource, cancel);
+        var actual = await Read(target.Reader, ofTarget, cancel);
+        var now = CopyClock.Now;
+        foreach (var (key, held) in actual)
+        {
+            var found = expected.GetValueOrDefault(key, ReadResponse.Absent);
+            var difference = found.IsError ? $"cannot be read in the source. {found.Error}"
+                : held.IsError ? $"cannot be read in the target. {held.Error}"
+                : found.Status == ReadStatus.Missing && isListed ? "listed in the source, but not found there."
+                : RecordComparison.Difference(
+                    key,
+                    RecordComparison.Visible(found.Record, compared.SourceIsLastWriteWins, now),
+                    RecordComparison.Visible(held.Record, compared.TargetIsLastWriteWins, now));
+            if (difference is not null) report.Fail(bucket.Show(key.UserName.ToArray()), difference);
+        }
+    }
+
+    private static async Task<Dictionary<Key, ReadResponse>> Read(
+        ICopySource from, List<Key> keys, CancellationToken cancel) =>
+        keys.Zip(await from.ReadWithRetries(keys.ConvertAll(ReadRequest.Of), stamp: 1, cancel)).ToDictionary();
+
+    private static bool IsLastWriteWins(JsonObject properties) =>
+        properties["last_write_wins"]?.ToString() == "true" || properties["allow_mult"]?.ToString() == "false";
+
+    private sealed record ComparedBucket(CopyBucket Bucket, bool SourceIsLastWriteWins, bool TargetIsLastWriteWins);
+}
+
+/// <summary>The result of verifying a bucket, as <c>--json</c> prints it.</summary>
+/// <param name="Type">The bucket type.</param>
+/// <param name="Bucket">The bucket.</param>
+/// <param name="Keys">The number of keys that either side lists.</param>
+/// <param name="Different">The number of differences, including keys that could not be read.</param>
+internal sealed record VerifiedBucket(string Type, string Bucket, long Keys, long Different);

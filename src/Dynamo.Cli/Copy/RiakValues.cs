@@ -1,0 +1,96 @@
+using System.Net;
+using System.Text;
+using Dynamo.Core;
+using Dynamo.Http;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+using Microsoft.Net.Http.Headers;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>Converts Riak's HTTP representation of an object to values.</summary>
+/// <remarks>
+/// Riak returns user metadata under the name that it was stored with. Only HTTP clients add the prefix
+/// <c>X-Riak-Meta-</c>, so every header that belongs neither to Riak nor to HTTP is metadata.
+/// </remarks>
+/// <param name="ambient">The names of headers that unrelated responses have too, such as those a proxy adds.</param>
+internal sealed class RiakValues(IEnumerable<string> ambient)
+{
+    private const string MetaPrefix = "X-Riak-Meta-", IndexPrefix = "x-riak-index-";
+
+    private static readonly string[] OfValue =
+        ["Content-Type", "Content-Encoding", "Link", "ETag", "Last-Modified", "X-Riak-Deleted"];
+
+    private readonly HashSet<string> _ofResponse = new(
+        [
+            "Server", "Date", "Vary", "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Via",
+            "X-Riak-Vclock", .. ambient,
+        ],
+        StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Splits a 200 or 300 response into its siblings, leaving out tombstones.</summary>
+    /// <exception cref="InvalidDataException">The multipart body is malformed.</exception>
+    public static List<RiakResponse> SiblingsOf(RiakResponse response)
+    {
+        if (response.Status == HttpStatusCode.OK) return response.IsTombstone ? [] : [response];
+        if (!MediaTypeHeaderValue.TryParse(response.Header("Content-Type"), out var type)
+            || HeaderUtilities.RemoveQuotes(type.Boundary) is not { Length: > 0 } boundary)
+            throw new InvalidDataException("The siblings are not a multipart body.");
+
+        // MultipartReader decodes headers as UTF-8 and trims them, but metadata and index terms are arbitrary bytes.
+        var parts = ("\r\n" + Encoding.Latin1.GetString(response.Body)).Split($"\r\n--{boundary}");
+        if (parts.Length < 3 || !parts[^1].StartsWith("--", StringComparison.Ordinal))
+            throw new InvalidDataException("The multipart body is truncated.");
+        return [.. parts[1..^1].Select(Parse).Where(static sibling => !sibling.IsTombstone)];
+
+        RiakResponse Parse(string part)
+        {
+            if (part.Split("\r\n\r\n", 2) is not [var head, var body])
+                throw new InvalidDataException("A sibling has no body.");
+            var headers = head.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(static line =>
+                line.Split(": ", 2) is [var name, var value] ? (name, value)
+                    : throw new InvalidDataException("A sibling's metadata contains a line break."));
+            return response with { Headers = [.. headers], Body = Encoding.Latin1.GetBytes(body) };
+        }
+    }
+
+    /// <summary>Converts one result of <see cref="SiblingsOf"/>. Returns "" or why Dynamo cannot store it.</summary>
+    public string Convert(RiakResponse sibling, out Value value)
+    {
+        // A part of a multipart body has only the value's headers, and one line per index term.
+        var isPart = sibling.Status == HttpStatusCode.MultipleChoices;
+        var headers = new HeaderDictionary();
+        var bare = sibling.Headers.Select(static header => header.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        bare.ExceptWith(OfValue);
+        if (!isPart) bare.ExceptWith(_ofResponse);
+        foreach (var (name, text) in sibling.Headers)
+        {
+            if (OfValue.Contains(name, StringComparer.OrdinalIgnoreCase) && !(isPart && headers.ContainsKey(name)))
+                Add(name, text);
+            else if (HasPrefix(name, IndexPrefix) && isPart)
+                Add($"X-Dynamo-Index-{name[IndexPrefix.Length..]}",
+                    IndexText.WriteExact([Encoding.Latin1.GetBytes(text)]));
+            else if (HasPrefix(name, IndexPrefix))
+                Add(name, text);
+            else if (HasPrefix(name, MetaPrefix) && !bare.Contains(name[MetaPrefix.Length..]))
+                Add(HeaderText.Read(name), text);
+            else if (isPart || bare.Contains(name))
+                Add(MetaPrefix + HeaderText.Read(name), text);
+        }
+
+        var error = ValueHeaders.Read(headers, out var head);
+        value = new Value
+        {
+            ContentType = head.ContentType,
+            ContentEncoding = head.ContentEncoding,
+            Metadata = head.Metadata,
+            Body = sibling.Body,
+        };
+        return error;
+
+        void Add(string name, string text) => headers[name] = StringValues.Concat(headers[name], text);
+    }
+
+    private static bool HasPrefix(string name, string prefix) =>
+        name.Length > prefix.Length && name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
+}

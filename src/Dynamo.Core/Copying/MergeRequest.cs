@@ -1,0 +1,52 @@
+namespace Dynamo.Core;
+
+/// <summary>A request to merge versions that were written elsewhere, keeping their dots.</summary>
+/// <remarks>
+/// The owners merge them like a record from another replica. Writes by clients survive unless these versions replace
+/// them, and repeating the request changes nothing. It is coordinated by the receiving node and never serialized.
+/// </remarks>
+/// <param name="Key">The key; that of a data type without a path.</param>
+/// <param name="Record">The versions; of a data type, its rows.</param>
+internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
+{
+    /// <summary>Validates the request. Returns the rejection, or null if it is valid.</summary>
+    internal static Outcome? Refuse(MergeRequest merge, ClusterView view, NodeSettings settings)
+    {
+        var (key, record) = (merge.Key, merge.Record);
+        if (record.IsEmpty || key.IsData != record.Rows is not null || (key.IsData && key.Path.Length > 0))
+            return new BadRequest("These versions are not those of such a key.");
+        if (record.BodyBytes > settings.MaxRecordBytes)
+            return new TooLarge($"All versions together have {record.BodyBytes} bytes; at most {settings.MaxRecordBytes} are allowed.");
+        var bucket = view.PropertiesOf(key.Bucket);
+        return record.Rows is { } rows ? Refuse(key, rows, bucket, view) : Refuse(record, bucket, view, settings);
+    }
+
+    private static Outcome? Refuse(Key key, DataRows rows, BucketProperties bucket, ClusterView view)
+    {
+        if (DataTypes.NotYet(view.Rings) is { } why) return new NotReady(why);
+        if (bucket.IsLastWriteWins) return new BadRequest(DataTypes.NeedsSiblings);
+        foreach (var (path, _) in rows.Items)
+        {
+            if (bucket.DataType is { } kind && path[0] != (byte)kind) return new BadRequest(DataTypes.Mismatch((DataKind)path[0], kind));
+            if (key.Name.Length + path.Length > Key.MaxNameBytes)
+                return new BadRequest($"The key and the names down to a field have more than {Key.MaxNameBytes} bytes together.");
+        }
+
+        return null;
+    }
+
+    private static Outcome? Refuse(Record record, BucketProperties bucket, ClusterView view, NodeSettings settings)
+    {
+        foreach (var sibling in record.Siblings)
+        {
+            if (sibling.ExpiresAt != 0 && Expiry.NotYet(view.Rings) is { } why) return new NotReady(why);
+            if (sibling.Value is not { } value) continue;
+            if (value.Body.Length > settings.MaxValueBytes)
+                return new TooLarge($"The value has {value.Body.Length} bytes; at most {settings.MaxValueBytes} are allowed.");
+            if (value.Check() is { Length: > 0 } wrong) return new BadRequest(wrong);
+            if (bucket.IsLastWriteWins && CounterEntry.TryRead(value, out _)) return new BadRequest(IncrementRequest.NeedsSiblings);
+        }
+
+        return null;
+    }
+}
