@@ -105,6 +105,8 @@ internal sealed class CopyCommand
         {
             if (result.GetValue(_rate) < 1) result.AddError("--rate must be 1 or more.");
             if (result.GetValue(_parallel) is < 1 or > 1000) result.AddError("--parallel must be 1 to 1000.");
+            if (result.GetResult(_notes)?.Tokens is [var notes] && Files.Tidy(notes.Value).Length == 0)
+                result.AddError("--notes must name a file.");
             if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
                 result.AddError("--verify cannot be combined with --deletes or --dry-run.");
         });
@@ -148,7 +150,8 @@ internal sealed class CopyCommand
         CancellationToken cancel)
     {
         if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
-        var path = options.IsDryRun || options.IsOwnBackup ? ":memory:" : Files.Tidy(parse.GetValue(_notes)!);
+        var path = options.IsDryRun || options.IsOwnBackup
+            ? CopyNotes.Temporary : Files.Tidy(parse.GetValue(_notes)!);
         using var notes = OpenNotes(path);
         try
         {

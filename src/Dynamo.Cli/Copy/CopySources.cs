@@ -22,7 +22,8 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
 
         // A malformed URL may contain a password, so it is not repeated.
         if (!Directory.Exists(from)
-            && (from.Contains("://", StringComparison.Ordinal) || from.Split('@') is [var login, _, ..] && login.Contains(':')))
+            && (from.Contains("://", StringComparison.Ordinal)
+                || from.Split('@') is [var login, _, ..] && login.Contains(':')))
             throw new CommandFailure(
                 ExitCode.Usage, "--from is neither a directory nor an HTTP URL such as http://riak:8098.");
         return BackupSource.Open(Path.GetFullPath(from), allowStale);

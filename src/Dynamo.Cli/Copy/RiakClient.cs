@@ -8,7 +8,7 @@ namespace Dynamo.Cli.Copy;
 /// <summary>Reads objects from Riak, and tells a failure of one request from a failure of the node.</summary>
 internal sealed class RiakClient : IDisposable
 {
-    private const int Attempts = 3, MaxHeaderKibibytes = 4096;
+    private const int Attempts = 3;
 
     // Longer than Riak's own timeout of a minute, and shorter than an attempt of the caller's retry policy.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(70);
@@ -28,7 +28,9 @@ internal sealed class RiakClient : IDisposable
             UseCookies = false,
             AllowAutoRedirect = false,
             SslOptions = access.Tls(),
-            MaxResponseHeadersLength = MaxHeaderKibibytes,
+#pragma warning disable CA2262 // 4 MiB is intended: Riak returns all metadata, links and index terms as headers.
+            MaxResponseHeadersLength = 4096,
+#pragma warning restore CA2262
             ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
         };
         _http = new HttpClient(handler) { Timeout = Timeout, MaxResponseContentBufferSize = RecordCodec.MaxBodyBytes };

@@ -12,6 +12,9 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class CopyNotes : IDisposable
 {
+    /// <summary>The path for notes that are discarded on disposal: SQLite's name for a temporary database.</summary>
+    public const string Temporary = "";
+
     private const string Tables = """
         CREATE TABLE IF NOT EXISTS brought (b BLOB NOT NULL, n BLOB NOT NULL, run INTEGER NOT NULL, tag TEXT NOT NULL,
             versions BLOB NOT NULL, PRIMARY KEY (b, n)) WITHOUT ROWID;
@@ -30,8 +33,8 @@ internal sealed class CopyNotes : IDisposable
         _path = path;
         try
         {
-            _file = new Connection(
-                path, new SqliteOptions { Folder = Path.GetDirectoryName(Path.GetFullPath(path))! }, readOnly: false);
+            var folder = path == Temporary ? Path.GetTempPath() : Path.GetDirectoryName(Path.GetFullPath(path))!;
+            _file = new Connection(path, new SqliteOptions { Folder = folder }, readOnly: false);
             _file.Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; {Tables}");
             _find = _file.Prepare("SELECT tag, versions FROM brought WHERE b = ?1 AND n = ?2");
             _keep = _file.Prepare("INSERT OR REPLACE INTO brought VALUES (?1, ?2, ?3, ?4, ?5)");
