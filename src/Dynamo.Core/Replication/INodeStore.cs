@@ -145,7 +145,7 @@ public interface INodeStore
 /// <param name="record">Its record, as <see cref="RecordCodec.ToBytes"/> writes it; empty when it is damaged.</param>
 public delegate void TakeRow(ReadOnlySpan<byte> name, ReadOnlySpan<byte> record);
 
-/// <summary>Whether a store's memory of what waits to be durable is a buffer that counts by itself [section 4.9].</summary>
+/// <summary>Whether a store's memory of what waits to be durable is a buffer that counts by itself [section 6.1].</summary>
 public enum StoreBuffer
 {
     /// <summary>It is none: what is not durable is neither acknowledged nor shown.</summary>

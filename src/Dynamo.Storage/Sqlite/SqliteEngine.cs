@@ -9,8 +9,8 @@ namespace Dynamo.Storage;
 /// own and see queued changes in the overlay; records that were written or read lately are kept in memory (<see cref="RowCache"/>), where damage of
 /// their rows is not seen. Every row has a checksum. See <see cref="Schema"/> for the file. With
 /// <see cref="SqliteOptions.Buffer"/> it is the engine <c>buffered</c>: the overlay, which it has anyway, is the object buffer, and
-/// the writer thread empties it as fast as the disk takes it. Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.9 (local
-/// persistence component) and 6.2 (object buffer). Differs: SQLite instead of Berkeley DB or MySQL, and nothing is kept
+/// the writer thread empties it as fast as the disk takes it. Source: DeCandia et al., Dynamo (SOSP 2007), sections 5 (local
+/// persistence component) and 6.1 (object buffer). Differs: SQLite instead of Berkeley DB or MySQL, and nothing is kept
 /// waiting for a period to end.
 /// </remarks>
 public sealed partial class SqliteEngine : IStorageEngine
