@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
@@ -12,6 +13,9 @@ internal sealed class BackupStores : INodeStore, IDisposable
     private readonly List<ReaderPool> _stores;
     private readonly List<NodeId> _hinted;
     private readonly int _partitionCount;
+
+    // Listed keys that are stored in another partition than they hash to, which means that their names are corrupt.
+    private readonly ConcurrentDictionary<Key, bool> _misplaced = [];
 
     private BackupStores(
         List<ReaderPool> stores, List<BackupManifest> manifests, IEnumerable<string> members, bool allowStale)
@@ -91,7 +95,8 @@ internal sealed class BackupStores : INodeStore, IDisposable
                 .Aggregate(Own(store, partition, key, corrupt), static (all, one) => all.Merge(one))));
         }
 
-        isDamaged = corrupt.Exists(path => key.IsData ? found.Rows?.Find(path) is null : found.IsEmpty);
+        isDamaged = (found.IsEmpty && _misplaced.ContainsKey(key))
+            || corrupt.Exists(path => key.IsData ? found.Rows?.Find(path) is null : found.IsEmpty);
         return found;
     }
 
@@ -116,7 +121,11 @@ internal sealed class BackupStores : INodeStore, IDisposable
         // Buckets are listed from all backups, so that one with only stale data is still reported.
         var pages = (bucket is null ? _stores : Used(partition, bucket))
             .Select(backup => backup.Read(store => store.Keys(partition, range).Take(limit).ToList())).ToList();
-        // Behind the last of a full page its store may have more.
+        foreach (var (key, _) in pages.SelectMany(static page => page))
+            if (PartitionId.Of(key.Position, _partitionCount) != partition)
+                _misplaced[key.IsData ? key.Row([]) : key] = true;
+
+        // A store that returned a full page may have more keys after its last one.
         var end = pages.Where(page => page.Count == limit).Select(static page => page[^1].Key).Min();
         return [.. pages.SelectMany(static page => page).Where(row => end is null || row.Key.CompareTo(end) <= 0)
             .GroupBy(static row => row.Key).OrderBy(static rows => rows.Key)

@@ -1,5 +1,7 @@
 using Dynamo.Core;
 using Dynamo.Embedded;
+using Dynamo.Storage;
+using SQLitePCL;
 
 namespace Dynamo.Cli.Tests.Copy;
 
@@ -174,6 +176,29 @@ public sealed class CopyFromBackupTests : CopyFixture
         Exits(2, await Copy(older, target));
         Exits(0, await Copy(older, target, "--notes", PathOf("other")));
         Assert.Equal("new", await Read(target, "b", "k"));
+    }
+
+    [Fact]
+    public async Task Records_that_were_corrupt_when_they_were_backed_up_are_reported()
+    {
+        var (source, target) = (await Start("old", onDisk: true), await Start("new"));
+        foreach (var key in (string[])["good", "value", "name"]) await Write(source, "b", key, "v");
+        var backup = Path.Combine(await Backup(source), "node1");
+        var (manifest, store) = (BackupManifest.Verify(backup), Path.Combine(backup, "store.db"));
+        Assert.Equal(raw.SQLITE_OK, raw.sqlite3_open(store, out var database));
+        using (database)
+        {
+            Assert.Equal(raw.SQLITE_OK, raw.sqlite3_exec(database, """
+                UPDATE record SET sum = ~sum WHERE n = CAST('value' AS BLOB);
+                UPDATE record SET n = CAST('nama' AS BLOB) WHERE n = CAST('name' AS BLOB);
+                """));
+        }
+
+        (manifest with { Files = [BackupManifest.Describe(store)] }).Save(backup);
+        var run = Exits(1, await Copy(backup, target));
+        Assert.Contains("b/value: not taken.", run.Error);
+        Assert.Contains("b/nama: not taken.", run.Error);
+        Assert.Equal("v", await Read(target, "b", "good"));
     }
 
     private static async Task WhenReaped(EmbeddedCluster cluster)
