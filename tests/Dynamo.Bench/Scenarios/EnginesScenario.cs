@@ -9,7 +9,7 @@ using Record = Dynamo.Core.Record;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Compares the storage engines: cluster throughput, and the recovery time of one node.</summary>
+/// <summary>Compares the sqlite and akka-persistence engines: cluster throughput and recovery time.</summary>
 internal static class EnginesScenario
 {
     /// <summary>The engine that keeps its data in an Akka.Persistence journal.</summary>
@@ -24,7 +24,7 @@ internal static class EnginesScenario
     public static async IAsyncEnumerable<Sample> Throughput(
         Place place, [EnumeratorCancellation] CancellationToken cancel)
     {
-        foreach (var engine in (string[])["sqlite", "buffered", "memory", Persistence])
+        foreach (var engine in (string[])["sqlite", Persistence])
         {
             await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
             yield return await Load.Measure(

@@ -34,7 +34,7 @@ internal sealed record Scenario(
             IsPossible = static () => RedisScenario.IsInstalled ? "" : "redis-server is not on the path.",
         },
         new("disk", false, "the disk alone: pages written and flushed as often as 500 requests a second ask for it", DiskScenario.Round),
-        new("engines-throughput", false, "three nodes on each storage engine, over Dynamo.Client", EnginesScenario.Throughput),
+        new("engines-throughput", false, "three nodes on sqlite, then on akka-persistence, over Dynamo.Client", EnginesScenario.Throughput),
         new("engines-recovery", false, "restart of a killed node with 1,000,000 keys, and conversion between engines", EnginesScenario.Recovery),
         new("latency", false, "five nodes on SQLite, 500 requests a second", RateScenarios.Calm),
         new("kill", false, "the same, with a node killed half way", RateScenarios.Kill),
