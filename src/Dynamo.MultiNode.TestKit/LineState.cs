@@ -2,8 +2,8 @@ using Akka.Remote.Transport;
 
 namespace Dynamo.MultiNode.TestKit;
 
-/// <summary>How the line from one node to another is; one way only.</summary>
-/// <param name="BytesPerSecond">What passes; 0 for nothing, null for everything.</param>
+/// <summary>The state of one direction of the connection between two nodes.</summary>
+/// <param name="BytesPerSecond">The bandwidth; 0 if the connection is cut, null if it is unlimited.</param>
 internal readonly record struct LineState(int? BytesPerSecond)
 {
     public static LineState Open => default;
@@ -17,8 +17,8 @@ internal readonly record struct LineState(int? BytesPerSecond)
         var rate => new SlowLine(rate.Value),
     };
 
-    // Lets no message through at once, and the one whose turn it is after the time that its bytes take: so they arrive one after
-    // the other, as from a wire. For what is received only. Akka's own token bucket lets bursts through.
+    // Delays each inbound message by its transmission time, so that messages arrive one at a time as on a real network.
+    // Akka's own token bucket would let bursts through.
     private sealed class SlowLine(int bytesPerSecond) : ThrottleMode
     {
         public override (ThrottleMode, bool) TryConsumeTokens(long nanoTimeOfSend, int tokens) => (this, false);

@@ -10,19 +10,17 @@ using Xunit.Sdk;
 
 namespace Dynamo.MultiNode.TestKit;
 
-/// <summary>
-/// A spec about a cluster that falls apart and comes together again; each node is a process of its own.
-/// </summary>
+/// <summary>The base class of multi-node specs that partition and heal a cluster, with one process per node.</summary>
 /// <remarks>
-/// Every process runs the same method with <c>[MultiNodeFact]</c>: <see cref="Start"/>, then phases that end with
-/// <see cref="Barrier"/>. <c>RunOn</c> does something on some nodes only. What changes the world (<see cref="Split"/>,
-/// <see cref="Heal"/>, <see cref="Restart"/> and so on) is called by all processes, outside <c>RunOn</c>, and returns on all of
-/// them when it is done. An assertion that fails in any process makes the spec red.
-/// <para>The node lives in <see cref="DynamoSystem.ActorSystem"/>, with the settings and the store of a node
-/// process; an application's own actors may live there too, and are cut off with it. <c>Sys</c> is the test kit's: it is never
-/// cut.</para>
+/// Every process runs the same <c>[MultiNodeFact]</c> method: <see cref="Start"/>, then phases that end with
+/// <see cref="Barrier"/>. <c>RunOn</c> runs code on some nodes only. All processes must call the fault methods
+/// (<see cref="Split"/>, <see cref="Heal"/>, <see cref="Restart"/> and so on) outside <c>RunOn</c>; they return once
+/// the change is complete. A failed assertion in any process fails the spec.
+/// <para>The node runs in <see cref="DynamoSystem.ActorSystem"/>, with the settings and store of a node process. An
+/// application's actors may run there too, and are partitioned with it. <c>Sys</c> belongs to the test kit and is never
+/// partitioned.</para>
 /// </remarks>
-/// <typeparam name="TConfig">The cluster.</typeparam>
+/// <typeparam name="TConfig">The cluster configuration.</typeparam>
 public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     where TConfig : PartitionConfig, new()
 {
@@ -31,13 +29,13 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     private readonly SpecNode _node;
     private int _barriers;
 
-    /// <summary>A spec; the framework makes one in each process.</summary>
+    /// <summary>Creates the spec. The framework does so once in each process.</summary>
     protected PartitionSpec()
         : this(new TConfig())
     {
     }
 
-    // The framework finds the config, and by it the number of processes, in the parameter.
+    // The framework finds the configuration, and so the number of processes, through this parameter.
     private PartitionSpec(TConfig config)
         : base(config, typeof(TConfig))
     {
@@ -45,21 +43,21 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         _node = new SpecNode(NameOf(Myself), config);
     }
 
-    /// <summary>The cluster.</summary>
+    /// <summary>The cluster configuration.</summary>
     protected TConfig Config { get; }
 
     /// <summary>Every node of the spec.</summary>
     protected ImmutableArray<RoleName> Nodes => Config.Nodes;
 
-    /// <summary>The node of this process; another object after each restart.</summary>
+    /// <summary>This process's node. Each restart creates a new instance.</summary>
     protected DynamoSystem Dynamo => _node.Current;
 
     /// <inheritdoc/>
     protected override int InitialParticipantsValueFactory => Roles.Count;
 
     /// <summary>
-    /// Starts this process's node; returns when all founders reach each other and are members of one Akka cluster. Called by all,
-    /// once, first.
+    /// Starts this process's node, and waits until the initial members reach each other and form one Akka cluster.
+    /// Every process must call it once, first.
     /// </summary>
     protected void Start()
     {
@@ -76,19 +74,17 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         Barrier("started");
     }
 
-    /// <summary>Returns when every process has come here.</summary>
-    /// <param name="name">What is over now; for whoever reads the log.</param>
+    /// <summary>Waits until every process has reached this barrier.</summary>
+    /// <param name="name">The name of the completed phase, for the log.</param>
     protected void Barrier(string name) => EnterBarrier($"{name}-{++_barriers}");
 
-    /// <summary>The node that plays a role.</summary>
+    /// <summary>Returns the id of the node that has a role.</summary>
     protected static NodeId NameOf(RoleName role) => new(role.Name);
 
-    /// <summary>Ends the node, when the spec is over, red or green; whoever overrides it calls it.</summary>
+    /// <summary>Stops the node when the spec ends, whether or not it passed. Overrides must call it.</summary>
     protected override void AfterTermination() => _node.Dispose();
 
-    /// <summary>
-    /// Ends an actor system. Nobody waits for the conductor's: it takes five seconds to close connections that nobody uses.
-    /// </summary>
+    /// <summary>Shuts down an actor system, without waiting the five seconds that the conductor's takes.</summary>
     protected override void Shutdown(ActorSystem system, TimeSpan? duration = null, bool verifySystemShutdown = false)
     {
         if (system == Sys && IsNode(Nodes[0])) _ = system.Terminate();
@@ -104,22 +100,21 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     private static void Wait(Task task) =>
         Assert.True(task.Wait(MaxWait), $"A step of the spec has not ended within {MaxWait.TotalSeconds:0} s.");
 
-    // What a spec waits for and asserts at this process's node. A condition has half a minute to come true.
+    // Waits and assertions on this process's node. Each wait times out after 30 seconds.
 
-    /// <summary>Akka's cluster as this process's node sees it: a hint that requests do not depend on.</summary>
+    /// <summary>This node's view of Akka.Cluster, which is advisory: requests do not depend on it.</summary>
     protected Cluster AkkaCluster => Cluster.Get(Dynamo.ActorSystem);
 
     /// <summary>Waits until an assertion holds.</summary>
     protected void Await(Action assertion) => AwaitAssert(assertion, MaxWait, CheckEvery);
 
-    /// <summary>Waits until this node reaches these nodes and no other, by its own evidence and Akka.Cluster's.</summary>
+    /// <summary>Waits until exactly these nodes are reachable, according to both Dynamo and Akka.Cluster.</summary>
     protected void AwaitReachable(params RoleName[] nodes) => Await(() => Assert.Equal(
         nodes.Select(static n => n.Name).Order(StringComparer.Ordinal),
         Nodes.Where(n => Dynamo.View.IsReachable(NameOf(n))).Select(static n => n.Name).Order(StringComparer.Ordinal)));
 
     /// <summary>
-    /// Akka.Cluster counts every member of the ring as up, though it may not reach them: nobody was downed, this process included,
-    /// and nobody has left.
+    /// Asserts that every ring member is up in Akka.Cluster, reachable or not: none was downed or left.
     /// </summary>
     protected void AssertNobodyGone()
     {
@@ -130,48 +125,46 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         Assert.Equal(Dynamo.Ring.Members.Length, members.Count);
     }
 
-    /// <summary>Waits until <see cref="AssertNobodyGone"/> holds: Akka takes in who was restarted in its own time.</summary>
+    /// <summary>Waits until <see cref="AssertNobodyGone"/> holds, since restarted nodes rejoin with a delay.</summary>
     protected void AwaitNobodyGone() => Await(AssertNobodyGone);
 
-    /// <summary>Whether this node is among the N owners of a key.</summary>
+    /// <summary>Returns whether this node is among the N owners of a key.</summary>
     protected bool Owns(Key key) =>
         Dynamo.Ring.PreferenceList(Dynamo.Ring.PartitionOf(key), Config.NVal).Contains(Dynamo.Self);
 
-    /// <summary>
-    /// The versions of a key in this node's own store, tombstones included. Looking repairs nothing, as a get would.
-    /// </summary>
+    /// <summary>Returns a key's versions in the local store, including tombstones, without read repair.</summary>
     protected ImmutableArray<Sibling> OwnSiblings(Key key) =>
         Dynamo.Store.Read(Dynamo.Ring.PartitionOf(key), key) is { Stored: { } stored } ? stored.Record.Siblings : [];
 
     /// <summary>
-    /// Waits until this node's own store holds what it should of a key: exactly these texts if it is an owner, else nothing.
+    /// Waits until the local store holds exactly these values if it owns the key, and otherwise none.
     /// </summary>
     protected void AwaitInOwnStore(Key key, params string[] texts) => Await(() => Assert.Equal(
         Owns(key) ? texts.Order(StringComparer.Ordinal) : [], Texts(OwnSiblings(key))));
 
-    /// <summary>How many hints this node keeps for another.</summary>
+    /// <summary>Returns the number of hints that this node holds for another.</summary>
     protected long HintsFor(RoleName owner) => Dynamo.Store.HintCount(NameOf(owner));
 
-    /// <summary>Waits until this node keeps no hint for anybody.</summary>
+    /// <summary>Waits until this node holds no hints.</summary>
     protected void AwaitNoHints() => Await(() => Assert.Empty(Dynamo.Store.HintOwners()));
 
-    // Changes of the membership, as an administrator makes them at this process's node.
+    // Membership changes, made at this process's node.
 
-    /// <summary>Who asks for a change, for the changes that have no method here.</summary>
+    /// <summary>The origin to use when constructing other membership changes.</summary>
     protected ChangeOrigin Origin => new(Dynamo.Self, GetType().Name, default);
 
     /// <summary>The membership as this node knows it.</summary>
     protected MembershipNow Membership =>
         Wait(Dynamo.Membership()) ?? throw new InvalidOperationException($"{Dynamo.Self} has stopped.");
 
-    /// <summary>A node that is no member yet joins.</summary>
-    /// <param name="node">One of the nodes beside the founders; it has been started with them.</param>
+    /// <summary>Returns a change that joins a node to the cluster.</summary>
+    /// <param name="node">One of the joiners, which start together with the initial members.</param>
     /// <param name="weight">Its weight, 1..1024.</param>
     protected MembershipChange Joins(RoleName node, int weight = 1) =>
         new MembershipChange.Join(new RingMember(NameOf(node), weight), Origin);
 
-    /// <summary>Stages changes, plans and commits them at this node, which must succeed; run it on one node.</summary>
-    /// <returns>The plan that is carried out from now on.</returns>
+    /// <summary>Stages, plans and commits changes at this node, and asserts success. Run it on one node.</summary>
+    /// <returns>The committed plan.</returns>
     protected MembershipPlan Commit(params MembershipChange[] changes)
     {
         foreach (var change in changes) Assert.Equal("", Wait(Dynamo.Stage(change, force: false)));
@@ -182,7 +175,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     }
 
     /// <summary>
-    /// Waits until this node works by one ring with exactly these members, and nobody who has left is still handing over.
+    /// Waits until this node has settled on a ring of exactly these members, with no handoff pending.
     /// </summary>
     protected void AwaitRing(params RoleName[] members) => Await(() =>
     {
@@ -194,15 +187,13 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
 
     // Requests at this process's node.
 
-    /// <summary>Carries out a request, however it ends.</summary>
+    /// <summary>Executes a request and returns its outcome, which may be an error.</summary>
     protected Outcome Execute(ClientRequest request) => Wait(Dynamo.Execute(request));
 
-    /// <summary>Reads a key, however it ends.</summary>
+    /// <summary>Reads a key and returns the outcome, which may be an error.</summary>
     protected Outcome Get(Key key, GetOptions? options = null) => Execute(new GetRequest(key, options ?? GetOptions.None));
 
-    /// <summary>
-    /// The token that a put of this key must give to replace what is there; empty when nothing is known of the key.
-    /// </summary>
+    /// <summary>Returns the context with which a put replaces a key's versions; empty for an unknown key.</summary>
     protected ReadOnlyMemory<byte> ContextOf(Key key, GetOptions? options = null) => Get(key, options) switch
     {
         Found found => found.Context,
@@ -210,7 +201,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         var failure => throw Failed(key, "got", failure),
     };
 
-    /// <summary>Writes a text, which must succeed.</summary>
+    /// <summary>Writes a string and asserts success.</summary>
     /// <param name="key">The key.</param>
     /// <param name="text">The value; it is stored in UTF-8.</param>
     /// <param name="context">See <see cref="ContextOf"/>; empty for a blind write.</param>
@@ -219,24 +210,24 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         Succeed(new PutRequest(
             key, context, new Value { Body = Encoding.UTF8.GetBytes(text) }, options ?? PutOptions.None), key);
 
-    /// <summary>Deletes a key as the node reads it now, which must succeed.</summary>
+    /// <summary>Deletes the versions of a key that the node currently reads, and asserts success.</summary>
     protected void Delete(Key key, PutOptions? options = null) =>
         Succeed(new DeleteRequest(key, default, options ?? PutOptions.None, GetOptions.None), key);
 
-    /// <summary>Adds to a counter, which must succeed.</summary>
+    /// <summary>Increments a counter and asserts success.</summary>
     protected void Increment(Key key, long delta, PutOptions? options = null) =>
         Succeed(new IncrementRequest(key, delta, options ?? PutOptions.None), key);
 
-    /// <summary>Options of a write that asks for so many replicas.</summary>
+    /// <summary>Returns write options with this W.</summary>
     protected static PutOptions W(int replicas) => new() { W = QuorumSize.Of(replicas) };
 
-    /// <summary>Options of a read that asks for so many replicas.</summary>
+    /// <summary>Returns read options with this R.</summary>
     protected static GetOptions R(int replicas) => new() { R = QuorumSize.Of(replicas) };
 
-    /// <summary>The live values of an outcome as texts, sorted; none when it found nothing or failed.</summary>
+    /// <summary>Returns an outcome's live values as sorted strings; none if it found nothing or failed.</summary>
     protected static IEnumerable<string> Texts(Outcome outcome) => outcome is Found found ? Texts(found.Siblings) : [];
 
-    /// <summary>The live values as texts, sorted.</summary>
+    /// <summary>Returns the live values as sorted strings.</summary>
     protected static IEnumerable<string> Texts(ImmutableArray<Sibling> siblings) => siblings
         .Where(static s => !s.IsTombstone)
         .Select(static s => Encoding.UTF8.GetString(s.Value!.Body.Span))
@@ -250,25 +241,24 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     private XunitException Failed(Key key, string verb, Outcome outcome) =>
         new XunitException($"{Dynamo.Self} {verb} {key}: {outcome.Sentence}");
 
-    // What happens to the nodes and to the lines between them. All of it is called by all processes.
+    // Fault injection. All processes must call these methods.
 
-    /// <summary>Cuts every line between the two sides, both ways; within a side all goes on.</summary>
+    /// <summary>Partitions the network between two groups of nodes, in both directions.</summary>
     protected void Split(RoleName[] left, RoleName[] right) => BothWays(left, right, LineState.Cut, "split");
 
     /// <summary>Cuts one way: nothing that <paramref name="from"/> sends arrives at <paramref name="to"/>.</summary>
     /// <remarks>
-    /// What is sent the other way arrives over the connections there are. They do not last: a connection on which one side
-    /// hears nothing is given up within some seconds, as TCP does it too, and no new one can be made before the line is good
-    /// again.
+    /// Existing connections still deliver in the other direction, but time out within seconds, as TCP connections do.
+    /// New ones cannot be established until the network heals.
     /// </remarks>
     protected void Lose(RoleName[] from, RoleName[] to) => OneWay(from, to, LineState.Cut, "lost");
 
-    /// <summary>Makes every line between the two sides slow, both ways.</summary>
+    /// <summary>Limits the bandwidth between two groups of nodes, in both directions.</summary>
     /// <param name="left">One side.</param>
     /// <param name="right">The other.</param>
     /// <param name="bytesPerSecond">
-    /// What passes each line, 1 or more; the rest waits its turn. A node at rest sends each other some kilobytes a second.
-    /// Less than that is a line on which ever more waits.
+    /// The bandwidth of each connection, at least 1; excess traffic is queued. An idle node sends each peer a few
+    /// kilobytes per second, so below that the queue grows without bound.
     /// </param>
     protected void Slow(RoleName[] left, RoleName[] right, int bytesPerSecond)
     {
@@ -276,20 +266,18 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         BothWays(left, right, new LineState(bytesPerSecond), "slow");
     }
 
-    /// <summary>Makes the lines between the two sides good again, whatever was wrong with them.</summary>
+    /// <summary>Removes all cuts and bandwidth limits between two groups of nodes.</summary>
     protected void Heal(RoleName[] left, RoleName[] right) => BothWays(left, right, LineState.Open, "healed");
 
-    /// <summary>
-    /// Ends nodes as the death of their process does, without a word to the others. What is on their disks stays.
-    /// </summary>
+    /// <summary>Stops nodes abruptly, as in a crash. Their data is kept.</summary>
     protected void Stop(params RoleName[] nodes)
     {
         RunOn(() => Wait(_node.Stop()), nodes);
         Barrier("stopped");
     }
 
-    /// <summary>Starts stopped nodes again, under their names, at their addresses and over what is on their disks.</summary>
-    /// <remarks>They serve when it returns; whether they reach anybody is for the spec to wait for.</remarks>
+    /// <summary>Restarts stopped nodes with the same names, addresses and data.</summary>
+    /// <remarks>They accept requests when this returns, but may not reach their peers yet.</remarks>
     protected void StartAgain(params RoleName[] nodes)
     {
         RunOn(() => Wait(_node.StartAgain()), nodes);
@@ -303,16 +291,16 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         StartAgain(nodes);
     }
 
-    /// <summary>Ends a node's process for good. Its method does not return there; barriers go on without it.</summary>
+    /// <summary>Kills a node's process permanently. The call never returns there, and later barriers skip it.</summary>
     /// <param name="node">Any but node1, which conducts the spec.</param>
     protected void Kill(RoleName node)
     {
         Assert.True(node != Nodes[0], $"{node.Name} conducts the spec and cannot be killed; stop it instead.");
-        // What it has begun it ends: only then does it die.
+        // Let the node finish its current work before it is killed.
         Barrier("before-kill");
         if (IsNode(node))
         {
-            // Whoever kills may have failed before: then this process must not wait for its end for ever.
+            // Bound the wait, in case the conductor has already failed.
             Thread.Sleep(MaxWait);
             Assert.Fail($"{node.Name} was to be killed and is still there after {MaxWait.TotalSeconds:0} s.");
         }

@@ -9,21 +9,18 @@ using Dynamo.Storage;
 
 namespace Dynamo.MultiNode.TestKit;
 
-/// <summary>
-/// The node of one process of a spec: its folder, its port, the actor systems that live over them one after the other, and
-/// the lines by which the others reach it.
-/// </summary>
+/// <summary>The node in one process of a spec: its directory, port, actor system and inbound connections.</summary>
 /// <remarks>
-/// It has an actor system of its own beside that of Akka's test kit: so it can end and come back, on any node and at its old
-/// address, while barriers go on, and a cut never touches them. Thread-safe.
-/// <para>A line is cut or slowed where it ends, so each ordered pair of nodes has a rule of its own. The throttler has one
-/// rule per address and direction, and one that cuts sending alone leaves new connections from there half open.</para>
+/// Its actor system is separate from the test kit's, so any node can restart at its old address, and barriers are
+/// unaffected by restarts and partitions. Thread-safe.
+/// <para>Connections are cut or slowed at the receiver, so each ordered pair of nodes has its own rule. The throttler
+/// has one rule per address and direction, and cutting only the sender leaves new connections half open.</para>
 /// </remarks>
 internal sealed class SpecNode : IDisposable
 {
     private const string Host = "127.0.0.1";
 
-    // It ends as a killed process does, at once and without a word to the others.
+    // Makes the actor system stop like a killed process: immediately, and without notifying its peers.
     private static readonly Config Insisted = ConfigurationFactory.ParseString("""
         akka.coordinated-shutdown.run-by-actor-system-terminate = off
         akka.remote.dot-netty.tcp.applied-adapters = [trttl, gremlin]
@@ -45,50 +42,47 @@ internal sealed class SpecNode : IDisposable
         Self = self;
         _config = config;
         _founding = config.Found();
-        // A process that is killed disposes nothing.
+        // A killed node's process does not call Dispose.
         AppDomain.CurrentDomain.ProcessExit += (_, _) => DeleteFolder();
     }
 
     public NodeId Self { get; }
 
-    /// <summary>The node as it runs now, or as it last ran.</summary>
+    /// <summary>The running node, or its last instance if it is stopped.</summary>
     public DynamoSystem Current =>
         _current ?? throw new InvalidOperationException($"{Self} has not been started; a spec begins with Start().");
 
     private SqliteOptions Storage => new() { Folder = Path.Combine(_folder, "store"), Sync = SyncMode.Process };
 
-    /// <summary>Takes a port, so that the others can be told where this node is.</summary>
+    /// <summary>Binds a port and returns the endpoint to give to the other nodes.</summary>
     public async Task<NodeEndpoint> Listen()
     {
         await OneByOne(MakeSystem);
         return new NodeEndpoint(Host, _port);
     }
 
-    /// <summary>Starts the node for the first time.</summary>
-    /// <param name="endpoints">Where all nodes are.</param>
+    /// <summary>Starts the node for the first time, given the endpoints of all nodes.</summary>
     public Task Start(ImmutableSortedDictionary<NodeId, NodeEndpoint> endpoints) => OneByOne(async () =>
     {
         _endpoints = endpoints;
         await StartActors();
     });
 
-    /// <summary>Ends the node; requests are told so. What is on its disk stays.</summary>
+    /// <summary>Stops the node and fails its pending requests. Its data is kept.</summary>
     public Task Stop() => OneByOne(async () =>
     {
         await StopActors();
         CloseStore();
     });
 
-    /// <summary>Starts the node again, at its old address and over what is on its disk.</summary>
+    /// <summary>Restarts the node with the same address and data.</summary>
     public Task StartAgain() => OneByOne(async () =>
     {
         await MakeSystem();
         await StartActors();
     });
 
-    /// <summary>
-    /// Says how the line from another node to this one is from now on, for every connection and every restart of both.
-    /// </summary>
+    /// <summary>Sets the state of inbound traffic from a node. It persists across reconnects and restarts.</summary>
     public Task SetLine(NodeId from, LineState state) => OneByOne(async () =>
     {
         _lines[from] = state;
@@ -126,13 +120,13 @@ internal sealed class SpecNode : IDisposable
         };
         _system = akka.CreateSystem(Insisted.WithFallback(ConfigurationFactory.ParseString(_config.Hocon)));
         _port = Provider.DefaultAddress.Port!.Value;
-        // Before anybody here can be spoken to.
+        // Apply the rules before any actor can receive messages.
         foreach (var (from, state) in _lines) await Apply(from, state);
     }
 
     private RemoteActorRefProvider Provider => (RemoteActorRefProvider)((ExtendedActorSystem)_system!).Provider;
 
-    // As a node process does, it knows of the founders and itself; where a joiner is it says itself.
+    // Like a node process, it knows only itself and the initial members. Joiners announce their own addresses.
     private async Task StartActors()
     {
         _store ??= SqliteEngine.Open(Storage);
@@ -160,7 +154,7 @@ internal sealed class SpecNode : IDisposable
         _store = null;
     }
 
-    // What a node process does for its node: a new actor system over an empty store when it asks for that.
+    // Like a node process, restarts the node with an empty store when it requests that.
     private async Task Follow(DynamoSystem node)
     {
         var happened = await Task.WhenAny(node.ActorSystem.WhenTerminated, node.StartsOver);
@@ -195,7 +189,7 @@ internal sealed class SpecNode : IDisposable
         }
         catch (IOException)
         {
-            // The process ends, and what it has left in the folder for temporary files harms nobody.
+            // The process is exiting, and leftover temporary files are harmless.
         }
     }
 }

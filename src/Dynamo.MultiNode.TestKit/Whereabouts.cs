@@ -5,7 +5,7 @@ using Dynamo.Actors;
 
 namespace Dynamo.MultiNode.TestKit;
 
-/// <summary>Says, in the test kit's actor system, at which port this process's node listens.</summary>
+/// <summary>An actor in the test kit's system that replies with the endpoint of this process's node.</summary>
 internal sealed class Whereabouts : ReceiveActor
 {
     /// <summary>Its name under <c>/user</c>.</summary>

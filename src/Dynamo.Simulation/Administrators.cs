@@ -2,24 +2,24 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Change the membership while everything else goes on: each time another node is told, whatever the others know.</summary>
+/// <summary>Simulates operators who change the membership during a run, each time through a random node.</summary>
 /// <remarks>
-/// They make no mistakes that no cluster survives: five members at least before one goes, nothing but the removal of who is
-/// dead, and the process of a node that leaves runs until a member says that it has handed over everything.
+/// They avoid mistakes that no cluster survives: a node is taken out only if there are at least five members, a dead
+/// node is only removed or replaced, and a leaving node runs until a member reports that its handoff is complete.
 /// </remarks>
 internal sealed class Administrators(Simulator simulator)
 {
     private const long Second = 1_000_000;
-    private const int FewestMembers = 4;
-    private const int FewestServing = 2;
+    private const int MinMembers = 4;
+    private const int MinServing = 2;
     private readonly Prng _random = new(simulator.Environment.Seed ^ 0xAD319);
-    private readonly SortedSet<NodeId> _going = [];
-    private int _open;
+    private readonly SortedSet<NodeId> _departing = [];
+    private int _pending;
 
-    /// <summary>Whether every node that was to go is gone, and nobody dead is a member.</summary>
-    public bool AreDone => _open == 0;
+    /// <summary>Whether every pending leave, removal and replacement has completed.</summary>
+    public bool AreDone => _pending == 0;
 
-    /// <summary>Asks for a change of a kind; sometimes nothing comes of it.</summary>
+    /// <summary>Requests a membership change of the given kind, which may be skipped or rejected.</summary>
     public void Change(FaultKind kind)
     {
         switch (kind)
@@ -28,21 +28,21 @@ internal sealed class Administrators(Simulator simulator)
                 var member = new RingMember(joiner.Name, 1 + _random.Below(3));
                 Commit(AnyMember(), origin => new MembershipChange.Join(member, origin), force: false);
                 break;
-            case FaultKind.Leave when Victim() is { } leaver:
-                if (!Commit(AnyMember(), origin => new MembershipChange.Leave(leaver.Name, origin), force: false)) break;
-                _going.Add(leaver.Name);
-                _open++;
-                WaitUntilLeft(leaver, origin => new MembershipChange.Leave(leaver.Name, origin));
+            case FaultKind.Leave when ChooseVictim() is { } leaving:
+                if (!Commit(AnyMember(), origin => new MembershipChange.Leave(leaving.Name, origin), force: false)) break;
+                _departing.Add(leaving.Name);
+                _pending++;
+                WaitUntilLeft(leaving, origin => new MembershipChange.Leave(leaving.Name, origin));
                 break;
-            case FaultKind.Remove when Victim() is { } dead:
+            case FaultKind.Remove when ChooseVictim() is { } dead:
                 Bury(dead);
-                SeeToRemoval(dead, null);
+                RetryRemoval(dead, null);
                 break;
-            case FaultKind.Replace when Victim() is { } dead && AddNode() is { } successor:
+            case FaultKind.Replace when ChooseVictim() is { } dead && AddNode() is { } successor:
                 Bury(dead);
-                SeeToRemoval(dead, successor);
+                RetryRemoval(dead, successor);
                 break;
-            case FaultKind.Weigh when Known() is { Count: > 0 } known:
+            case FaultKind.Weigh when StableMembers() is { Count: > 0 } known:
                 var node = known[_random.Below(known.Count)];
                 var weight = 1 + _random.Below(4);
                 Commit(AnyMember(), origin => new MembershipChange.Weigh(node, weight, origin), force: false);
@@ -50,26 +50,26 @@ internal sealed class Administrators(Simulator simulator)
         }
     }
 
-    /// <summary>A member that is up and may be replaced; null when there is none to spare.</summary>
+    /// <summary>Picks a running member to replace, or returns null if none can be spared.</summary>
     public SimulatedNode? ChooseLiving()
     {
-        if (simulator.Nodes.Count >= simulator.Environment.Nodes + simulator.Environment.Newcomers || Victim() is not { Machine: not null } victim)
+        if (simulator.Nodes.Count >= simulator.Environment.Nodes + simulator.Environment.Newcomers || ChooseVictim() is not { Machine: not null } victim)
             return null;
-        _going.Add(victim.Name);
+        _departing.Add(victim.Name);
         return victim;
     }
 
-    /// <summary>Replaces a member that is alive, as soon as somebody reaches it: it goes when it has handed over.</summary>
+    /// <summary>Replaces a running member once another node can reach it, and stops it after its handoff.</summary>
     public void ReplaceLiving(SimulatedNode old)
     {
         if (AddNode() is not { } successor) return;
-        _open++;
-        TryIt();
+        _pending++;
+        TryReplace();
 
-        void TryIt()
+        void TryReplace()
         {
             if (AnyMember() is { } at && at != old && Reaches(at, old) && Commit(at, Change, force: false)) WaitUntilLeft(old, Change);
-            else simulator.After(Second / 20, TryIt);
+            else simulator.After(Second / 20, TryReplace);
         }
 
         MembershipChange Change(ChangeOrigin origin) => new MembershipChange.Replace(old.Name, successor.Name, origin);
@@ -78,8 +78,8 @@ internal sealed class Administrators(Simulator simulator)
     private SimulatedNode? AddNode() =>
         simulator.Nodes.Count < simulator.Environment.Nodes + simulator.Environment.Newcomers ? simulator.AddNode() : null;
 
-    // Who is a member in the eyes of every process, and not about to go.
-    private List<NodeId> Known()
+    // The nodes that every running process considers members, and that are not scheduled to depart.
+    private List<NodeId> StableMembers()
     {
         IEnumerable<NodeId>? known = null;
         foreach (var node in simulator.Members)
@@ -89,51 +89,51 @@ internal sealed class Administrators(Simulator simulator)
             known = known is null ? members : known.Intersect(members);
         }
 
-        return [.. (known ?? []).Where(node => !_going.Contains(node))];
+        return [.. (known ?? []).Where(node => !_departing.Contains(node))];
     }
 
-    private SimulatedNode? Victim()
+    private SimulatedNode? ChooseVictim()
     {
-        var known = Known();
-        if (known.Count <= FewestMembers) return null;
+        var known = StableMembers();
+        if (known.Count <= MinMembers) return null;
         var victim = simulator.NodeOf(known[_random.Below(known.Count)]);
-        // Nobody could ask for anything any more if all went that serve already, while those that join wait for them.
-        var serving = simulator.Serving.Count(node => node != victim && !_going.Contains(node.Name));
-        return serving < FewestServing ? null : victim;
+        // Keep some nodes serving: joining nodes wait for them, so otherwise no node could accept requests.
+        var serving = simulator.Serving.Count(node => node != victim && !_departing.Contains(node.Name));
+        return serving < MinServing ? null : victim;
     }
 
     private SimulatedNode? AnyMember()
     {
-        var askable = simulator.Askable;
-        return askable.Count == 0 ? null : askable[_random.Below(askable.Count)];
+        var candidates = simulator.Askable;
+        return candidates.Count == 0 ? null : candidates[_random.Below(candidates.Count)];
     }
 
     private bool Commit(SimulatedNode? at, Func<ChangeOrigin, MembershipChange> change, bool force)
     {
         if (at?.Machine is null || at.PausedUntil > simulator.Now) return false;
-        var said = "";
-        var error = simulator.Change(at, now => Say(change(new ChangeOrigin(at.Name, "simulated", now))), force);
+        var description = "";
+        var error = simulator.Change(at, now => Capture(change(new ChangeOrigin(at.Name, "simulated", now))), force);
         if (simulator.Trace.Tells)
-            simulator.Trace.Tell(simulator.Now, at.Name.Name, error.Length == 0 ? $"commits: {said}" : $"refuses: {error}");
+            simulator.Trace.Tell(simulator.Now, at.Name.Name, error.Length == 0 ? $"commits: {description}" : $"rejects: {error}");
         return error.Length == 0;
 
-        MembershipChange Say(MembershipChange change)
+        MembershipChange Capture(MembershipChange change)
         {
-            said = change.ToString();
+            description = change.ToString();
             return change;
         }
     }
 
     private void Bury(SimulatedNode dead)
     {
-        if (simulator.Trace.Tells) simulator.Trace.Tell(simulator.Now, dead.Name.Name, "dies for good, and its disk with it");
-        _going.Add(dead.Name);
-        _open++;
+        if (simulator.Trace.Tells) simulator.Trace.Tell(simulator.Now, dead.Name.Name, "fails permanently and loses its disk");
+        _departing.Add(dead.Name);
+        _pending++;
         simulator.Bury(dead);
     }
 
-    // Somebody notices after a while, and asks until some node that he asks does it.
-    private void SeeToRemoval(SimulatedNode dead, SimulatedNode? successor) => simulator.After(Around(3 * Second), () =>
+    // After a delay, requests the removal through random nodes until it takes effect.
+    private void RetryRemoval(SimulatedNode dead, SimulatedNode? successor) => simulator.After(Jitter(3 * Second), () =>
     {
         var at = AnyMember();
         if (at is not null && IsMember(at, dead.Name))
@@ -144,35 +144,35 @@ internal sealed class Administrators(Simulator simulator)
                     : new MembershipChange.Replace(dead.Name, successor.Name, origin),
                 force: true);
         List<SimulatedNode> up = [.. simulator.Askable.Where(static node => node.Machine is not null)];
-        // Until a ring without it is settled the commit may die with those who have heard of it.
-        if (up.Exists(node => node.Machine!.Membership.HasDeparted(dead.Name))) _open--;
-        else SeeToRemoval(dead, successor);
+        // Until a ring without the node has settled, the commit can be lost with the nodes that know of it.
+        if (up.Exists(node => node.Machine!.Membership.HasDeparted(dead.Name))) _pending--;
+        else RetryRemoval(dead, successor);
     });
 
-    private void WaitUntilLeft(SimulatedNode leaver, Func<ChangeOrigin, MembershipChange> change) => simulator.After(Around(Second), () =>
+    private void WaitUntilLeft(SimulatedNode leaving, Func<ChangeOrigin, MembershipChange> change) => simulator.After(Jitter(Second), () =>
     {
-        if (!simulator.Members.Any(node => node.Machine?.Membership.HasDeparted(leaver.Name) == true))
+        if (!simulator.Members.Any(node => node.Machine?.Membership.HasDeparted(leaving.Name) == true))
         {
-            // The commit may have died with the only node that had heard of it.
+            // The commit may have been lost with the only node that knew of it.
             List<SimulatedNode> up = [.. simulator.Askable.Where(static node => node.Machine is not null)];
-            if (up.Count > 0 && up.TrueForAll(node => IsMember(node, leaver.Name)) && AnyMember() is { } at && Reaches(at, leaver))
+            if (up.Count > 0 && up.TrueForAll(node => IsMember(node, leaving.Name)) && AnyMember() is { } at && Reaches(at, leaving))
                 Commit(at, change, force: false);
-            WaitUntilLeft(leaver, change);
+            WaitUntilLeft(leaving, change);
             return;
         }
 
-        if (simulator.Trace.Tells) simulator.Trace.Tell(simulator.Now, leaver.Name.Name, "has left, and is stopped");
-        simulator.Kill(leaver);
-        leaver.IsGone = true;
-        _open--;
+        if (simulator.Trace.Tells) simulator.Trace.Tell(simulator.Now, leaving.Name.Name, "has left, and is stopped");
+        simulator.Kill(leaving);
+        leaving.IsGone = true;
+        _pending--;
     });
 
     private static bool IsMember(SimulatedNode at, NodeId node) =>
         at.Machine?.Membership.History.Fold().Current.Ring.IndexOf(node) >= 0;
 
-    // Who is replaced by somebody who does not reach him counts as dead.
+    // A member is treated as dead if the node that commits its replacement cannot reach it.
     private static bool Reaches(SimulatedNode at, SimulatedNode other) =>
         at.Machine?.View is { } view && view.Ring.IndexOf(other.Name) is >= 0 and var index && view.IsReachable(index);
 
-    private long Around(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
+    private long Jitter(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
 }

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Makes things go wrong, as the environment says, until it is told to stop and everything heals.</summary>
+/// <summary>Injects the faults that the environment specifies, until <see cref="HealAll"/> is called.</summary>
 internal sealed class FaultInjector
 {
     private const long Second = 1_000_000;
@@ -18,16 +18,16 @@ internal sealed class FaultInjector
         _administrators = new Administrators(simulator);
     }
 
-    /// <summary>Begins: every kind of fault comes up again and again, each in its own rhythm.</summary>
+    /// <summary>Schedules each kind of fault to recur at its own interval.</summary>
     public void Start()
     {
-        foreach (var (kind, every) in _simulator.Environment.Faults) PlanNext(kind, (long)every.TotalMicroseconds);
+        foreach (var (kind, every) in _simulator.Environment.Faults) ScheduleNext(kind, (long)every.TotalMicroseconds);
     }
 
-    /// <summary>Whether every change of the membership that was begun is committed and what it asks for is done.</summary>
+    /// <summary>Whether every membership change that was started has completed.</summary>
     public bool ChangesAreOver => _administrators.AreDone;
 
-    /// <summary>Ends all faults: the network heals, processes start, disks work and clocks run on as they stand.</summary>
+    /// <summary>Ends all faults: heals the network and disks, and starts all nodes. Clocks keep their skew.</summary>
     public void HealAll()
     {
         _stopped = true;
@@ -44,7 +44,7 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>Where clocks differ by more than they may, an administrator sets them right, and starts the nodes again.</summary>
+    /// <summary>Corrects the clocks and restarts the nodes if the skew is too large, as an operator would.</summary>
     public void MendClocks()
     {
         var (slowest, fastest) = _simulator.Clocks;
@@ -58,17 +58,17 @@ internal sealed class FaultInjector
         }
     }
 
-    private void PlanNext(FaultKind kind, long every) => _simulator.After(Around(every), () =>
+    private void ScheduleNext(FaultKind kind, long every) => _simulator.After(Jitter(every), () =>
     {
         if (_stopped) return;
-        Strike(kind);
-        PlanNext(kind, every);
+        Inject(kind);
+        ScheduleNext(kind, every);
     });
 
-    // Half to one and a half times a duration.
-    private long Around(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
+    // Returns a random time between 0.5 and 1.5 times the duration.
+    private long Jitter(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
 
-    private void Strike(FaultKind kind)
+    private void Inject(FaultKind kind)
     {
         switch (kind)
         {
@@ -84,8 +84,8 @@ internal sealed class FaultInjector
             case FaultKind.Stop:
                 var stopping = AnyNode();
                 if (stopping.Machine is null || !_simulator.Stop(stopping)) break;
-                Tell(stopping.Name.Name, "stops in order");
-                _simulator.After(Around(Second), () => _simulator.Start(stopping));
+                Tell(stopping.Name.Name, "shuts down cleanly");
+                _simulator.After(Jitter(Second), () => _simulator.Start(stopping));
                 break;
             case FaultKind.TornCrash:
                 Crash(AnyNode(), torn: true, wipe: false);
@@ -94,7 +94,7 @@ internal sealed class FaultInjector
                 Crash(AnyNode(), torn: false, wipe: true);
                 break;
             case FaultKind.Restore:
-                // One keeps its disk: when all others have lost theirs, nobody remembers what was reaped (docs/design/backups.md).
+                // One node keeps its disk, or no node would remember what was reaped (docs/design/backups.md).
                 if (AnyNode() is { Index: > 0 } lost) Restore(lost);
                 break;
             case FaultKind.PowerLoss:
@@ -108,11 +108,11 @@ internal sealed class FaultInjector
                 break;
             case FaultKind.FailingDisk:
                 var failing = AnyNode();
-                failing.DiskFailsUntil = _simulator.Now + Around(2 * Second);
+                failing.DiskFailsUntil = _simulator.Now + Jitter(2 * Second);
                 Tell(failing.Name.Name, "its disk fails half of the time");
                 break;
             case FaultKind.LyingDisk:
-                Lie(AnyNode());
+                StartFalseSyncs(AnyNode());
                 break;
             case FaultKind.ClockJump:
                 var jumping = AnyNode();
@@ -123,8 +123,8 @@ internal sealed class FaultInjector
                 break;
             case FaultKind.Pause:
                 var paused = AnyNode();
-                paused.PausedUntil = _simulator.Now + DrawPause();
-                Tell(paused.Name.Name, "stands still");
+                paused.PausedUntil = _simulator.Now + RandomPause();
+                Tell(paused.Name.Name, "pauses");
                 break;
             case FaultKind.ReplaceLiving:
                 if (_administrators.ChooseLiving() is { } living) Isolate(living, () => _administrators.ReplaceLiving(living));
@@ -135,19 +135,19 @@ internal sealed class FaultInjector
         }
     }
 
-    // Half a second is as likely as forty.
-    private long DrawPause()
+    // Log-uniform from half a second to the longest pause.
+    private long RandomPause()
     {
         var longest = (long)_simulator.Environment.LongestPause.TotalMicroseconds;
-        return longest == 0 ? Around(3 * Second) : (long)(Second / 2 * Math.Pow(2.0 * longest / Second, _random.Below(1_000) / 1_000.0));
+        return longest == 0 ? Jitter(3 * Second) : (long)(Second / 2 * Math.Pow(2.0 * longest / Second, _random.Below(1_000) / 1_000.0));
     }
 
     private void Isolate(SimulatedNode node, Action then)
     {
-        var links = new List<(int From, int To)>();
+        var connections = new List<(int From, int To)>();
         for (var other = 0; other < _simulator.Nodes.Count; other++)
-            if (other != node.Index) links.AddRange([(other, node.Index), (node.Index, other)]);
-        CutFor(links, Around(4 * Second), () => $"{node.Name} is cut off", then);
+            if (other != node.Index) connections.AddRange([(other, node.Index), (node.Index, other)]);
+        CutFor(connections, Jitter(4 * Second), () => $"{node.Name} is isolated", then);
     }
 
     private SimulatedNode AnyNode() => _simulator.Nodes[_random.Below(_simulator.Nodes.Count)];
@@ -157,43 +157,43 @@ internal sealed class FaultInjector
         var count = _simulator.Nodes.Count;
         var side = new bool[count];
         for (var i = 0; i < count; i++) side[i] = _random.Chance(0.5);
-        var links = new List<(int From, int To)>();
+        var connections = new List<(int From, int To)>();
         for (var from = 0; from < count; from++)
             for (var to = 0; to < count; to++)
-                if (side[from] != side[to]) links.Add((from, to));
-        CutFor(links, Around(4 * Second), () =>
-            $"the network falls apart: {{{Names(side, true)}}} and {{{Names(side, false)}}}");
+                if (side[from] != side[to]) connections.Add((from, to));
+        CutFor(connections, Jitter(4 * Second), () =>
+            $"the network splits: {{{Names(side, true)}}} and {{{Names(side, false)}}}");
     }
 
     private void CutOneWay()
     {
         var count = _simulator.Nodes.Count;
-        var links = new List<(int From, int To)>();
+        var connections = new List<(int From, int To)>();
         if (_random.Chance(0.5))
         {
-            // One node is deaf, or mute.
+            // One node can either not receive or not send.
             var node = _random.Below(count);
-            var deaf = _random.Chance(0.5);
+            var cutsInbound = _random.Chance(0.5);
             for (var other = 0; other < count; other++)
-                if (other != node) links.Add(deaf ? (other, node) : (node, other));
-            CutFor(links, Around(4 * Second), () => $"{_simulator.Nodes[node].Name} is {(deaf ? "deaf" : "mute")}");
+                if (other != node) connections.Add(cutsInbound ? (other, node) : (node, other));
+            CutFor(connections, Jitter(4 * Second), () => $"{_simulator.Nodes[node].Name} cannot {(cutsInbound ? "receive" : "send")}");
             return;
         }
 
         for (var from = 0; from < count; from++)
             for (var to = 0; to < count; to++)
-                if (from != to && _random.Chance(0.2)) links.Add((from, to));
-        CutFor(links, Around(4 * Second), () => $"{links.Count} links go dead in one direction");
+                if (from != to && _random.Chance(0.2)) connections.Add((from, to));
+        CutFor(connections, Jitter(4 * Second), () => $"{connections.Count} connections fail in one direction");
     }
 
-    private void CutFor(List<(int From, int To)> links, long duration, Func<string> what, Action? then = null)
+    private void CutFor(List<(int From, int To)> connections, long duration, Func<string> what, Action? then = null)
     {
         if (_simulator.Trace.Tells) Tell("", what());
-        foreach (var (from, to) in links) _simulator.Network.Cut(from, to);
+        foreach (var (from, to) in connections) _simulator.Network.Cut(from, to);
         _simulator.After(duration, () =>
         {
             if (_stopped) return;
-            foreach (var (from, to) in links) _simulator.Network.Join(from, to);
+            foreach (var (from, to) in connections) _simulator.Network.Join(from, to);
             if (_simulator.Trace.Tells) Tell("", $"over: {what()}");
             then?.Invoke();
         });
@@ -202,11 +202,11 @@ internal sealed class FaultInjector
     private void Crash(SimulatedNode node, bool torn, bool wipe)
     {
         if (node.Machine is null) return;
-        Tell(node.Name.Name, wipe ? "dies, and its disk is replaced" : torn ? "dies while writing" : "dies");
+        Tell(node.Name.Name, wipe ? "crashes, and its disk is replaced" : torn ? "crashes while writing" : "crashes");
         _simulator.Kill(node, torn, wipe);
-        // The process that comes back may find its clock set, backwards too.
+        // The clock may be adjusted, even backwards, while the process is down.
         if ((_simulator.Environment.Troubles & Trouble.Clock) != 0) node.Clock.Jump(_random.Below(2_000_000) - 1_000_000);
-        _simulator.After(_random.Chance(0.5) ? Around(Second / 2) : Around(5 * Second), () => _simulator.Start(node));
+        _simulator.After(_random.Chance(0.5) ? Jitter(Second / 2) : Jitter(5 * Second), () => _simulator.Start(node));
     }
 
     private void Restore(SimulatedNode node)
@@ -224,11 +224,11 @@ internal sealed class FaultInjector
         node.Restoring = backup;
     }
 
-    private void Lie(SimulatedNode node)
+    private void StartFalseSyncs(SimulatedNode node)
     {
         node.Disk.Lies = true;
-        Tell(node.Name.Name, "its disk begins to lie");
-        _simulator.After(Around(3 * Second), () =>
+        Tell(node.Name.Name, "its disk starts to report false syncs");
+        _simulator.After(Jitter(3 * Second), () =>
         {
             if (!node.Disk.Lies) return;
             node.Disk.Lies = false;
@@ -245,34 +245,34 @@ internal sealed class FaultInjector
     }
 }
 
-/// <summary>One thing that goes wrong at a moment, for a while.</summary>
+/// <summary>A kind of fault that the simulator injects.</summary>
 public enum FaultKind
 {
-    /// <summary>The nodes fall into two groups that do not hear each other.</summary>
+    /// <summary>The network splits into two groups that cannot reach each other.</summary>
     Partition,
 
-    /// <summary>Some links go dead in one direction.</summary>
+    /// <summary>Some connections fail in one direction.</summary>
     OneWayCut,
 
-    /// <summary>A process dies; what was not synced is lost, but for what happened to reach the disk.</summary>
+    /// <summary>A process crashes and loses the unsynced writes that had not reached the disk.</summary>
     Crash,
 
-    /// <summary>A process ends in order, with all that waits for its disk, and its store is sealed.</summary>
+    /// <summary>A process shuts down cleanly, syncing its pending writes and sealing its store.</summary>
     Stop,
 
-    /// <summary>All processes die at one moment.</summary>
+    /// <summary>All processes crash at once.</summary>
     PowerLoss,
 
-    /// <summary>A process dies while writing: a row is neither old nor new, and its checksum fails.</summary>
+    /// <summary>A process crashes during a write, leaving a torn row whose checksum fails.</summary>
     TornCrash,
 
-    /// <summary>A process dies and its disk is replaced by an empty one.</summary>
+    /// <summary>A process crashes and its disk is replaced with an empty one.</summary>
     Wipe,
 
-    /// <summary>A backup is taken of a node; or a process dies, its disk is replaced, and the node is restored from its backup.</summary>
+    /// <summary>A node is backed up; or it crashes, loses its disk and is restored from its backup.</summary>
     Restore,
 
-    /// <summary>A row at rest is damaged.</summary>
+    /// <summary>A stored row is corrupted.</summary>
     BitFlip,
 
     /// <summary>Syncs fail for a while.</summary>
@@ -284,7 +284,7 @@ public enum FaultKind
     /// <summary>A clock is set forward.</summary>
     ClockJump,
 
-    /// <summary>A process stands still: nothing reaches it, and then everything at once.</summary>
+    /// <summary>A process pauses, and receives all pending input at once when it resumes.</summary>
     Pause,
 
     /// <summary>A new node with an empty disk joins.</summary>
@@ -293,15 +293,15 @@ public enum FaultKind
     /// <summary>A member leaves, and its process ends when it has left.</summary>
     Leave,
 
-    /// <summary>A process dies with its disk and never comes back; its node is removed.</summary>
+    /// <summary>A node fails permanently, losing its disk, and is removed.</summary>
     Remove,
 
-    /// <summary>A process dies with its disk and never comes back; a new node takes its place.</summary>
+    /// <summary>A node fails permanently, losing its disk, and is replaced by a new node.</summary>
     Replace,
 
-    /// <summary>A member gets another weight.</summary>
+    /// <summary>A member's weight changes.</summary>
     Weigh,
 
-    /// <summary>A member is cut off, comes back and is replaced at once, alive.</summary>
+    /// <summary>A member is isolated, reconnects, and is immediately replaced while it is running.</summary>
     ReplaceLiving,
 }

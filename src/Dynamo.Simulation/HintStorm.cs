@@ -3,26 +3,25 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>A node comes back to thousands of hints while clients work on: what do they feel of it?</summary>
+/// <summary>Measures client latency while thousands of hints are delivered to a node that has returned.</summary>
 /// <remarks>
 /// <code>
-///   warm-up | A: foreground alone |  n5 away, no foreground  | B: foreground, n5 back, hints delivered | rest
+///   warm-up | A: foreground alone |  n5 down, no foreground  | B: foreground, n5 back, hints delivered | rest
 ///           |      measured       |  writes leave hints      |  measured until none is left            |
 /// </code>
-/// Five nodes, N = 3. The foreground is open-loop: requests come when they come, so that a slow answer makes those behind
-/// it wait, as it does in life; a loop that waits for its answers would ask less just when it hurts. Work takes time here:
-/// each message some at the node that handles it, each sync some for every row.
+/// Five nodes, N = 3. The foreground load is open-loop, so a slow response delays the requests behind it; a closed loop
+/// would reduce the load just when latency rises. Each message and each synced row costs virtual time.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.5: background tasks must not hurt foreground operations.
 /// </remarks>
 internal sealed class HintStorm
 {
     private const long Second = 1_000_000;
 
-    /// <summary>Writes that are made while the node is away, unless the run says otherwise.</summary>
+    /// <summary>The default number of writes made while the node is down.</summary>
     public const int Hints = 20_000;
 
-    // Writers that fill the hints, each with one write under way.
-    private const int Fillers = 64;
+    // The number of writers that create hints, each with one write in flight.
+    private const int HintWriters = 64;
     private readonly Simulator _simulator;
     private readonly StormMeasure _measure = new();
     private readonly Prng _random;
@@ -30,24 +29,24 @@ internal sealed class HintStorm
     private readonly List<Key> _written = [];
     private readonly Dictionary<Key, ReadOnlyMemory<byte>> _contexts = [];
     private LatencyWindow? _window;
-    private bool _isBusy;
-    private int _open;
+    private bool _isLoadRunning;
+    private int _inFlight;
 
     private HintStorm(SimulationEnvironment environment, Mutant? mutant, Trace trace)
     {
         _simulator = new Simulator(environment, mutant, trace);
         _random = new Prng(environment.Seed ^ 0x5708);
         for (var i = 0; i < environment.Keys; i++) _keys.Add(Key.Of("carts", $"k{i}"));
-        History.Writers = Fillers;
+        History.Writers = HintWriters;
         History.Storm = _measure;
     }
 
     private RunHistory History => _simulator.Recorder.History;
 
-    private SimulatedNode Away => _simulator.Nodes[^1];
+    private SimulatedNode Target => _simulator.Nodes[^1];
 
-    /// <summary>The environment of such a run: hardware as it is met with, and the settings as documented.</summary>
-    public static SimulationEnvironment Of(SimulationEnvironment drawn, int? hints) => drawn with
+    /// <summary>Returns the environment for this scenario: typical hardware and the default settings.</summary>
+    public static SimulationEnvironment Of(SimulationEnvironment generated, int? hints) => generated with
     {
         Nodes = 5, Partitions = 64, Clients = 1, Keys = 2_000, Operations = hints ?? Hints,
         Think = TimeSpan.FromMicroseconds(500),
@@ -57,15 +56,14 @@ internal sealed class HintStorm
         Settings = NodeSettings.Standard with { FormatLevel = 0 },
     };
 
-    /// <summary>Carries it out.</summary>
-    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? story)
+    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
         var clock = Stopwatch.StartNew();
-        if (story is not null)
-            foreach (var line in environment.Describe()) story.WriteLine(line);
-        var trace = new Trace(story);
+        if (output is not null)
+            foreach (var line in environment.Describe()) output.WriteLine(line);
+        var trace = new Trace(output);
         var storm = new HintStorm(environment, mutant, trace);
-        var notLive = storm.Live();
+        var notLive = storm.RunPhases();
         var history = storm.History;
         storm._simulator.RecordEnd(storm._keys.Concat(storm._written));
         return new SimulationReport
@@ -85,8 +83,8 @@ internal sealed class HintStorm
         };
     }
 
-    // The whole run; null when everything that must come to an end did.
-    private string? Live()
+    // Returns the liveness violation, or null if there is none.
+    private string? RunPhases()
     {
         _simulator.StartAll();
         _simulator.Run(5 * Second);
@@ -94,11 +92,11 @@ internal sealed class HintStorm
         _simulator.Run(3 * Second);
         _window = _measure.Calm;
         _simulator.Run(10 * Second);
-        if (!Quiet()) return "The foreground alone never came to rest.";
-        _simulator.Kill(Away);
-        if (!_simulator.Run(60 * Second, () => _simulator.Nodes.All(CannotReachIt))) return "Nobody noticed that a node is away.";
-        for (var i = 0; i < Fillers; i++) Fill();
-        if (!_simulator.Run(3_600 * Second, () => _open == 0)) return "The writes that leave hints never ended.";
+        if (!Drain()) return "The foreground requests did not finish before the storm.";
+        _simulator.Kill(Target);
+        if (!_simulator.Run(60 * Second, () => _simulator.Nodes.All(CannotReachTarget))) return "The stopped node was not detected as unreachable.";
+        for (var i = 0; i < HintWriters; i++) WriteHinted();
+        if (!_simulator.Run(3_600 * Second, () => _inFlight == 0)) return "The writes that leave hints never ended.";
         _simulator.Run(2 * Second);
         return Storm();
     }
@@ -106,45 +104,45 @@ internal sealed class HintStorm
     private string? Storm()
     {
         var waiting = _simulator.HintsLeft;
-        var (stays, returned) = (History.Hints.Count, _simulator.Now);
+        var (hintsBefore, returned) = (History.Hints.Count, _simulator.Now);
         Tell($"comes back to {waiting} hints");
-        _simulator.Start(Away);
-        // A process that has heard of nobody yet refuses what it is asked, with hints or without.
-        if (!_simulator.Run(60 * Second, () => _simulator.EveryoneSeesEveryone)) return "Nobody noticed that the node is back.";
+        _simulator.Start(Target);
+        // A node that has not yet heard from any peer rejects requests, regardless of hints.
+        if (!_simulator.Run(60 * Second, () => _simulator.EveryoneSeesEveryone)) return "The restarted node was not detected as reachable.";
         Resume(_measure.Storm);
         for (var passed = 0L; _simulator.HintsLeft > 0 && passed < 600 * Second; passed += Second / 100)
             _simulator.Run(Second / 100);
         _measure.Took = TimeSpan.FromMicroseconds(_simulator.Now - returned);
-        _measure.Delivered = waiting + History.Hints.Count - stays - _simulator.HintsLeft;
+        _measure.Delivered = waiting + History.Hints.Count - hintsBefore - _simulator.HintsLeft;
         if (_simulator.HintsLeft > 0) return $"{_simulator.HintsLeft} hints are left 600 s after their owner's return.";
-        if (!Quiet()) return "The foreground never came to rest after the storm.";
+        if (!Drain()) return "The foreground requests did not finish after the storm.";
         _simulator.Run(10 * Second);
         if (!_simulator.HasCalmed) return $"{_simulator.HintsLeft} hints are left after the storm.";
         _simulator.Recorder.HintsDrained();
         return null;
     }
 
-    private bool CannotReachIt(SimulatedNode node) => node == Away || node.Machine!.View?.IsReachable(Away.Name) == false;
+    private bool CannotReachTarget(SimulatedNode node) => node == Target || node.Machine!.View?.IsReachable(Target.Name) == false;
 
     private void Resume(LatencyWindow? window)
     {
         _window = window;
-        _isBusy = true;
-        Ask();
+        _isLoadRunning = true;
+        SendNext();
     }
 
-    // No new requests; those under way end.
-    private bool Quiet()
+    // Stops issuing requests and waits for those in flight.
+    private bool Drain()
     {
-        _isBusy = false;
-        return _simulator.Run(60 * Second, () => _open == 0);
+        _isLoadRunning = false;
+        return _simulator.Run(60 * Second, () => _inFlight == 0);
     }
 
-    // One request, and the next one whether or not this one is answered by then.
-    private void Ask()
+    // Schedules the next request without waiting for this one's response.
+    private void SendNext()
     {
-        if (!_isBusy) return;
-        _simulator.After(1 + _random.Below(2 * (int)_simulator.Environment.Think.TotalMicroseconds), Ask);
+        if (!_isLoadRunning) return;
+        _simulator.After(1 + _random.Below(2 * (int)_simulator.Environment.Think.TotalMicroseconds), SendNext);
         var key = _keys[_random.Below(_keys.Count)];
         var node = _simulator.Nodes[_random.Below(_simulator.Nodes.Count)];
         var window = _window;
@@ -160,15 +158,15 @@ internal sealed class HintStorm
         }
     }
 
-    // A write that leaves a hint: of a key that the node away owns.
-    private void Fill()
+    // Writes a key that the stopped node owns, which creates a hint.
+    private void WriteHinted()
     {
         if (_written.Count >= _simulator.Environment.Operations) return;
         Key key;
         do key = Key.Of("orders", $"o{_random.Next():x16}");
-        while (!_simulator.Ring.PreferenceList(_simulator.Ring.PartitionOf(key), BucketProperties.Standard.NVal).Contains(Away.Name));
+        while (!_simulator.Ring.PreferenceList(_simulator.Ring.PartitionOf(key), BucketProperties.Standard.NVal).Contains(Target.Name));
         _written.Add(key);
-        Put(_simulator.Nodes[_random.Below(_simulator.Nodes.Count - 1)], key, default, _ => Fill());
+        Put(_simulator.Nodes[_random.Below(_simulator.Nodes.Count - 1)], key, default, _ => WriteHinted());
     }
 
     private void Get(SimulatedNode node, Key key, Action<Operation> ended)
@@ -196,10 +194,10 @@ internal sealed class HintStorm
 
     private void Request(SimulatedNode node, Operation operation, ClientRequest request, Action<Operation> ended)
     {
-        _open++;
+        _inFlight++;
         _simulator.Request(node, request, outcome =>
         {
-            _open--;
+            _inFlight--;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
             operation.Ended ??= _simulator.Now;
             ended(operation);
@@ -208,6 +206,6 @@ internal sealed class HintStorm
 
     private void Tell(string what)
     {
-        if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, Away.Name.Name, what);
+        if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, Target.Name.Name, what);
     }
 }

@@ -5,23 +5,24 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Jepsen's test of Riak: five clients add numbers to one set by reading, adding and writing, while the network is cut.</summary>
+/// <summary>Jepsen's Riak test: five clients add numbers to one set by read-modify-write during a partition.</summary>
 /// <remarks>
-/// 5 nodes, N = 3, {n1, n2} cut from {n3, n4, n5} from a quarter to half of the run. Once with siblings that readers unite,
-/// at R = W = 1, where no acknowledged add may be lost; once with last-write-wins, which loses most of them.
+/// Five nodes, N = 3, with {n1, n2} partitioned from {n3, n4, n5} for the second quarter of the run. It runs once with
+/// siblings that readers merge, at R = W = 1, where no acknowledged add may be lost, and once with last-write-wins,
+/// which loses most of them.
 /// Source: Kingsbury, "Call me maybe: Riak" (2013).
 /// </remarks>
 internal sealed class JepsenSet
 {
     private const long Second = 1_000_000;
 
-    // As busy as Jepsen's clients are: they quarrel over the one key all the time.
+    // As in Jepsen, clients contend for the key constantly.
     private const long LongestPause = Second / 200;
     private readonly Simulator _simulator;
     private readonly Prng _random;
     private readonly Key _key;
     private readonly SortedSet<int> _acknowledged = [];
-    private int _begun, _open;
+    private int _begun, _inFlight;
 
     private JepsenSet(SimulationEnvironment environment, Mutant? mutant, Trace trace, string bucket)
     {
@@ -30,22 +31,22 @@ internal sealed class JepsenSet
         _key = Key.Of(bucket, "set");
     }
 
-    /// <summary>Carries out both halves.</summary>
-    public static SimulationReport Run(SimulationEnvironment drawn, Mutant? mutant, TextWriter? story)
+    /// <summary>Runs the test with siblings, then with last-write-wins.</summary>
+    public static SimulationReport Run(SimulationEnvironment generated, Mutant? mutant, TextWriter? output)
     {
         var clock = Stopwatch.StartNew();
-        var environment = drawn with
+        var environment = generated with
         {
             Nodes = 5, Clients = 5, Keys = 1, Partitions = 64,
             Troubles = Trouble.Partition, Faults = [],
         };
-        if (story is not null)
-            foreach (var line in environment.Describe()) story.WriteLine(line);
-        var trace = new Trace(story);
+        if (output is not null)
+            foreach (var line in environment.Describe()) output.WriteLine(line);
+        var trace = new Trace(output);
         var verdict = new Verdict();
         var siblings = new JepsenSet(environment, mutant, trace, "united");
         string? notLive = null;
-        var lost = siblings.Live(ref notLive);
+        var lost = siblings.RunVariant(ref notLive);
         if (lost.Count > 0)
         {
             verdict.Lost = lost.Count;
@@ -53,7 +54,7 @@ internal sealed class JepsenSet
         }
 
         var latest = new JepsenSet(environment, mutant, trace, RandomWorkload.LastWriteWinsBucket);
-        var overwritten = latest.Live(ref notLive);
+        var overwritten = latest.RunVariant(ref notLive);
         return new SimulationReport
         {
             Environment = environment,
@@ -70,8 +71,8 @@ internal sealed class JepsenSet
         };
     }
 
-    // Runs one half and gives the adds that were acknowledged and are not in the set at the end.
-    private SortedSet<int> Live(ref string? notLive)
+    // Runs one variant and returns the acknowledged adds that are missing from the final set.
+    private SortedSet<int> RunVariant(ref string? notLive)
     {
         _simulator.StartAll();
         _simulator.SetProperties(
@@ -83,13 +84,13 @@ internal sealed class JepsenSet
         Cut(join: false);
         live &= _simulator.Run(3_600 * Second, () => _begun >= 2 * quarter);
         Cut(join: true);
-        live &= _simulator.Run(3_600 * Second, () => _begun >= _simulator.Environment.Operations && _open == 0);
+        live &= _simulator.Run(3_600 * Second, () => _begun >= _simulator.Environment.Operations && _inFlight == 0);
         _simulator.Run(60 * Second);
         SortedSet<int>? last = null;
         var node1 = _simulator.Nodes[0];
         _simulator.Request(node1, new GetRequest(_key, new GetOptions { R = QuorumSize.All }), outcome => last = Union(outcome));
         _simulator.Run(20 * Second, () => last is not null);
-        if (!live || last is null) notLive = "Clients still wait for an answer.";
+        if (!live || last is null) notLive = "Clients are still waiting for a response.";
         return [.. _acknowledged.Where(number => last?.Contains(number) != true)];
     }
 
@@ -106,12 +107,12 @@ internal sealed class JepsenSet
         }
     }
 
-    // Each client talks to the node of its own, as Jepsen's do: read, add, write.
+    // As in Jepsen, each client uses its own node.
     private void Add(SimulatedNode node)
     {
         if (_begun >= _simulator.Environment.Operations) return;
         var number = ++_begun;
-        _open++;
+        _inFlight++;
         _simulator.Request(node, new GetRequest(_key, new GetOptions { R = QuorumSize.One }), outcome =>
         {
             var set = Union(outcome) ?? [];
@@ -119,7 +120,7 @@ internal sealed class JepsenSet
             var context = WorkloadClient.TokenOf(outcome);
             var value = new Value { Body = Encoding.ASCII.GetBytes(string.Join(' ', set)), ContentType = "text/plain" };
             var put = new PutRequest(_key, context, value, new PutOptions { W = QuorumSize.One });
-            // A client that cannot read cannot add; it goes on with the next number.
+            // A client whose read fails skips this number.
             if (outcome is Found or NotFound) _simulator.After(1, () => _simulator.Request(node, put, stored => Added(node, number, stored)));
             else Added(node, number, null);
         });
@@ -127,7 +128,7 @@ internal sealed class JepsenSet
 
     private void Added(SimulatedNode node, int number, Outcome? outcome)
     {
-        _open--;
+        _inFlight--;
         if (outcome is Stored) _acknowledged.Add(number);
         if (_simulator.Trace.Tells)
             _simulator.Trace.Tell(_simulator.Now, node.Name.Name, $"add {number}: {Story.Of(outcome)}");

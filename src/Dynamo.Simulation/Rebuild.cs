@@ -4,8 +4,8 @@ using Dynamo.Core;
 namespace Dynamo.Simulation;
 
 /// <summary>
-/// One node of five loses its disk. No client asks for anything, and its replicas are restored by exchanges alone; or there are
-/// no exchanges, and reading each key once restores them.
+/// Checks that a node that loses its disk recovers its data, either through anti-entropy alone or, with anti-entropy
+/// disabled, through read repair when each key is read once.
 /// </summary>
 /// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.7 and 5.</remarks>
 internal sealed class Rebuild
@@ -21,22 +21,22 @@ internal sealed class Rebuild
         _keys = [.. Enumerable.Range(0, environment.Operations).Select(static i => Key.Of("carts", $"customer-{i}"))];
     }
 
-    public static SimulationReport Run(SimulationEnvironment drawn, Mutant? mutant, TextWriter? story)
+    public static SimulationReport Run(SimulationEnvironment generated, Mutant? mutant, TextWriter? output)
     {
         var clock = Stopwatch.StartNew();
-        var settings = drawn.Settings with { SyncKeysPerSecond = NodeSettings.Standard.SyncKeysPerSecond };
-        var byReading = drawn.Profile.Name == FaultProfile.ReadRepair;
-        var environment = drawn with
+        var settings = generated.Settings with { SyncKeysPerSecond = NodeSettings.Standard.SyncKeysPerSecond };
+        var byReading = generated.Profile.Name == FaultProfile.ReadRepair;
+        var environment = generated with
         {
-            Nodes = 5, Keys = drawn.Operations, Partitions = 64, Troubles = Trouble.Wipe, Faults = [],
+            Nodes = 5, Keys = generated.Operations, Partitions = 64, Troubles = Trouble.Wipe, Faults = [],
             Settings = byReading ? settings with { SyncEvery = TimeSpan.Zero } : settings,
         };
-        if (story is not null)
-            foreach (var line in environment.Describe()) story.WriteLine(line);
-        var trace = new Trace(story);
+        if (output is not null)
+            foreach (var line in environment.Describe()) output.WriteLine(line);
+        var trace = new Trace(output);
         var run = new Rebuild(environment, mutant, trace);
         var verdict = new Verdict();
-        var missing = run.Live(out var notLive);
+        var missing = run.RunPhases(out var notLive);
         if (missing > 0)
         {
             verdict.Diverged = missing;
@@ -56,19 +56,19 @@ internal sealed class Rebuild
         };
     }
 
-    // How many records are missing at the end on the node that lost its disk.
-    private int Live(out string? notLive)
+    // Returns the number of records that the wiped node is still missing at the end.
+    private int RunPhases(out string? notLive)
     {
         _simulator.StartAll();
         _simulator.Run(5 * Second);
         foreach (var key in _keys) _simulator.After(1 + (key.GetHashCode() & 0xFFFFF), () => Put(key));
         notLive = _simulator.Run(600 * Second, () => _acknowledged == _keys.Count) ? null : "Not every put was acknowledged.";
-        // The third replica of each put, and whatever was kept for it.
+        // Wait for the third replica of each put, and for any hints.
         _simulator.Run(30 * Second);
         var victim = _simulator.Nodes[2];
         var held = Held(victim);
         _simulator.Kill(victim, wipe: true);
-        // One that knows that its store began empty compares it with others, whatever the settings say.
+        // Mark the store as filled: a node that knows it started empty runs anti-entropy regardless of the settings.
         if (_simulator.Environment.Profile.Name == FaultProfile.ReadRepair) victim.Disk.Begin([Membership.Filled]);
         _simulator.After(3 * Second, () => _simulator.Start(victim));
         if (_simulator.Environment.Profile.Name == FaultProfile.ReadRepair) ReadAll();

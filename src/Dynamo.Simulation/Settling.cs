@@ -2,42 +2,42 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Says whether a healed cluster has come to agree by itself, and reads every plain key once when it has.</summary>
+/// <summary>Detects when a healed cluster has converged, and then reads every plain key once.</summary>
 internal sealed class Settling(Simulator simulator, RandomWorkload workload, IReadOnlyList<Key> keys)
 {
-    private const int AtATime = 32;
+    private const int ReadBatchSize = 32;
     private readonly Prng _random = new(simulator.Environment.Seed ^ 0x5E771E);
 
-    /// <summary>Whether all owners of every key hold the same.</summary>
+    /// <summary>Returns whether all owners of every key hold the same versions.</summary>
     public bool HaveAgreed() => keys.All(key => Merged(key) is not null);
 
-    /// <summary>Whether nobody but its owners holds a row of any key.</summary>
+    /// <summary>Returns whether only owners hold rows.</summary>
     public bool HaveDropped() => !keys.Any(key => simulator.StraysOf(key).Any());
 
-    /// <summary>Keys of which the owners hold nothing but that they are deleted.</summary>
+    /// <summary>Counts the keys for which the owners hold only tombstones.</summary>
     public int Tombstones() => keys.Count(key => Merged(key) is { IsDeleted: true });
 
-    /// <summary>Reads every plain key as any client would, for checkers to compare with what the owners hold.</summary>
+    /// <summary>Reads every plain key as a client, so that checkers can compare it with the owners' records.</summary>
     public void ReadOnce()
     {
         SimulatedNode[] members = [.. simulator.Members];
         IReadOnlyList<Key> plain = [.. keys.Where(static key => !key.IsData)];
-        for (var at = 0; at < plain.Count; at += AtATime)
+        for (var at = 0; at < plain.Count; at += ReadBatchSize)
         {
-            var open = 0;
-            for (var i = at; i < Math.Min(at + AtATime, plain.Count); i++)
+            var inFlight = 0;
+            for (var i = at; i < Math.Min(at + ReadBatchSize, plain.Count); i++)
             {
-                open++;
+                inFlight++;
                 var node = members[_random.Below(members.Length)];
-                workload.Read(node, plain[i], GetOptions.None, _ => open--);
+                workload.Read(node, plain[i], GetOptions.None, _ => inFlight--);
             }
 
-            simulator.Run(10_000_000, () => open == 0);
+            simulator.Run(10_000_000, () => inFlight == 0);
         }
     }
 
-    // What all owners hold; null while they do not hold the same. A damaged row counts as nothing, which is the last word
-    // when nobody has anything better.
+    // Returns the record that all owners hold, or null if they differ. A corrupt row counts as empty, which is final if
+    // no owner has a better copy.
     private Record? Merged(Key key)
     {
         var partition = simulator.Ring.PartitionOf(key);

@@ -4,11 +4,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>One node of a run: a disk and a clock that stay, and a process that comes and goes.</summary>
+/// <summary>A simulated node: a disk and a clock that persist, and a process that can crash and restart.</summary>
 internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, SimulatedClock clock)
 {
-    // Long reads go on page by page without a pause, and no store of a run has so many.
-    private const int MostWakesInARow = 20_000, AtOnce = 10;
+    // Paged reads wake a node repeatedly without a pause, but no simulated store has this many pages.
+    private const int MaxWakesInARow = 20_000, ImmediateWakeMicroseconds = 10;
     private long _wokenAt;
     private int _wakesInARow;
 
@@ -20,106 +20,108 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
 
     public SimulatedClock Clock { get; } = clock;
 
-    /// <summary>The machines; null while the process is down.</summary>
+    /// <summary>The node's state machines; null while the process is down.</summary>
     public DynamoNode? Machine { get; set; }
 
-    /// <summary>Which process it is: what was meant for an earlier one does not reach this one.</summary>
+    /// <summary>The process incarnation, which increases with every stop or crash.</summary>
     public int Run { get; set; }
 
-    /// <summary>When the next wake-up is planned; 0 for none.</summary>
+    /// <summary>The time of the next scheduled wake-up; 0 for none.</summary>
     public long WakeAt { get; set; }
 
-    /// <summary>Whether it is gone for good: dead and never to come back, or stopped after it had left.</summary>
+    /// <summary>Whether it has failed permanently, or was stopped after leaving the cluster.</summary>
     public bool IsGone { get; set; }
 
-    /// <summary>The rings that its process works by, or did when it last took a step; the disk outlives it.</summary>
+    /// <summary>The rings that the process used in its last step. They are kept while it is down.</summary>
     public (Ring? Ring, Ring? Other) Rings { get; set; }
 
-    /// <summary>Whether a key is its own by one of them.</summary>
+    /// <summary>Returns whether it owns a key in either ring.</summary>
     public bool Owns(Key key) => Owns(Rings.Ring, key) || Owns(Rings.Other, key);
 
-    /// <summary>The latest backup of it; null when none was taken.</summary>
+    /// <summary>The latest backup; null if none was taken.</summary>
     public SimulatedDisk? Backup { get; set; }
 
     /// <summary>The backup that it is being restored from; null when it is not.</summary>
     public SimulatedDisk? Restoring { get; set; }
 
-    /// <summary>Until when the process stands still.</summary>
+    /// <summary>The time until which the process is paused.</summary>
     public long PausedUntil { get; set; }
 
-    /// <summary>When the process will have worked through all that has arrived, where work takes time.</summary>
+    /// <summary>
+    /// The time at which the process will have handled all input, in runs that model processing time.
+    /// </summary>
     public long FreeAt { get; set; }
 
-    /// <summary>Until when syncs fail.</summary>
+    /// <summary>The time until which disk operations may fail.</summary>
     public long DiskFailsUntil { get; set; }
 
-    /// <summary>Who waits for an answer.</summary>
+    /// <summary>The response callbacks of pending client requests, by request id.</summary>
     public SortedDictionary<ulong, Action<Outcome?>> Clients { get; } = [];
 
-    /// <summary>Throws when a machine asks to be woken at once, again and again: on a real node it would take a whole processor.</summary>
+    /// <summary>Throws if a state machine keeps requesting immediate wake-ups, which would occupy a CPU core.</summary>
     public void CountWake(long now)
     {
-        _wakesInARow = now - _wokenAt <= AtOnce ? _wakesInARow + 1 : 0;
+        _wakesInARow = now - _wokenAt <= ImmediateWakeMicroseconds ? _wakesInARow + 1 : 0;
         _wokenAt = now;
-        Invariant.Holds(_wakesInARow < MostWakesInARow, "A machine that has nothing to do names a deadline that lies ahead.");
+        Invariant.Holds(_wakesInARow < MaxWakesInARow, "An idle state machine has a deadline in the future.");
     }
 
     private bool Owns(Ring? ring, Key key) =>
         ring?.PreferenceList(ring.PartitionOf(key), BucketProperties.Standard.NVal).Contains(Name) == true;
 }
 
-/// <summary>One node's clock: it may stand wrong, run fast or slow, and jump; within one process it never runs backwards.</summary>
+/// <summary>A node's clock, which may be skewed, drift and jump, but is monotonic within one process.</summary>
 /// <param name="offset">Microseconds it is ahead of true time at the start; negative when behind.</param>
 /// <param name="drift">Microseconds it gains per second of true time; negative when it loses.</param>
 internal sealed class SimulatedClock(long offset, int drift)
 {
-    // True time 0 of every run, so that time stamps look like time stamps.
+    // The wall-clock time at virtual time 0, so that timestamps are realistic.
     private const long Epoch = 1_700_000_000_000_000;
     private long _offset = offset;
     private int _driftPpm = drift;
 
-    /// <summary>What the clock shows.</summary>
+    /// <summary>Returns the clock's reading at a virtual time.</summary>
     public Instant At(long now) => new(Epoch + now + _offset + (now / 1_000_000 * _driftPpm));
 
-    /// <summary>The first moment, at or after <paramref name="now"/>, at which the clock shows <paramref name="shown"/> or later.</summary>
+    /// <summary>Returns the virtual time, from <paramref name="now"/> on, when the clock reaches a reading.</summary>
     public long WhenShows(Instant shown, long now)
     {
         var wait = shown - At(now);
         if (wait <= TimeSpan.Zero) return now;
-        // A clock that gains is a little late by this and one that loses a little early; a machine woken early does nothing.
+        // This ignores drift, so it is slightly late for a fast clock and early for a slow one, which is harmless.
         return now + (wait.Ticks / TimeSpan.TicksPerMicrosecond);
     }
 
-    /// <summary>Sets the clock forward; backwards only between two processes.</summary>
+    /// <summary>Adjusts the clock. A negative amount is allowed only while the process is down.</summary>
     public void Jump(long microseconds) => _offset += microseconds;
 
-    /// <summary>Sets the clock right between two processes; from then on it stays so.</summary>
+    /// <summary>Removes the skew and drift. Call it only while the process is down.</summary>
     public void SetRight() => (_offset, _driftPpm) = (0, 0);
 }
 
-/// <summary>The foundings that runs are made over, each with its ring: thousands of seeds share a handful of them.</summary>
+/// <summary>Caches bootstrap configurations and their rings, since thousands of seeds share a few of them.</summary>
 internal static class Cluster
 {
     private const int TargetN = 3;
-    private static readonly Dictionary<(int Nodes, int Partitions, string Letter), Founding> Foundings = [];
+    private static readonly Dictionary<(int Nodes, int Partitions, string Prefix), Founding> Foundings = [];
     private static readonly ConditionalWeakTable<Founding, Ring> Rings = [];
 
-    /// <summary>A cluster of nodes n1, n2, …, or with another letter.</summary>
-    public static Founding Founding(int nodes, int partitions, string letter = "n")
+    /// <summary>Returns the bootstrap configuration for nodes n1, n2, …, or with another name prefix.</summary>
+    public static Founding Founding(int nodes, int partitions, string prefix = "n")
     {
         lock (Foundings)
         {
-            if (Foundings.TryGetValue((nodes, partitions, letter), out var known)) return known;
-            // All names have one length, so that the order of names is the order of numbers.
+            if (Foundings.TryGetValue((nodes, partitions, prefix), out var known)) return known;
+            // Pad the numbers so that names sort in numeric order.
             var width = nodes < 10 ? "0" : nodes < 100 ? "00" : "000";
-            var members = Enumerable.Range(1, nodes).Select(i => new RingMember(new NodeId(letter + i.ToString(width, CultureInfo.InvariantCulture))));
+            var members = Enumerable.Range(1, nodes).Select(i => new RingMember(new NodeId(prefix + i.ToString(width, CultureInfo.InvariantCulture))));
             if (!Core.Founding.TryCreate("simulated", partitions, TargetN, members, out var founding, out var error))
                 throw new ArgumentException(error);
-            Foundings.Add((nodes, partitions, letter), founding);
+            Foundings.Add((nodes, partitions, prefix), founding);
             return founding;
         }
     }
 
-    /// <summary>Its ring.</summary>
+    /// <summary>Returns the initial ring of a bootstrap configuration.</summary>
     public static Ring RingOf(Founding founding) => Rings.GetValue(founding, static f => f.ToRing());
 }

@@ -4,7 +4,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>The totals of many runs, under the names of a single run's report.</summary>
+/// <summary>The totals of a batch of runs, with the same JSON field names as a single run's report.</summary>
 /// <param name="first">The first seed.</param>
 public sealed class SimulationBatch(ulong first)
 {
@@ -18,7 +18,7 @@ public sealed class SimulationBatch(ulong first)
     /// <summary>The highest exit code of all runs.</summary>
     public int ExitCode => _exitCode;
 
-    /// <summary>Runs that were not clean.</summary>
+    /// <summary>The number of runs with a nonzero exit code.</summary>
     public int Failed => _failed;
 
     /// <summary>Adds a run.</summary>
@@ -41,7 +41,7 @@ public sealed class SimulationBatch(ulong first)
         _hash = StableHash.Of(report.Hash + _hash.ToString("x16", CultureInfo.InvariantCulture));
     }
 
-    /// <summary>The totals as one line of JSON; the hash stands for all runs in their order.</summary>
+    /// <summary>Returns the totals as one line of JSON. The hash combines those of all runs, in order.</summary>
     public string ToJson() => JsonSerializer.Serialize(new Dictionary<string, object>
     {
         ["seed"] = first,
@@ -63,25 +63,27 @@ public sealed class SimulationBatch(ulong first)
     });
 }
 
-/// <summary>What a run came to.</summary>
+/// <summary>The result of one simulation run.</summary>
 public sealed record SimulationReport
 {
-    /// <summary>Exit codes of <c>dynamo simulate</c>.</summary>
+    /// <summary>
+    /// The exit codes of <c>dynamo simulate</c>: no findings, a crash, a liveness violation and a safety violation.
+    /// </summary>
     public const int Clean = 0, Crashed = 127, NotAlive = 128, Wrong = 129;
 
-    /// <summary>What the run was made of.</summary>
+    /// <summary>The parameters of the run.</summary>
     public required SimulationEnvironment Environment { get; init; }
 
-    /// <summary>What a machine or the simulator threw; null when nothing was.</summary>
+    /// <summary>The exception that a state machine or the simulator threw; null if there was none.</summary>
     public string? Crash { get; init; }
 
-    /// <summary>One sentence when something that must end did not, after all had healed; else null.</summary>
+    /// <summary>The liveness violation, if something did not finish after all faults had healed; else null.</summary>
     public string? NotLive { get; init; }
 
-    /// <summary>What the checkers found.</summary>
+    /// <summary>The checkers' findings.</summary>
     public required Verdict Verdict { get; init; }
 
-    /// <summary>Puts and deletes that were acknowledged.</summary>
+    /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged { get; init; }
 
     /// <summary>The largest number of versions that any record ever had.</summary>
@@ -93,40 +95,40 @@ public sealed record SimulationReport
     /// <summary>Hints that were ever durable.</summary>
     public int Hints { get; init; }
 
-    /// <summary>Searches by an index field that came to their end.</summary>
+    /// <summary>The number of completed secondary index queries.</summary>
     public int Searches { get; init; }
 
-    /// <summary>Versions of which faults destroyed every durable copy: no protocol can keep them.</summary>
+    /// <summary>The number of versions whose every durable copy was destroyed, which no protocol can prevent.</summary>
     public int Destroyed { get; init; }
 
-    /// <summary>How much time passed in the run.</summary>
+    /// <summary>The simulated duration of the run.</summary>
     public TimeSpan VirtualTime { get; init; }
 
-    /// <summary>How much time the run took.</summary>
+    /// <summary>The real duration of the run.</summary>
     public TimeSpan WallTime { get; init; }
 
-    /// <summary>Events carried out.</summary>
+    /// <summary>The number of events processed.</summary>
     public long Events { get; init; }
 
     /// <summary>The trace's hash: the same for the same seed, in every process.</summary>
     public required string Hash { get; init; }
 
-    /// <summary>Writes that last-write-wins lost, in <c>jepsen-set</c>; null elsewhere. Losing them is what it is.</summary>
+    /// <summary>The writes lost to last-write-wins in <c>jepsen-set</c>, which is expected; null elsewhere.</summary>
     public int? LostToLastWriteWins { get; init; }
 
     /// <summary>Writes that were acknowledged in the half of <c>jepsen-set</c> with last-write-wins; null elsewhere.</summary>
     public int? AcknowledgedByLastWriteWins { get; init; }
 
-    /// <summary>What clients felt of the storm, in <c>hint-storm</c>; null elsewhere.</summary>
+    /// <summary>The client latencies in <c>hint-storm</c>; null elsewhere.</summary>
     public StormMeasure? Storm { get; init; }
 
-    /// <summary>0 clean, 129 wrong, 128 not live, 127 crashed.</summary>
+    /// <summary>0 for no findings, 127 for a crash, 128 for a liveness violation, 129 for a safety violation.</summary>
     public int ExitCode => Crash is not null ? Crashed
         : NotLive is not null ? NotAlive
         : Verdict.IsClean ? Clean
         : Wrong;
 
-    /// <summary>Everything that is wrong, a sentence each.</summary>
+    /// <summary>One message for each crash, liveness violation and checker finding.</summary>
     public IEnumerable<string> Findings
     {
         get
@@ -137,7 +139,7 @@ public sealed record SimulationReport
         }
     }
 
-    /// <summary>The report as one line of JSON.</summary>
+    /// <summary>Returns the report as one line of JSON.</summary>
     public string ToJson()
     {
         var fields = new Dictionary<string, object>

@@ -4,7 +4,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>One run from its seed to its report: a safety phase full of faults, then a liveness phase in which everything heals.</summary>
+/// <summary>One simulation run: a safety phase with faults, then a liveness phase in which they heal.</summary>
 public sealed class SimulationRun
 {
     private const long Second = 1_000_000;
@@ -17,7 +17,7 @@ public sealed class SimulationRun
     private readonly RandomWorkload _workload;
     private readonly CounterWorkload _counters;
     private readonly DataWorkload _data;
-    private readonly StayingWorkload _staying;
+    private readonly StayingWorkload _writeOnce;
     private readonly IndexWorkload _indexes;
     private readonly Trace _trace;
 
@@ -29,17 +29,17 @@ public sealed class SimulationRun
         _workload = new RandomWorkload(_simulator);
         _counters = new CounterWorkload(_simulator);
         _data = new DataWorkload(_simulator);
-        _staying = new StayingWorkload(_simulator);
+        _writeOnce = new StayingWorkload(_simulator);
         _indexes = new IndexWorkload(_simulator);
         _simulator.Recorder.History.SiblingsMax = environment.Settings.SiblingsMax;
         _simulator.Recorder.History.Writers = environment.Clients;
     }
 
-    /// <summary>Carries out a run.</summary>
-    /// <param name="environment">What it is made of.</param>
-    /// <param name="mutant">The name of a planted bug; null for none.</param>
-    /// <param name="story">Receives the trace in words; null for none.</param>
-    [SuppressMessage("Design", "CA1031", Justification = "Whatever a machine throws is a finding, and the batch goes on.")]
+    /// <summary>Executes a run and returns its report.</summary>
+    /// <param name="environment">The parameters of the run.</param>
+    /// <param name="mutant">The name of a bug to inject; null for none.</param>
+    /// <param name="story">Receives the human-readable trace; null for none.</param>
+    [SuppressMessage("Design", "CA1031", Justification = "Any exception from a state machine is a finding; the batch continues.")]
     public static SimulationReport CarryOut(SimulationEnvironment environment, string? mutant = null, TextWriter? story = null)
     {
         var clock = Stopwatch.StartNew();
@@ -67,7 +67,7 @@ public sealed class SimulationRun
         string? crash = null, notLive = null;
         try
         {
-            notLive = run.Live();
+            notLive = run.RunPhases();
         }
         catch (Exception fault)
         {
@@ -77,11 +77,11 @@ public sealed class SimulationRun
         return run.Report(crash, notLive, clock.Elapsed);
     }
 
-    // The whole life of the cluster; null when everything that must come to an end did.
-    private string? Live()
+    // Returns the liveness violation, or null if there is none.
+    private string? RunPhases()
     {
         _simulator.StartAll();
-        // Nobody has heard of anybody at first; then the word of the bucket's properties spreads.
+        // Let the nodes discover each other, and then let the bucket properties propagate.
         _simulator.Run(Second);
         _workload.Prepare();
         _indexes.Prepare();
@@ -91,12 +91,12 @@ public sealed class SimulationRun
         _workload.Start();
         _counters.Start();
         _data.Start();
-        _staying.Start();
+        _writeOnce.Start();
         _indexes.Start();
-        var over = _simulator.Run(SafetyLimit, () => _workload.IsOver && _counters.IsOver && _data.IsOver && _staying.IsOver && _indexes.IsOver);
+        var over = _simulator.Run(SafetyLimit, () => _workload.IsOver && _counters.IsOver && _data.IsOver && _writeOnce.IsOver && _indexes.IsOver);
         _faults.HealAll();
-        if (!over) return "Clients still wait for an answer after an hour.";
-        // What was sent while things were slow may still be on its way.
+        if (!over) return "Clients are still waiting for a response after an hour.";
+        // Delayed messages may still be in flight.
         _simulator.Run((10 * Second) + (long)_simulator.Environment.LongDelay.TotalMicroseconds);
         _simulator.RecordClocks();
         _faults.MendClocks();
@@ -106,16 +106,16 @@ public sealed class SimulationRun
             return $"{_simulator.HintsLeft} hints and {_simulator.RequestsLeft} requests are left "
                 + $"{LivenessLimit / Second} s after everything healed.";
         _simulator.Recorder.HintsDrained();
-        var settling = new Settling(_simulator, _workload, Keys);
-        // Who does not come to agree is found by the checker of convergence.
-        RunUntil(() => settling.HaveAgreed() && settling.HaveDropped());
-        if (!RunUntil(() => settling.Tombstones() == 0 && settling.HaveAgreed(), settling.Tombstones) && settling.Tombstones() > 0)
-            return $"{settling.Tombstones()} tombstones are left {LivenessLimit / Second} s after everything healed.";
-        settling.ReadOnce();
+        var convergence = new Settling(_simulator, _workload, Keys);
+        // A failure to converge is reported by ReplicasConverge.
+        RunUntil(() => convergence.HaveAgreed() && convergence.HaveDropped());
+        if (!RunUntil(() => convergence.Tombstones() == 0 && convergence.HaveAgreed(), convergence.Tombstones) && convergence.Tombstones() > 0)
+            return $"{convergence.Tombstones()} tombstones are left {LivenessLimit / Second} s after everything healed.";
+        convergence.ReadOnce();
         _data.ReadOnce([.. _simulator.Members]);
         _indexes.ReadOnce();
-        // A clock that is being shortened just then is repaired by whoever reads, and shortened again: it is over when it lasts.
-        bool IsOver() => _simulator.HasCalmed && settling.Tombstones() == 0 && settling.HaveAgreed();
+        // Read repair can undo the pruning of a vector clock, which is then pruned again, so wait for a stable state.
+        bool IsOver() => _simulator.HasCalmed && convergence.Tombstones() == 0 && convergence.HaveAgreed();
         for (var pass = 0; pass < 20; pass++)
         {
             RunUntil(IsOver);
@@ -126,7 +126,7 @@ public sealed class SimulationRun
         return _simulator.HasCalmed ? null : $"{_simulator.RequestsLeft} requests of the last reads never ended.";
     }
 
-    // It is refused until all have heard that all know of types, and where nodes are slow that takes a while.
+    // Retries, because creation is rejected until all nodes know that the cluster supports bucket types.
     private void CreateType()
     {
         RunUntil(() =>
@@ -137,28 +137,28 @@ public sealed class SimulationRun
         });
     }
 
-    // Asking every node is dear, so it is asked now and then, not after each event. The time begins anew whenever less is left
-    // than ever before: hundreds of rows that go one by one take longer, and come to an end.
+    // Polls, because checking every node after each event is expensive. The timeout restarts whenever the remaining
+    // work reaches a new minimum, so slow but steady progress is not a liveness violation.
     private bool RunUntil(Func<bool> condition, Func<int>? left = null)
     {
-        var fewest = int.MaxValue;
+        var minLeft = int.MaxValue;
         for (var passed = 0L; passed < LivenessLimit; passed += Second / 2)
         {
             if (condition()) return true;
-            if (left?.Invoke() is { } now && now < fewest) (fewest, passed) = (now, 0);
+            if (left?.Invoke() is { } now && now < minLeft) (minLeft, passed) = (now, 0);
             _simulator.Run(Second / 2);
         }
 
         return condition();
     }
 
-    private IReadOnlyList<Key> Keys => [.. _workload.Keys, .. _staying.Keys, .. _indexes.Keys, .. _counters.Keys, .. _data.Rows];
+    private IReadOnlyList<Key> Keys => [.. _workload.Keys, .. _writeOnce.Keys, .. _indexes.Keys, .. _counters.Keys, .. _data.Rows];
 
     private SimulationReport Report(string? crash, string? notLive, TimeSpan wall)
     {
         var history = _simulator.Recorder.History;
         _simulator.RecordEnd(Keys);
-        // A run that did not come to its end says nothing about what the end should be like.
+        // The checkers assume a final state, which an unfinished run does not have.
         var verdict = crash is null && notLive is null ? Checker.CheckAll(history) : new Verdict();
         return new SimulationReport
         {

@@ -2,10 +2,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Drives the real machines of every node through virtual time, one event after the other, out of one seed.</summary>
+/// <summary>A discrete-event simulator that runs every node's real state machines under virtual time.</summary>
 /// <remarks>
-/// It carries out effects and delivers inputs; it knows nothing of quorums, versions or hints. What goes wrong is decided by
-/// <see cref="FaultInjector"/>, what is asked by a workload, and whether it was right by checkers.
+/// It only delivers inputs and executes effects, and knows nothing of quorums, versions or hints.
+/// <see cref="FaultInjector"/> injects faults, workloads issue requests, and checkers verify the results.
 /// </remarks>
 internal sealed partial class Simulator
 {
@@ -15,29 +15,25 @@ internal sealed partial class Simulator
     private readonly Effects _effects = new();
     private readonly SimulatedWire _wire = new();
     private readonly Founding _founding;
-    private readonly string _letter;
+    private readonly string _namePrefix;
     private readonly Prng _diskRandom, _entropy, _newClocks;
     private readonly Mutant? _mutant;
     private readonly SimulatedMailboxes _mailboxes;
     private bool _stepping;
 
-    /// <param name="environment">What the run is made of.</param>
-    /// <param name="mutant">The planted bug; null for none.</param>
-    /// <param name="trace">Receives what happens.</param>
-    /// <param name="letter">What the names of the nodes begin with.</param>
-    public Simulator(SimulationEnvironment environment, Mutant? mutant, Trace trace, string letter = "n")
+    public Simulator(SimulationEnvironment environment, Mutant? mutant, Trace trace, string namePrefix = "n")
     {
-        _letter = letter;
+        _namePrefix = namePrefix;
         Environment = environment;
         Trace = trace;
         _mutant = mutant;
-        // Each part has numbers of its own, so that one more draw here does not change everything there.
+        // Each component has its own Prng, so an extra random value in one does not affect the others.
         var root = new Prng(environment.Seed);
         Network = new SimulatedNetwork(environment, new Prng(root.Next()));
         _diskRandom = new Prng(root.Next());
         _entropy = new Prng(root.Next());
         var clocks = new Prng(root.Next());
-        _founding = Cluster.Founding(environment.Nodes, environment.Partitions, letter);
+        _founding = Cluster.Founding(environment.Nodes, environment.Partitions, namePrefix);
         Contexts = ContextCodec.For(_founding);
         _newClocks = new Prng(environment.Seed ^ 0xC10C);
         _mailboxes = new SimulatedMailboxes(new Prng(environment.Seed ^ 0x3A11), () => Now)
@@ -65,14 +61,14 @@ internal sealed partial class Simulator
     /// <summary>Virtual microseconds since the start.</summary>
     public long Now { get; private set; }
 
-    /// <summary>What the clocks that are most behind and most ahead show, in microseconds since the epoch.</summary>
+    /// <summary>The readings of the slowest and fastest clocks, in microseconds since the epoch.</summary>
     public (long Slowest, long Fastest) Clocks =>
         (_nodes.Min(node => node.Clock.At(Now).Microseconds), _nodes.Max(node => node.Clock.At(Now).Microseconds));
 
-    /// <summary>Events so far.</summary>
+    /// <summary>The number of events processed.</summary>
     public long Events { get; private set; }
 
-    /// <summary>Whether syncs and rows go bad no more.</summary>
+    /// <summary>Whether the faults have ended.</summary>
     public bool Healed
     {
         get;
@@ -92,7 +88,7 @@ internal sealed partial class Simulator
     {
         foreach (var node in _nodes)
         {
-            // All nodes of a new cluster are this program, so nobody need be asked what he can read.
+            // All nodes of a new cluster run the same version, so the protocol level needs no negotiation.
             node.Disk.Begin([Membership.Begun(Settings.FormatLevel)]);
             Start(node);
         }
@@ -100,22 +96,22 @@ internal sealed partial class Simulator
         new SimulatedVerdicts(this, OnVerdict).Start();
     }
 
-    /// <summary>Plans something, <paramref name="after"/> virtual microseconds from now.</summary>
+    /// <summary>Schedules an action <paramref name="after"/> virtual microseconds from now.</summary>
     public void After(long after, Action action) =>
         _events.Add(Now + after, new SimulatedEvent(EventKind.Call, -1, -1, 0, action));
 
-    /// <summary>Lets virtual time pass.</summary>
-    /// <returns>Whether <paramref name="until"/> came true before <paramref name="limit"/> virtual microseconds were over.</returns>
+    /// <summary>Processes events for up to <paramref name="limit"/> virtual microseconds.</summary>
+    /// <returns>Whether <paramref name="until"/> became true, which ends the call early.</returns>
     public bool Run(long limit, Func<bool>? until = null)
     {
         var end = Now + limit;
         while (true)
         {
-            var of = Linked is { } linked && linked._events.Next < _events.Next ? linked : this;
-            if (!of._events.TryTake(end, out var happening, out var at)) break;
+            var cluster = Linked is { } linked && linked._events.Next < _events.Next ? linked : this;
+            if (!cluster._events.TryTake(end, out var scheduled, out var at)) break;
             SetTime(at);
             Events++;
-            of.Happen(happening);
+            cluster.Dispatch(scheduled);
             if (until is not null && until()) return true;
         }
 
@@ -123,12 +119,12 @@ internal sealed partial class Simulator
         return until is not null && until();
     }
 
-    /// <summary>Hands a request to a node; <paramref name="done"/> gets null when nobody will ever answer.</summary>
+    /// <summary>Sends a request to a node. <paramref name="done"/> gets null if the node is or goes down.</summary>
     public void Request(SimulatedNode node, ClientRequest request, Action<Outcome?> done)
     {
         if (node.Machine is null)
         {
-            // A refused connection: the client may be sure that nothing happened, but it learns nothing either.
+            // Simulates a refused connection.
             After(1000, () => done(null));
             return;
         }
@@ -139,8 +135,8 @@ internal sealed partial class Simulator
             return;
         }
 
-        if (Environment.MessageTime == TimeSpan.Zero) Take(node, request, done);
-        else AfterUnlessGone(node, Occupy(node) - Now, () => Take(node, request, done), done);
+        if (Environment.MessageTime == TimeSpan.Zero) Submit(node, request, done);
+        else AfterUnlessGone(node, ReserveProcessingTime(node) - Now, () => Submit(node, request, done), done);
     }
 
     private void AfterUnlessGone(SimulatedNode node, long after, Action action, Action<Outcome?> done)
@@ -153,7 +149,7 @@ internal sealed partial class Simulator
         });
     }
 
-    private void Take(SimulatedNode node, ClientRequest request, Action<Outcome?> done)
+    private void Submit(SimulatedNode node, ClientRequest request, Action<Outcome?> done)
     {
         var times = _mutant?.Repeats(request) == true ? 2 : 1;
         request = _mutant?.OnRequest(request) ?? request;
@@ -165,7 +161,7 @@ internal sealed partial class Simulator
     public void SetProperties(SimulatedNode node, string bucket, BucketProperties properties) =>
         Step(node, (machine, now, effects) => machine.SetProperties(bucket, properties, now, effects));
 
-    /// <summary>Starts a node's process over what its disk holds.</summary>
+    /// <summary>Starts a node's process on its existing disk.</summary>
     public void Start(SimulatedNode node)
     {
         if (node.Machine is not null || node.IsGone) return;
@@ -175,7 +171,7 @@ internal sealed partial class Simulator
         Step(node, static (machine, now, effects) => machine.Start(now, effects));
     }
 
-    /// <summary>Ends a node's process at once. What was not synced is lost, but for what happened to reach the disk.</summary>
+    /// <summary>Crashes a node's process, losing the unsynced writes that had not reached the disk.</summary>
     public void Kill(SimulatedNode node, bool torn = false, bool wipe = false)
     {
         if (node.Machine is null) return;
@@ -189,12 +185,12 @@ internal sealed partial class Simulator
         Recorder.Destroyed(node.Name, lost, Disks, Now);
         Action<Outcome?>[] waiting = [.. node.Clients.Values];
         node.Clients.Clear();
-        // Clients hear of it a little later, so that nobody acts within a step of the machines.
+        // Notify clients later, so that none acts during a state machine's step.
         foreach (var client in waiting) After(1000, () => client(null));
     }
 
-    /// <summary>Ends a node's process in order: all that waits becomes durable, and the seal with it.</summary>
-    /// <returns>Whether that went well; a process that stands still or whose disk fails goes on.</returns>
+    /// <summary>Shuts a node down cleanly, syncing its pending writes and sealing its store.</summary>
+    /// <returns>False, leaving the node as it is, if it is down or paused or its disk is faulty.</returns>
     public bool Stop(SimulatedNode node)
     {
         if (node.Machine is null || node.PausedUntil > Now || node.DiskFailsUntil > Now || node.Disk.Lies) return false;
@@ -206,7 +202,7 @@ internal sealed partial class Simulator
         return true;
     }
 
-    /// <summary>Ends a node for good, and its disk with it, whether its process runs or not.</summary>
+    /// <summary>Fails a node permanently and destroys its disk, whether or not it is running.</summary>
     public void Bury(SimulatedNode node)
     {
         node.IsGone = true;
@@ -214,13 +210,13 @@ internal sealed partial class Simulator
         else Recorder.Destroyed(node.Name, node.Disk.Wipe(), Disks, Now);
     }
 
-    /// <summary>Damages one row of a disk at rest.</summary>
+    /// <summary>Corrupts one stored row on a node's disk.</summary>
     public void FlipBit(SimulatedNode node)
     {
         if (node.Disk.FlipBit(_diskRandom) is { } lost) Recorder.Destroyed(node.Name, [lost], Disks, Now);
     }
 
-    /// <summary>Makes a node's deadlines be looked at again, after its clock was set.</summary>
+    /// <summary>Makes a node process its expired deadlines, for example after a clock jump.</summary>
     public void Wake(SimulatedNode node) => Step(node, static (machine, now, effects) => machine.OnTime(now, effects));
 
     private void OnVerdict(SimulatedNode node, NodeId peer, PeerVerdict verdict)
@@ -229,7 +225,7 @@ internal sealed partial class Simulator
         Step(node, (machine, now, effects) => machine.OnVerdict(peer, verdict, now, effects));
     }
 
-    private static SimulatedClock DrawClock(SimulationEnvironment environment, Prng random)
+    private static SimulatedClock RandomClock(SimulationEnvironment environment, Prng random)
     {
         var error = (long)environment.ClockError.TotalMicroseconds;
         var offset = error == 0 ? 0 : (long)(random.Next() % (ulong)(2 * error)) - error;
@@ -237,30 +233,30 @@ internal sealed partial class Simulator
         return new SimulatedClock(offset, drift);
     }
 
-    private void Happen(in SimulatedEvent happening)
+    private void Dispatch(in SimulatedEvent scheduled)
     {
-        if (happening.Kind == EventKind.Call)
+        if (scheduled.Kind == EventKind.Call)
         {
             Trace.Fold(Now, EventKind.Call, -1, 0);
-            ((Action)happening.Payload!)();
+            ((Action)scheduled.Payload!)();
             return;
         }
 
-        var node = _nodes[happening.Node];
-        if (node.Machine is null || (happening.Kind != EventKind.Deliver && happening.Run != node.Run)) return;
+        var node = _nodes[scheduled.Node];
+        if (node.Machine is null || (scheduled.Kind != EventKind.Deliver && scheduled.Run != node.Run)) return;
         if (node.PausedUntil > Now)
         {
-            _events.Add(node.PausedUntil, happening);
+            _events.Add(node.PausedUntil, scheduled);
             return;
         }
 
-        switch (happening.Kind)
+        switch (scheduled.Kind)
         {
             case EventKind.Deliver:
-                Deliver(node, happening);
+                Deliver(node, scheduled);
                 break;
             case EventKind.Handle:
-                Hear(node, happening.From, (byte[])happening.Payload!);
+                Receive(node, scheduled.From, (byte[])scheduled.Payload!);
                 break;
             case EventKind.Wake:
                 if (node.WakeAt == Now) node.WakeAt = 0;
@@ -272,7 +268,7 @@ internal sealed partial class Simulator
                 EndSync(node);
                 break;
             case EventKind.ReportedEarly:
-                var id = (WriteId)happening.Payload!;
+                var id = (WriteId)scheduled.Payload!;
                 Step(node, (machine, now, effects) => machine.OnWritten(id, WriteResult.Durable, now, effects));
                 break;
         }
@@ -280,24 +276,24 @@ internal sealed partial class Simulator
 
     private void Deliver(SimulatedNode node, in SimulatedEvent arrival)
     {
-        // A cut takes what was under way, too.
+        // A cut also drops the messages in flight.
         if (Network.IsCut(arrival.From, node.Index)) return;
-        if (Environment.MessageTime == TimeSpan.Zero) Hear(node, arrival.From, (byte[])arrival.Payload!);
-        else _events.Add(Occupy(node), arrival with { Kind = EventKind.Handle, Run = node.Run });
+        if (Environment.MessageTime == TimeSpan.Zero) Receive(node, arrival.From, (byte[])arrival.Payload!);
+        else _events.Add(ReserveProcessingTime(node), arrival with { Kind = EventKind.Handle, Run = node.Run });
     }
 
-    // When a node is done with what reaches it now: it works on one thing at a time, in the order of arrival.
-    private long Occupy(SimulatedNode node)
+    // Returns when the node will finish the input that arrives now. It handles one at a time, in arrival order.
+    private long ReserveProcessingTime(SimulatedNode node)
     {
         var work = (long)Environment.MessageTime.TotalMicroseconds * Network.Slowness(node.Index);
         return node.FreeAt = Math.Max(node.FreeAt, Now) + work;
     }
 
-    private void Hear(SimulatedNode node, int from, byte[] bytes)
+    private void Receive(SimulatedNode node, int from, byte[] bytes)
     {
         var message = SimulatedWire.Decode(bytes);
         Trace.Fold(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
-        if (Trace.Tells && Story.Of(message) is { } said) Trace.Tell(Now, node.Name.Name, $"hears {_nodes[from].Name}: {said}");
+        if (Trace.Tells && Story.Of(message) is { } description) Trace.Tell(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
         Step(node, _nodes[from].Name, message);
     }
 
@@ -310,14 +306,14 @@ internal sealed partial class Simulator
         }
         catch (StoreFailedException fault)
         {
-            Unreadable(node, fault);
+            TraceReadFailure(node, fault);
         }
 
         Finish(node, machine);
     }
 
-    // What cannot be read fails the step: the input is as good as lost, and what was said before it stands.
-    private void Unreadable(SimulatedNode node, StoreFailedException fault)
+    // A read error aborts the step. The input is lost, but the effects emitted before the error still apply.
+    private void TraceReadFailure(SimulatedNode node, StoreFailedException fault)
     {
         if (Trace.Tells) Trace.Tell(Now, node.Name.Name, $"fails a step: {fault.Message}");
     }
@@ -332,7 +328,7 @@ internal sealed partial class Simulator
         }
         catch (StoreFailedException fault)
         {
-            Unreadable(node, fault);
+            TraceReadFailure(node, fault);
         }
 
         Finish(node, machine);
@@ -350,15 +346,13 @@ internal sealed partial class Simulator
         machine.CheckInvariants();
         node.Rings = (machine.Ring, machine.Membership.State.Other);
         var effects = _effects.List;
-        for (var i = 0; i < effects.Count; i++) CarryOut(node, effects[i]);
+        for (var i = 0; i < effects.Count; i++) ApplyEffect(node, effects[i]);
         _effects.Clear();
         _stepping = false;
-        PlanWake(node, machine);
+        ScheduleWake(node, machine);
     }
 
-    // Carries out what machines want done.
-
-    private void CarryOut(SimulatedNode node, Effect effect)
+    private void ApplyEffect(SimulatedNode node, Effect effect)
     {
         switch (effect)
         {
@@ -369,7 +363,7 @@ internal sealed partial class Simulator
                 Write(node, write);
                 break;
             case Effect.Reply reply when node.Clients.TryGetValue(reply.Request.Value, out var done):
-                // Of a listing more pages may follow.
+                // A listing may have more pages.
                 if (reply.Outcome is not Listing { Last: false }) node.Clients.Remove(reply.Request.Value);
                 var outcome = _mutant?.OnReply(reply.Outcome) ?? reply.Outcome;
                 Trace.Fold(Now, EventKind.Call, node.Index, Trace.Of(outcome));
@@ -379,8 +373,8 @@ internal sealed partial class Simulator
                 var run = node.Run;
                 After(1, () => StartOver(node, run, over.First));
                 break;
-            case Effect.Observe observe when Trace.Tells && Story.Of(observe.Observation) is { } noted:
-                Trace.Tell(Now, node.Name.Name, noted);
+            case Effect.Observe observe when Trace.Tells && Story.Of(observe.Observation) is { } observed:
+                Trace.Tell(Now, node.Name.Name, observed);
                 break;
         }
     }
@@ -416,7 +410,7 @@ internal sealed partial class Simulator
     {
         var (copies, first, second) = Network.Route(from, to);
         if (copies == 0) return;
-        // Encoded when it is sent, as a sender does; each copy is read by itself when it arrives.
+        // Encode once when sending; each copy is decoded separately on arrival.
         var bytes = _wire.Encode(message);
         _events.Add(Now + first, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
         if (copies > 1) _events.Add(Now + second, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
@@ -460,7 +454,7 @@ internal sealed partial class Simulator
         }
     }
 
-    private void PlanWake(SimulatedNode node, DynamoNode machine)
+    private void ScheduleWake(SimulatedNode node, DynamoNode machine)
     {
         var due = machine.NextDue;
         if (due == Instant.Never && machine.Waiting.Count == 0) return;

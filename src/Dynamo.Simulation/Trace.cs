@@ -3,37 +3,36 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Everything that happened in a run, folded into one hash, and told as a story to whoever asks for it.</summary>
-/// <remarks>The hash is over numbers that are the same in every process; a story is written only when there is a listener.</remarks>
+/// <summary>The events of a run, combined into one hash and optionally written as text.</summary>
+/// <remarks>The hash uses only values that are the same in every process, and never the trace text.</remarks>
 public sealed class Trace
 {
-    private readonly TextWriter? _story;
+    private readonly TextWriter? _output;
     private ulong _hash = 0x9E3779B97F4A7C15;
 
-    /// <summary>A trace of nothing yet.</summary>
-    /// <param name="story">Receives a line for each event that a reader wants to know of; null for none.</param>
-    public Trace(TextWriter? story) => _story = story;
+    /// <summary>Creates an empty trace.</summary>
+    /// <param name="story">Receives a line for each notable event; null for no text output.</param>
+    public Trace(TextWriter? story) => _output = story;
 
-    /// <summary>16 hexadecimal digits that stand for the whole run.</summary>
+    /// <summary>The hash of the run so far, as 16 hexadecimal digits.</summary>
     public string Hash => _hash.ToString("x16", CultureInfo.InvariantCulture);
 
-    /// <summary>Whether anybody reads the story; ask before composing a line.</summary>
-    public bool Tells => _story is not null;
+    /// <summary>Whether text output is enabled. Check it before formatting a line.</summary>
+    public bool Tells => _output is not null;
 
-    /// <summary>Folds an event in.</summary>
+    /// <summary>Adds an event to the hash.</summary>
     internal void Fold(long at, EventKind kind, int node, ulong detail)
     {
         _hash = Mix(_hash ^ (ulong)at);
         _hash = Mix(_hash ^ (((ulong)kind << 32) + (uint)node) ^ (detail * 0xBF58476D1CE4E5B9));
     }
 
-    /// <summary>Writes a line of the story.</summary>
-    /// <param name="at">Virtual microseconds since the start.</param>
-    /// <param name="who">A node or a client; empty for the world.</param>
-    /// <param name="what">A clause.</param>
-    internal void Tell(long at, string who, string what) => _story?.WriteLine($"{at / 1e6,12:F6}  {who,-6}  {what}");
+    /// <summary>
+    /// Writes a line of text. <paramref name="source"/> is a node, a client, or empty for a global event.
+    /// </summary>
+    internal void Tell(long at, string source, string text) => _output?.WriteLine($"{at / 1e6,12:F6}  {source,-6}  {text}");
 
-    /// <summary>A number that stands for a message's content.</summary>
+    /// <summary>Returns a digest of a message. For types not listed here, the type name feeds the hash.</summary>
     internal static ulong Digest(Message message) => message switch
     {
         ReplicaGet m => Number(1, m.Id.Value, 0),
@@ -55,7 +54,7 @@ public sealed class Trace
         _ => Number(12, StableHash.Of(message.GetType().Name), 0),
     };
 
-    /// <summary>A number that stands for an outcome.</summary>
+    /// <summary>Returns a digest of an outcome. For errors, the message text feeds the hash.</summary>
     internal static ulong Of(Outcome? outcome) => outcome switch
     {
         null => 1,
@@ -78,35 +77,35 @@ public sealed class Trace
     }
 }
 
-/// <summary>Puts what happened into words, for <c>--trace</c>; silent about what happens all the time.</summary>
+/// <summary>Formats events for <c>--trace</c>. Routine events, such as pings, are formatted as null.</summary>
 internal static class Story
 {
-    private const int MostPlaces = 20;
+    private const int MaxEntries = 20;
 
     public static string? Of(Message message) => message switch
     {
-        ReplicaGet m => $"what do you hold of {m.Key}? {m.Id}",
+        ReplicaGet m => $"get {m.Key} {m.Id}",
         ReplicaGetReply { Status: StoreReadStatus.Found } m => $"{m.Id}: {Of(m.Record)}",
         ReplicaGetReply m => $"{m.Id}: {m.Status.ToString().ToLowerInvariant()}",
-        ReplicaDigest m => $"which versions do you hold of {m.Key}? {m.Id}",
-        ReplicaDigestReply { Status: StoreReadStatus.Found } m => $"{m.Id}: those of {m.Digest:x16}",
+        ReplicaDigest m => $"get the digest of {m.Key} {m.Id}",
+        ReplicaDigestReply { Status: StoreReadStatus.Found } m => $"{m.Id}: digest {m.Digest:x16}",
         ReplicaDigestReply m => $"{m.Id}: {m.Status.ToString().ToLowerInvariant()}",
-        ReplicaPut { Reason: PutReason.Handoff } m => $"a hint for you, {m.Key}: {Of(m.Record)}",
-        ReplicaPut { Reason: PutReason.ReadRepair } m => $"a repair, {m.Key}: {Of(m.Record)}",
-        ReplicaPut { Reason: PutReason.AntiEntropy } m => $"an exchange's repair, {m.Key}: {Of(m.Record)}",
-        LeafGet m => $"which keys of {m.Partition} fall into {m.Leaves.Length} leaves? {m.Id}",
+        ReplicaPut { Reason: PutReason.Handoff } m => $"hinted handoff of {m.Key}: {Of(m.Record)}",
+        ReplicaPut { Reason: PutReason.ReadRepair } m => $"read repair of {m.Key}: {Of(m.Record)}",
+        ReplicaPut { Reason: PutReason.AntiEntropy } m => $"anti-entropy repair of {m.Key}: {Of(m.Record)}",
+        LeafGet m => $"get the keys in {m.Leaves.Length} leaves of {m.Partition} {m.Id}",
         LeafGetReply m => $"{m.Id}: {m.Entries.Length} keys",
         ReapAsk { Items.IsEmpty: false } m => $"to reap {string.Join(", ", m.Items.Select(static i => i.Key))}: {m.Stage}? {m.Id}",
         ReapReply { No.IsEmpty: false } m => $"{m.Id}: no",
         ReplicaPut m when m.IntendedFor.IsNone => $"store {m.Key}: {Of(m.Record)} {m.Id}",
         ReplicaPut m => $"keep {m.Key} for {m.IntendedFor}: {Of(m.Record)} {m.Id}",
-        ReplicaPutReply { Refusal: not WriteRefusal.None } m => $"{m.Id}: refused, {m.Refusal}",
+        ReplicaPutReply { Refusal: not WriteRefusal.None } m => $"{m.Id}: rejected, {m.Refusal}",
         ReplicaPutReply m => $"{m.Id}: {(m.Durable ? "durable" : "applied")}{(m.IntendedFor.IsNone ? "" : $" for {m.IntendedFor}")}",
-        ForwardPut m => $"please coordinate a write of {m.Request.Key} {m.Id}",
-        ForwardIncrement { Ticket: 0 } m => $"may I hand you an increment of {m.Request.Key}? {m.Id}",
-        ForwardIncrement m => $"please add {m.Request.Delta} to {m.Request.Key} {m.Id}",
-        IncrementTicket m => $"{m.Id}: you may hand it over",
-        ForwardAccepted m => $"{m.Id}: I coordinate it",
+        ForwardPut m => $"coordinate a write of {m.Request.Key} {m.Id}",
+        ForwardIncrement { Ticket: 0 } m => $"request a ticket to increment {m.Request.Key} {m.Id}",
+        ForwardIncrement m => $"add {m.Request.Delta} to {m.Request.Key} {m.Id}",
+        IncrementTicket m => $"{m.Id}: ticket granted",
+        ForwardAccepted m => $"{m.Id}: accepted",
         ForwardReply m => $"{m.Id}: {m.Outcome.Sentence}",
         _ => null,
     };
@@ -116,7 +115,7 @@ internal static class Story
         Observation.ReachabilityChanged { Reachable: true } seen => $"reaches {seen.Node}",
         Observation.ReachabilityChanged seen => $"cannot reach {seen.Node}",
         Observation.HintStored stored => $"keeps a hint for {stored.Owner}",
-        Observation.HintRefused refused => $"refuses a hint for {refused.Owner}: it has too many",
+        Observation.HintRefused refused => $"rejects a hint for {refused.Owner}: it has too many",
         Observation.HintDelivered delivered => $"delivered a hint to {delivered.Owner}",
         Observation.ReadRepaired repaired => $"repairs {repaired.Key} at {repaired.Replica}",
         Observation.Reaped reaped => $"has reaped {reaped.Keys} keys",
@@ -142,7 +141,7 @@ internal static class Story
         ? $"{rows.Items.Length} rows: {List(rows.Items.Select(static row => $"{NameOf(row.Path)} {Of(row.Record)}"))}"
         : $"[{string.Join("; ", record.Siblings.Select(Of))}] {record.Clock}";
 
-    private static string List(IEnumerable<string> places) => string.Join(", ", places.Take(MostPlaces));
+    private static string List(IEnumerable<string> places) => string.Join(", ", places.Take(MaxEntries));
 
     private static string NameOf(byte[] path) =>
         DataPath.TryRead(path, out var known) ? known.ToString() : Convert.ToHexString(path);
@@ -162,7 +161,7 @@ internal static class Story
 
     public static string Of(Outcome? outcome) => outcome switch
     {
-        null => "no answer: the node is gone",
+        null => "no response: the node is down",
         Found found => $"found {string.Join(", ", found.Siblings.Select(Of))}",
         _ => outcome.Sentence,
     };

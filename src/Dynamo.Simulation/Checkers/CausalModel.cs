@@ -2,20 +2,22 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>What one key should have come to: which write truly replaced which version, by what its client had read.</summary>
+/// <summary>
+/// The expected state of one key: which write replaced which version, given what its client had read.
+/// </summary>
 /// <remarks>
-/// A write replaces exactly the versions that the context given to it covers. The model believes contexts, and
-/// <see cref="ContextsCoverWhatWasRead"/> checks them; it never looks at a record's clock.
-/// A tombstone does not name its delete. An acknowledged delete's own is found by the context that it returned; every
-/// other tombstone may belong to any delete of the key that was not acknowledged or was tried twice.
+/// A write replaces exactly the versions that its context covers. The model trusts contexts, which
+/// <see cref="ContextsCoverWhatWasRead"/> verifies, and never reads a record's vector clock. A tombstone does not
+/// identify its delete. An acknowledged delete is matched to its tombstone by the context that it returned; any other
+/// tombstone may belong to any delete of the key that was unacknowledged or retried.
 /// </remarks>
 internal sealed class CausalModel
 {
     private readonly KeyHistory _key;
     private readonly Record _final;
-    private readonly Dictionary<int, List<VersionSeen>> _ofPut = [];
-    private readonly Dictionary<Operation, List<VersionSeen>> _ofDelete = [];
-    private readonly List<VersionSeen> _strayTombstones = [];
+    private readonly Dictionary<int, List<VersionSeen>> _versionsByPut = [];
+    private readonly Dictionary<Operation, List<VersionSeen>> _tombstonesByDelete = [];
+    private readonly List<VersionSeen> _unmatchedTombstones = [];
     private readonly HashSet<VersionSeen> _surviving = [];
 
     public CausalModel(KeyHistory key)
@@ -25,15 +27,15 @@ internal sealed class CausalModel
         foreach (var version in key.Versions)
         {
             if (version.Put == 0) continue;
-            if (_ofPut.TryGetValue(version.Put, out var others)) others.Add(version);
-            else _ofPut.Add(version.Put, [version]);
+            if (_versionsByPut.TryGetValue(version.Put, out var others)) others.Add(version);
+            else _versionsByPut.Add(version.Put, [version]);
         }
 
         MatchTombstones();
         FindSurviving();
     }
 
-    /// <summary>Whether a version is there at the end.</summary>
+    /// <summary>Returns whether a version is present at the end of the run.</summary>
     public bool IsPresent(VersionSeen version)
     {
         foreach (var sibling in _final.Siblings)
@@ -42,40 +44,42 @@ internal sealed class CausalModel
     }
 
     /// <summary>
-    /// The version that an acknowledged write made, as its own context says; several when a tombstone cannot be told from
-    /// those of others, none when it was never durable.
+    /// Returns the version that an acknowledged write created, according to the context that it returned: several if
+    /// its tombstone cannot be distinguished from others, and none if it was never durable.
     /// </summary>
     public IReadOnlyList<VersionSeen> Own(Operation write) => write.Kind == OperationKind.Put
-        ? [.. (_ofPut.GetValueOrDefault(write.Id) ?? []).Where(version => write.Returned?.Covers(version.Dot) == true)]
-        : _ofDelete.GetValueOrDefault(write) ?? [];
+        ? [.. (_versionsByPut.GetValueOrDefault(write.Id) ?? []).Where(version => write.Returned?.Covers(version.Dot) == true)]
+        : _tombstonesByDelete.GetValueOrDefault(write) ?? [];
 
-    /// <summary>
-    /// Whether a version is there, was replaced by one that survives, was destroyed by faults, or is a tombstone that was reaped.
-    /// </summary>
+    /// <summary>Returns whether a version is present, replaced by a survivor, destroyed by faults, or reaped.</summary>
     public bool Survives(VersionSeen version) => _surviving.Contains(version);
 
-    /// <summary>Whether an acknowledged write has certainly replaced a version.</summary>
-    /// <remarks>An answer that shows what is left covers that, too, so of such a delete it is not known what it had read.</remarks>
+    /// <summary>Returns whether an acknowledged write has certainly replaced a version.</summary>
+    /// <remarks>
+    /// If a blind delete returns a body, its context also covers the remaining siblings, so what it read is unknown.
+    /// </remarks>
     public bool Replaces(Operation write, VersionSeen version) =>
         !(write.Kind == OperationKind.BlindDelete && write.ReturnsBody) && MayReplace(write, version);
 
-    /// <summary>Whether <paramref name="later"/> may rightly stand in the place of <paramref name="version"/>.</summary>
+    /// <summary>Returns whether <paramref name="later"/> may legitimately replace <paramref name="version"/>.</summary>
     public bool MayReplace(VersionSeen later, VersionSeen version)
     {
         if (later == version) return false;
         if (_key.LastWriteWins && IsLater(later, version)) return true;
         if (later.Put > 0)
             return _key.Operations.Exists(o => o.Id == later.Put && o.Given.Covers(version.Dot));
-        return _strayTombstones.Contains(later)
+        return _unmatchedTombstones.Contains(later)
             ? _key.Operations.Exists(o => MayHaveReplaced(o, version))
-            : _key.Operations.Exists(o => _ofDelete.GetValueOrDefault(o)?.Contains(later) == true && MayReplace(o, version));
+            : _key.Operations.Exists(o => _tombstonesByDelete.GetValueOrDefault(o)?.Contains(later) == true && MayReplace(o, version));
     }
 
-    /// <summary>Whether a reader may have met the tombstone of a delete that replaced a version, in a buffer, before any disk had it.</summary>
+    /// <summary>
+    /// Returns whether a reader may have seen a version's tombstone in a buffer before it was durable.
+    /// </summary>
     public bool MayBeDeletedInBuffers(VersionSeen version, Operation reader) => _key.IsBuffered && _key.Operations.Exists(delete =>
         delete.Kind == OperationKind.Delete && delete.Given.Covers(version.Dot) && !(delete.Began > reader.Ended) && Own(delete).Count == 0);
 
-    // What a delete without a context had read is known from what it returned, which covers no more than that and itself.
+    // The context that a blind delete returns covers only what the delete read, and its own tombstone.
     private bool MayReplace(Operation write, VersionSeen version) => write.Kind switch
     {
         OperationKind.Get => false,
@@ -88,24 +92,24 @@ internal sealed class CausalModel
         foreach (var write in _key.Operations)
         {
             if (write.Kind == OperationKind.Put && write.Given.Covers(version.Dot))
-                foreach (var own in _ofPut.GetValueOrDefault(write.Id) ?? [])
+                foreach (var own in _versionsByPut.GetValueOrDefault(write.Id) ?? [])
                     if (own != version) yield return own;
-            if (!_ofDelete.TryGetValue(write, out var tombstones) || !MayReplace(write, version)) continue;
+            if (!_tombstonesByDelete.TryGetValue(write, out var tombstones) || !MayReplace(write, version)) continue;
             foreach (var tombstone in tombstones)
                 if (tombstone != version) yield return tombstone;
         }
 
-        if (_strayTombstones.Count > 0 && _key.Operations.Exists(o => MayHaveReplaced(o, version)))
-            foreach (var stray in _strayTombstones)
+        if (_unmatchedTombstones.Count > 0 && _key.Operations.Exists(o => MayHaveReplaced(o, version)))
+            foreach (var stray in _unmatchedTombstones)
                 if (stray != version) yield return stray;
         if (!_key.LastWriteWins) yield break;
-        // Whoever coordinates a put there replaces all that it holds, which no client sees; the latest wins.
+        // Under last-write-wins the coordinator replaces everything that it holds, including versions no client saw.
         foreach (var later in _key.Versions)
             if (IsLater(later, version)) yield return later;
     }
 
-    // A delete whose tombstone is not known for sure: with a context it covers what that covers, without one anything. What it
-    // has read in a buffer may be seen on a disk much later.
+    // For deletes whose tombstone is uncertain. A blind delete may cover anything, and a version that it read from a
+    // buffer may reach a disk much later.
     private bool MayHaveReplaced(Operation delete, VersionSeen version) => delete.Kind switch
     {
         OperationKind.Delete => delete.Given.Covers(version.Dot),
@@ -118,8 +122,8 @@ internal sealed class CausalModel
             ? x.Sibling.Timestamp > y.Sibling.Timestamp
             : x.Dot.CompareTo(y.Dot) > 0;
 
-    // From what is there backwards to all that it stands for. Where time decides two versions may each count as the
-    // other's replacement, so nobody is followed twice.
+    // Walks backwards from the surviving versions to those they replaced. Under last-write-wins two versions may
+    // replace each other, so each is visited only once.
     private void FindSurviving()
     {
         var replacedBy = new Dictionary<VersionSeen, List<VersionSeen>>();
@@ -148,25 +152,25 @@ internal sealed class CausalModel
             {
                 if (!version.Sibling.IsTombstone || delete.Returned?.Covers(version.Dot) != true) continue;
                 if (delete.Given.Covers(version.Dot) || version.FirstAsked < delete.Began) continue;
-                // A buffer's answer comes before anything is to be seen on a disk.
+                // A buffered store responds before the write reaches the disk.
                 if (!_key.IsBuffered && version.FirstAsked > delete.Ended) continue;
                 own.Add(version);
             }
 
-            if (own.Count > 0) _ofDelete.Add(delete, own);
-            // What a delete has read in a buffer, and so returns, may be there though its own tombstone never came to be.
+            if (own.Count > 0) _tombstonesByDelete.Add(delete, own);
+            // A blind delete's context may cover a buffered tombstone that it read, even if its own was never written.
             if (own.Count == 1 && (delete.Kind == OperationKind.Delete || !_key.IsBuffered)) matched.Add(own[0]);
         }
 
         foreach (var version in _key.Versions)
-            if (version.Sibling.IsTombstone && !matched.Contains(version)) _strayTombstones.Add(version);
+            if (version.Sibling.IsTombstone && !matched.Contains(version)) _unmatchedTombstones.Add(version);
     }
 }
 
-/// <summary>One key as its clients know it: what they sent, what they were shown, and the contexts that came with it.</summary>
+/// <summary>A black-box view of one key: the clients' requests, responses and contexts.</summary>
 /// <remarks>
-/// A context is an answer's bytes and nothing else: whoever gives them back has seen what that answer showed. Neither dots
-/// nor clocks nor disks are looked at, so no fault of theirs can be its own excuse. Of faults it knows the copies they took.
+/// Contexts are opaque bytes: a client that sends one has seen the values of the response that carried it. Dots, vector
+/// clocks and disks are ignored, so a bug in them cannot hide itself. Of faults, only lost copies are known.
 /// </remarks>
 internal sealed class ClientsView
 {
@@ -177,7 +181,7 @@ internal sealed class ClientsView
     public ClientsView(KeyHistory key)
     {
         _key = key;
-        foreach (var operation in key.Operations.Where(static o => o.Ended is not null).OrderBy(static o => o.Ended)) Learn(operation);
+        foreach (var operation in key.Operations.Where(static o => o.Ended is not null).OrderBy(static o => o.Ended)) RecordContext(operation);
         foreach (var last in key.Operations)
         {
             if (last is not { AtTheEnd: true, Outcome: Found or NotFound }) continue;
@@ -187,23 +191,23 @@ internal sealed class ClientsView
         }
     }
 
-    /// <summary>The puts whose values everybody sees when all has healed; null when nobody could read them.</summary>
+    /// <summary>The ids of the puts whose values are visible after healing, or null if the final read failed.</summary>
     public SortedSet<int>? AtTheEnd { get; }
 
-    /// <summary>The puts whose values a client had seen, or written itself, when it was given this context.</summary>
+    /// <summary>Returns the puts whose values a client had read or written when it received this context.</summary>
     public IReadOnlyCollection<int> Seen(ReadOnlyMemory<byte> context) =>
         context.IsEmpty ? [] : _seen.GetValueOrDefault(NameOf(context)) ?? [];
 
-    /// <summary>Whether faults have left at least one copy of a write; of one that was not acknowledged, if there ever was any.</summary>
-    /// <remarks>Where nodes have buffers, what was acknowledged by no disk may go at any moment.</remarks>
+    /// <summary>Returns whether a copy of a write must have survived the faults, if it was ever stored.</summary>
+    /// <remarks>With write buffers, a write that no disk acknowledged may be lost at any time.</remarks>
     public bool IsKept(Operation write) =>
         _key.KeepsWhat(write.IsAcknowledgedWrite ? write.Needed : _key.IsBuffered ? 0 : 1, write.Began);
 
-    /// <summary>The puts whose values need not be there at the end, since clients, faults or their time have ended them.</summary>
+    /// <summary>Returns the puts whose values may be absent at the end: replaced, destroyed or expired.</summary>
     public SortedSet<int> MayBeGone()
     {
         var gone = new SortedSet<int>();
-        // Whoever replaces a value has begun after it was written, so the last comes first.
+        // A write starts after the values that it replaces, so iterate from newest to oldest.
         for (var i = _key.Operations.Count - 1; i >= 0; i--)
         {
             var write = _key.Operations[i];
@@ -211,30 +215,30 @@ internal sealed class ClientsView
             if (write.Kind == OperationKind.Put)
             {
                 if (!IsKept(write) || HasExpired(write)) gone.Add(write.Id);
-                // What is neither there nor ended has taken no effect, and so it has replaced nothing.
+                // A put that is neither present nor accounted for never took effect, so it replaced nothing.
                 if (AtTheEnd?.Contains(write.Id) != true && !gone.Contains(write.Id)) continue;
             }
 
             gone.UnionWith(Seen(write.GivenToken));
             foreach (var put in _key.Operations)
-                if (put.Kind == OperationKind.Put && put != write && MayEndUnseen(write, put)) gone.Add(put.Id);
+                if (put.Kind == OperationKind.Put && put != write && MayReplaceUnseen(write, put)) gone.Add(put.Id);
         }
 
         return gone;
     }
 
-    // A delete without a context takes what its node finds. Where time decides, a later write takes all others.
-    private bool MayEndUnseen(Operation write, Operation put) =>
+    // A blind delete removes whatever its node finds. Under last-write-wins a later write replaces all others.
+    private bool MayReplaceUnseen(Operation write, Operation put) =>
         (write.Kind == OperationKind.BlindDelete && !(write.IsAcknowledgedWrite && write.Ended < put.Began))
         || (_key.LastWriteWins && !IsSurelyLater(put, write));
 
-    /// <summary>Whether a write began when every clock showed more than any did when another one had been acknowledged.</summary>
+    /// <summary>Returns whether, by every clock, a write began after another was acknowledged.</summary>
     public static bool IsSurelyLater(Operation write, Operation than) => than.IsAcknowledgedWrite && write.SlowestClock > than.FastestClock;
 
     private bool HasExpired(Operation put) =>
         put.Ttl is { } ttl && put.SlowestClock + (ttl.Ticks / TimeSpan.TicksPerMicrosecond) <= _lastClock;
 
-    private void Learn(Operation operation)
+    private void RecordContext(Operation operation)
     {
         var token = WorkloadClient.TokenOf(operation.Outcome);
         if (token.IsEmpty) return;
@@ -242,7 +246,7 @@ internal sealed class ClientsView
         if (!_seen.TryGetValue(name, out var seen)) _seen.Add(name, seen = []);
         foreach (var shown in operation.Shown) seen.Add(Operation.IdOf(shown.Value));
         if (!operation.IsAcknowledgedWrite) return;
-        // The answer to a write is worth what was given with it, and the write itself.
+        // A write's returned context covers the context that was sent, and the write itself.
         seen.UnionWith(Seen(operation.GivenToken));
         if (operation.Kind == OperationKind.Put) seen.Add(operation.Id);
     }

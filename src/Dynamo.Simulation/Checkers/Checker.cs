@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Decides, from the history of a run and nothing else, whether one promise was kept.</summary>
-/// <remarks>A checker knows neither simulator nor machines: it can be given a history written by hand, and its tests do so.</remarks>
+/// <summary>Verifies one invariant, using only the history of a run.</summary>
+/// <remarks>Checkers do not depend on the simulator, so tests can give them constructed histories.</remarks>
 public abstract class Checker
 {
     /// <summary>Every checker.</summary>
@@ -13,18 +13,18 @@ public abstract class Checker
         new ContextsCoverWhatWasRead(), new DotsAreIssuedOnce(), new ReplicasConverge(), new HintsReachTheirOwner(),
         new SiblingsAreBounded(), new CountersCountOnce(), new PreferenceListsAgree(), new NobodyElseHoldsRows(),
         new StormsDoNotHurt(), new ChangesCountOnce(), new ValuesEndInTime(), new SetsAndMapsMerge(), new WrongClocksAreKnown(),
-        // These know nothing but what clients sent, saw and were told, and which disks were lost.
+        // Black-box checkers: they use only the clients' requests and responses, and the list of lost disks.
         new AcknowledgedValuesStay(), new ReplacedValuesStayAway(), new LatestWriteWins(), new RemovedPlacesStayAway(),
         new WhatStaysIsFound(), new SearchesFindWhatIsThere(),
     ];
 
-    /// <summary>The promise, in a few words.</summary>
+    /// <summary>The invariant, in a few words.</summary>
     public abstract string Name { get; }
 
-    /// <summary>Reports every way in which the promise was broken.</summary>
+    /// <summary>Adds a finding for every violation of the invariant.</summary>
     public abstract void Check(RunHistory history, Verdict verdict);
 
-    /// <summary>Asks every checker.</summary>
+    /// <summary>Runs every checker.</summary>
     public static Verdict CheckAll(RunHistory history)
     {
         var verdict = new Verdict();
@@ -33,12 +33,12 @@ public abstract class Checker
     }
 }
 
-/// <summary>A promise that was broken.</summary>
-/// <param name="Checker">Who found it.</param>
-/// <param name="Sentence">What happened, with the names that help to find it in the trace.</param>
+/// <summary>A violation of an invariant.</summary>
+/// <param name="Checker">The name of the checker that reported it.</param>
+/// <param name="Sentence">The message, with the keys and operations to search for in the trace.</param>
 public sealed record Finding(string Checker, string Sentence);
 
-/// <summary>What all checkers found.</summary>
+/// <summary>The combined result of the checkers.</summary>
 public sealed class Verdict
 {
     private readonly List<Finding> _findings = [];
@@ -46,39 +46,36 @@ public sealed class Verdict
     /// <summary>Every finding, in the order of the checkers.</summary>
     public IReadOnlyList<Finding> Findings => _findings;
 
-    /// <summary>Whether there is none.</summary>
+    /// <summary>Whether there are no findings.</summary>
     public bool IsClean => _findings.Count == 0;
 
-    /// <summary>Acknowledged writes, and versions shown to a client, that are neither there nor replaced by somebody who had seen them.</summary>
+    /// <summary>The number of acknowledged or returned versions that are neither present nor replaced.</summary>
     public int Lost { get; set; }
 
-    /// <summary>Versions that are there although an acknowledged write had replaced them.</summary>
+    /// <summary>The number of versions that are present although an acknowledged write replaced them.</summary>
     public int Resurrected { get; set; }
 
-    /// <summary>Keys whose owners do not hold the same.</summary>
+    /// <summary>The number of keys whose owners hold different records.</summary>
     public int Diverged { get; set; }
 
     /// <summary>Adds a finding.</summary>
     public void Add(Checker checker, string sentence) => _findings.Add(new Finding(checker.Name, sentence));
 }
 
-/// <summary>Tells from a counter how often each increment is in it.</summary>
-/// <remarks>
-/// The increments of a counter are +1 or -1 times 1, 8, 64, ... in their order: each has a digit of its own to the base
-/// of eight.
-/// </remarks>
+/// <summary>Decodes how often each increment was applied from a counter's value.</summary>
+/// <remarks>Successive increments are ±1, ±8, ±64 and so on, so each has its own base-8 digit.</remarks>
 internal static class Digits
 {
-    /// <summary>The increment that comes after so many others.</summary>
+    /// <summary>Returns the increment that follows <paramref name="before"/> earlier ones.</summary>
     public static long Next(int before, bool down) => (down ? -1 : 1) * (1L << (3 * before));
 
-    /// <summary>How often each is counted, and what is left that is no sum of them.</summary>
+    /// <summary>Returns how often each increment was applied, and the remainder that they do not explain.</summary>
     public static (int[] Times, Int128 Left) Read(Int128 value, IReadOnlyList<long> increments)
     {
         var times = new int[increments.Count];
         for (var i = 0; i < times.Length; i++)
         {
-            // A digit from 0 to 7, or from -7 to 0 where the increment takes away.
+            // A digit from 0 to 7, or from -7 to 0 for a decrement.
             var down = increments[i] < 0;
             times[i] = (int)(((down ? -value : value) % 8 + 8) % 8);
             value = (value - (down ? -times[i] : times[i])) / 8;

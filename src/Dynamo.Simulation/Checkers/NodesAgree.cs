@@ -4,8 +4,8 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>When everything has healed all owners of a key hold the same record, and gets show exactly it.</summary>
-/// <remarks>A damaged row that no other owner ever had the like of cannot be repaired by anybody: it counts as nothing.</remarks>
+/// <summary>Checks that after healing all owners of a key hold the same record, and that gets return it.</summary>
+/// <remarks>A corrupt row of which no other owner has a copy cannot be repaired, and counts as absent.</remarks>
 public sealed class ReplicasConverge : Checker
 {
     /// <inheritdoc/>
@@ -18,7 +18,7 @@ public sealed class ReplicasConverge : Checker
         {
             if (key.AtTheEnd.Count == 0) continue;
             var merged = key.Merged;
-            // One may have let go of a value that has expired before the others do.
+            // One owner may discard an expired value before the others do.
             var last = merged.LetGo(Instant.Never);
             if (key.AtTheEnd.Exists(replica => !(replica.Record?.LetGo(Instant.Never).Equals(last) ?? merged.Clock.IsEmpty)))
             {
@@ -27,7 +27,7 @@ public sealed class ReplicasConverge : Checker
                 continue;
             }
 
-            // With nothing but damage left a node rather says that it cannot answer than that there is nothing.
+            // If only corrupt rows remain, a node reports an error rather than "not found".
             if (!key.AtTheEnd.Exists(static replica => replica.Record is null)) CheckLastRead(key, merged, verdict);
         }
     }
@@ -37,18 +37,18 @@ public sealed class ReplicasConverge : Checker
         if (key.Operations.FindLast(static o => o is { AtTheEnd: true, Kind: OperationKind.Get }) is not { } read) return;
         var visible = record.Visible(key.LastWriteWins);
         if (read.Outcome is not (Found or NotFound))
-            verdict.Add(this, $"{key.Key} cannot be read when everything has healed: {read.Outcome?.Sentence ?? "no answer"}");
+            verdict.Add(this, $"{key.Key} cannot be read when everything has healed: {read.Outcome?.Sentence ?? "no response"}");
         else if (key.Versions.Any(static version => version.ExpiresAt > 0)) CheckExpiring(key, record, read, verdict);
         else if (!read.Shown.SequenceEqual(visible))
-            verdict.Add(this, $"{read} was shown {read.Shown.Length} versions where {visible.Length} are.");
+            verdict.Add(this, $"{read} returned {read.Shown.Length} versions, but {visible.Length} are stored.");
     }
 
-    // What expires may have done so since, and its record may be gone. Whether it was shown in time ValuesEndInTime says.
+    // A value may have expired since the read, and its record may be gone. ValuesEndInTime checks the timing.
     private void CheckExpiring(KeyHistory key, Record record, Operation read, Verdict verdict)
     {
         foreach (var shown in read.Shown)
             if (key.Find(shown.Dot) is not { ExpiresAt: > 0 } && !record.Siblings.Any(sibling => sibling.Dot == shown.Dot))
-                verdict.Add(this, $"{read} was shown {shown.Dot}, which is not there.");
+                verdict.Add(this, $"{read} returned {shown.Dot}, which is not stored.");
         var hidden = key.LastWriteWins && record.Latest() is { } latest ? record.Siblings.Remove(latest) : [];
         foreach (var sibling in record.Siblings)
         {
@@ -62,11 +62,11 @@ public sealed class ReplicasConverge : Checker
 }
 
 /// <summary>
-/// When everything has healed every node would ask the same nodes for each partition, all of them owners, by the same properties.
+/// Checks that after healing all nodes route each partition to its owners and have the same bucket properties.
 /// </summary>
 /// <remarks>
-/// Two nodes that disagree here would each build quorums of their own, and R + W > N would promise nothing. The lists are
-/// those that requests are really sent by, so an owner that a node still takes for dead shows as the fallback in its place.
+/// Nodes that disagree would form separate quorums, and R + W > N would guarantee nothing. The check uses the actual
+/// request targets, so an owner that a node still considers down appears as a fallback.
 /// </remarks>
 public sealed class PreferenceListsAgree : Checker
 {
@@ -87,7 +87,7 @@ public sealed class PreferenceListsAgree : Checker
         }
     }
 
-    // One finding for each node, with its first partition: a node that is wrong about one member is wrong about many.
+    // One finding per node, with the first partition: a wrong view of one member affects many partitions.
     private void CheckLists(ClusterView first, ClusterView view, int depth, Verdict verdict)
     {
         if (view.Ring.PartitionCount != first.Ring.PartitionCount)
@@ -98,21 +98,21 @@ public sealed class PreferenceListsAgree : Checker
         }
 
         string? example = null;
-        var wrong = 0;
+        var mismatches = 0;
         for (var p = 0; p < first.Ring.PartitionCount; p++)
         {
             var owners = first.Ring.PreferenceList(new PartitionId(p), depth);
             var asked = ReplicaTargets.Choose(view, new PartitionId(p), depth).Targets;
             if (asked.Length == owners.Length && Agree(asked, owners, isOrdered: view.Ways.IsEmpty)) continue;
-            wrong++;
+            mismatches++;
             example ??= $"of p{p} it would ask {string.Join(", ", asked.Select(static target => target.Node))}, "
                 + $"which belongs to {string.Join(", ", owners)}";
         }
 
-        if (wrong > 0) verdict.Add(this, $"{view.Self} is wrong about {wrong} partitions: {example}.");
+        if (mismatches > 0) verdict.Add(this, $"{view.Self} is wrong about {mismatches} partitions: {example}.");
     }
 
-    // Each node asks near owners first.
+    // With several data centers each node queries nearby owners first, so the order differs.
     private static bool Agree(ImmutableArray<ReplicaTarget> asked, ImmutableArray<NodeId> owners, bool isOrdered)
     {
         var nodes = asked.Select(static target => target.Node);
@@ -131,7 +131,7 @@ public sealed class PreferenceListsAgree : Checker
     }
 }
 
-/// <summary>When everything has healed a member that is no owner of a key holds no row of it: who lost a partition has dropped it.</summary>
+/// <summary>Checks that after healing only the owners of a key hold a row for it.</summary>
 public sealed class NobodyElseHoldsRows : Checker
 {
     /// <inheritdoc/>
@@ -142,15 +142,15 @@ public sealed class NobodyElseHoldsRows : Checker
     {
         foreach (var key in history.AllKeys)
             foreach (var node in key.StraysAtTheEnd)
-                verdict.Add(this, $"{node} still holds {key.Key} and is no owner.");
+                verdict.Add(this, $"{node} still holds {key.Key} but is not an owner.");
     }
 }
 
-/// <summary>What a durable hint knew its owner comes to know, before the hint goes and without anybody's reading; and none is left.</summary>
+/// <summary>Checks that every durable hint reaches its owner before it is removed, without any read.</summary>
 /// <remarks>
-/// Delivered once in effect: a second delivery changes nothing, since no version appears that was not written.
-/// Of a hint for a node that is no member at the end, of one that went to others because its owner was none yet as its holder knew, and of
-/// one that a node which left gave to others, the present owners must know what it knew: every version that it covers is there, or was replaced, reaped or destroyed.
+/// No hint may remain at the end. Delivery is idempotent. A hint is rerouted if its owner is not a member at the end,
+/// was not yet one in the holder's view, or if the holder left. Every version that such a hint covers must be present
+/// at the current owners, or have been replaced, reaped or destroyed.
 /// </remarks>
 public sealed class HintsReachTheirOwner : Checker
 {
@@ -169,29 +169,28 @@ public sealed class HintsReachTheirOwner : Checker
             else if (hint.WasMissed && rehomed)
                 CheckRehomed(hint, history.Of(hint.Key), models, verdict);
             else if (hint.WasMissed)
-                verdict.Add(this, $"{hint} is gone and its owner does not know it.");
+                verdict.Add(this, $"{hint} is gone but never reached its owner.");
         }
 
         if (history.HintsLeft > 0) verdict.Add(this, $"{history.HintsLeft} hints are left at the end.");
     }
 
-    // Increments are counted by a checker of their own, and so are the rows of sets and maps.
+    // Counters, sets and maps have their own checkers.
     private void CheckRehomed(HintStay hint, KeyHistory key, Dictionary<KeyHistory, CausalModel> models, Verdict verdict)
     {
         if (key.IsCounter || key.Key.IsData) return;
         if (!models.TryGetValue(key, out var model)) models.Add(key, model = new CausalModel(key));
         foreach (var version in key.Versions)
             if (hint.Clock.Covers(version.Dot) && !model.Survives(version))
-                verdict.Add(this, $"{hint} went to others, and the owners do not know {version}.");
+                verdict.Add(this, $"{hint} was rerouted, but the owners lack {version}.");
     }
 }
 
-/// <summary>A context covers what its reader was shown, and nothing that is still to be seen.</summary>
+/// <summary>Checks that a context covers the versions returned with it, and no live version that was not.</summary>
 /// <remarks>
-/// A get's context covers the versions shown; of the others only tombstones, which readers do not see, and versions
-/// replaced by something that it covers as well. A put's own context covers the context given, its own version and no more.
-/// A delete without a context covers what its coordinator read, and its own tombstone is what replaces that. Where nodes have buffers
-/// the tombstone may be lost before any disk has it, and then nobody can tell.
+/// A get's context may also cover tombstones, and versions replaced by another that it covers. A put's context covers
+/// only the context sent and its own version. A blind delete's context covers what its coordinator read, which its
+/// tombstone replaces; this cannot be checked if the tombstone was lost from a write buffer.
 /// </remarks>
 public sealed class ContextsCoverWhatWasRead : Checker
 {
@@ -234,7 +233,7 @@ public sealed class ContextsCoverWhatWasRead : Checker
             if (version.ExpiresAt > 0 && version.ExpiresAt <= operation.FastestClock) continue;
             if (covered.Exists(later => model.MayReplace(later, version))) continue;
             if (model.MayBeDeletedInBuffers(version, operation)) continue;
-            // There the reader sees the latest alone, and its context covers all the others.
+            // Under last-write-wins the reader sees only the latest version, and its context covers the rest.
             if (lastWriteWins && !operation.Shown.IsEmpty) continue;
             verdict.Add(this, $"{operation} was not shown {version}, which its context covers and nothing there replaces.");
         }
@@ -251,8 +250,10 @@ public sealed class ContextsCoverWhatWasRead : Checker
     }
 }
 
-/// <summary>Versions do not pile up: no more than clients' puts may make, and at the end none that had been replaced.</summary>
-/// <remarks>A merge may exceed the limit by what was written concurrently on the other side, so each writer may add a few.</remarks>
+/// <summary>Checks that the number of siblings stays within the limit that puts enforce.</summary>
+/// <remarks>
+/// A merge may exceed the limit by the writes made concurrently elsewhere, so each writer may add a few.
+/// </remarks>
 public sealed class SiblingsAreBounded : Checker
 {
     /// <inheritdoc/>
@@ -265,7 +266,7 @@ public sealed class SiblingsAreBounded : Checker
         {
             var final = key.Merged;
             var writes = key.Operations.Count(static o => o.Kind != OperationKind.Get);
-            // A delete that was handed on may have left a tombstone at each node that tried.
+            // A forwarded delete may have left a tombstone at each node that attempted it.
             var tries = key.Operations.Sum(static o => o.Kind == OperationKind.Put ? 1 + o.Forwards : 3);
             var bound = Math.Min((history.SiblingsMax + history.Writers) * 3, tries);
             if (!history.WritesFailed && final.Siblings.Length > bound)
@@ -274,7 +275,7 @@ public sealed class SiblingsAreBounded : Checker
     }
 }
 
-/// <summary>A node knows whether most clocks agree with its own, and whether they agree with each other and not with it.</summary>
+/// <summary>Checks that each node correctly classifies its clock as agreeing with the majority, or as wrong.</summary>
 public sealed class WrongClocksAreKnown : Checker
 {
     /// <inheritdoc/>
@@ -285,25 +286,25 @@ public sealed class WrongClocksAreKnown : Checker
     {
         foreach (var clock in history.Clocks)
         {
-            // What is just at the limit may be seen either way.
-            var expected = Judge(history, clock, 0.95);
-            if (expected != Judge(history, clock, 1.05)) continue;
+            // A skew close to the limit may be classified either way.
+            var expected = Classify(history, clock, 0.95);
+            if (expected != Classify(history, clock, 1.05)) continue;
             var (isTrusted, isWrong) = expected;
             if ((clock.Verdict.IsTrusted, clock.Verdict.IsWrong) != expected)
-                verdict.Add(this, $"{clock.Node} takes its clock for {clock.Verdict}; it is {(isTrusted ? "right" : isWrong ? "wrong" : "in doubt")}.");
+                verdict.Add(this, $"{clock.Node} classifies its clock as {clock.Verdict}; it is {(isTrusted ? "right" : isWrong ? "wrong" : "in doubt")}.");
         }
     }
 
-    private static (bool IsTrusted, bool IsWrong) Judge(RunHistory history, ClockSeen own, double share)
+    private static (bool IsTrusted, bool IsWrong) Classify(RunHistory history, ClockSeen own, double factor)
     {
-        var allowed = history.MaxClockSkew.TotalMicroseconds * share;
-        var off = history.Clocks.Where(clock => Math.Abs(clock.Shows - own.Shows) > allowed).ToList();
-        var largest = off.Count == 0 ? 0 : off.Max(first => off.Count(clock => clock.Shows >= first.Shows && clock.Shows - first.Shows <= allowed));
-        return ((history.Clocks.Count - off.Count) * 2 > history.Clocks.Count, largest * 2 > history.Clocks.Count);
+        var allowed = history.MaxClockSkew.TotalMicroseconds * factor;
+        var skewed = history.Clocks.Where(clock => Math.Abs(clock.Shows - own.Shows) > allowed).ToList();
+        var largest = skewed.Count == 0 ? 0 : skewed.Max(first => skewed.Count(clock => clock.Shows >= first.Shows && clock.Shows - first.Shows <= allowed));
+        return ((history.Clocks.Count - skewed.Count) * 2 > history.Clocks.Count, largest * 2 > history.Clocks.Count);
     }
 }
 
-/// <summary>While hints are delivered clients are answered as ever: nothing fails, and p99.9 is hardly longer.</summary>
+/// <summary>Checks that hint delivery causes no extra failures and barely raises the clients' p99.9 latency.</summary>
 /// <remarks>
 /// Judged at p99.9, as the paper does: an average would hide the few requests that wait behind a burst of hints.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 2.2 and 6.5.
@@ -325,17 +326,15 @@ public sealed class StormsDoNotHurt : Checker
         if (p999 > measure.Allowed)
             verdict.Add(this, $"p99.9 was {p999.TotalMilliseconds:F2} ms in the storm and "
                 + $"{measure.Calm.Percentile(0.999).TotalMilliseconds:F2} ms without it; "
-                + $"{measure.Allowed.TotalMilliseconds:F2} ms would do.");
+                + $"{measure.Allowed.TotalMilliseconds:F2} ms is the limit.");
     }
 }
 
-/// <summary>
-/// What was acknowledged before a client asked, and never deleted, is in every list that says it is complete; and no get says that it is
-/// not there when the owners that had it and the replicas that answered are more than there are, unless it says that it asked no owner.
-/// </summary>
+/// <summary>Checks that listings and gets find keys that were acknowledged earlier and never deleted.</summary>
 /// <remarks>
-/// A replica that has lost its disk, or was never filled, may not answer for the others. Excused is what faults took from as many nodes as
-/// it was acknowledged by.
+/// Every complete listing must include such a key. A get must not report it missing if PW + R > N, unless the response
+/// says that no owner was queried; an empty replica must not answer for the others. A key is exempt if faults destroyed
+/// as many copies as acknowledged it.
 /// </remarks>
 public sealed class WhatStaysIsFound : Checker
 {
@@ -355,11 +354,11 @@ public sealed class WhatStaysIsFound : Checker
                 foreach (var list in history.Lists)
                     if (list.Bucket == key.Key.Bucket && list.Began > put.Ended && !list.Names.Contains(name)
                         && key.KeepsWhat(put.Needed, put.Began, list.Ended))
-                        verdict.Add(this, $"A list that began at {list.Began / 1e6:F6} and said it was complete lacks {key.Key}, which {put} had stored.");
+                        verdict.Add(this, $"A complete listing that began at {list.Began / 1e6:F6} lacks {key.Key}, which {put} had stored.");
                 foreach (var get in key.Operations)
                     if (get.Outcome is NotFound { IsWithoutOwners: false } && Overlap(put.Owners, get.Replicas) && get.Began > put.Ended
                         && key.KeepsWhat(put.Needed, put.Began, get.Ended!.Value))
-                        verdict.Add(this, $"{get} was told that there is nothing, though {put} had stored it at {put.Owners} owners.");
+                        verdict.Add(this, $"{get} returned not found, though {put} had stored the key at {put.Owners} owners.");
             }
         }
 
@@ -371,7 +370,7 @@ public sealed class WhatStaysIsFound : Checker
                 if (data.Operations.Find(add => add.IsAcknowledged && add.Ended < asked.Began && Overlap(add.Owners, asked.Replicas)
                     && add.Steps.Any(step => step.Path == asked.Path) && row.KeepsWhat(add.Needed, add.Began, asked.Ended)) is { } there
                     && !data.Operations.Exists(static o => o.Steps.Any(static step => step.IsRemove)))
-                    verdict.Add(this, $"At {asked.Began / 1e6:F6} {asked.Path} was said not to be there, though {there} had stored it at {there.Owners} owners.");
+                    verdict.Add(this, $"At {asked.Began / 1e6:F6} {asked.Path} was reported missing, though {there} had stored it at {there.Owners} owners.");
             }
     }
 

@@ -2,10 +2,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>What an acknowledged write or delete has replaced does not come back.</summary>
+/// <summary>Checks that a version replaced by an acknowledged write or delete does not reappear.</summary>
 /// <remarks>
-/// Excused is a replacement that faults destroyed: with the last copy of it goes the knowledge of what it replaced. So it is
-/// with one that was in buffers alone.
+/// A replacement is exempt if it was only ever buffered, or if faults destroyed its last copy and with it the record of
+/// what it replaced.
 /// </remarks>
 public sealed class NothingIsResurrected : Checker
 {
@@ -35,10 +35,10 @@ public sealed class NothingIsResurrected : Checker
 }
 
 /// <summary>
-/// A value that a client was shown, and that an acknowledged write has replaced or deleted with the context of that answer, is not
-/// there at the end. And one request is one version: no answer shows a value twice.
+/// Checks that a value stays gone once a client has read it and replaced or deleted it with that context, and that no
+/// response contains the same value twice.
 /// </summary>
-/// <remarks>Judged by what clients sent, saw and were told, and nothing else (<see cref="ClientsView"/>).</remarks>
+/// <remarks>A black-box checker; see <see cref="ClientsView"/>.</remarks>
 public sealed class ReplacedValuesStayAway : Checker
 {
     /// <inheritdoc/>
@@ -61,7 +61,7 @@ public sealed class ReplacedValuesStayAway : Checker
                 foreach (var seen in view.Seen(write.GivenToken).Where(end.Contains))
                 {
                     verdict.Resurrected++;
-                    verdict.Add(this, $"The value of put {seen} is there, though {write} has replaced it with a context that came with it.");
+                    verdict.Add(this, $"The value of put {seen} is present, though {write} replaced it after reading it.");
                 }
             }
         }
@@ -69,10 +69,10 @@ public sealed class ReplacedValuesStayAway : Checker
 }
 
 /// <summary>
-/// What one update alone has put into a set or a map is there at the end when it was acknowledged and nobody has removed it, and is not
-/// when an acknowledged update has removed it with the context of an answer that showed it.
+/// Checks set elements and map fields that exactly one update added: each must be present at the end if it was
+/// acknowledged and never removed, and absent if an acknowledged update removed it after reading it.
 /// </summary>
-/// <remarks>Judged by what clients sent, saw and were told, and nothing else.</remarks>
+/// <remarks>A black-box checker: it uses only requests and responses.</remarks>
 public sealed class RemovedPlacesStayAway : Checker
 {
     /// <inheritdoc/>
@@ -97,7 +97,7 @@ public sealed class RemovedPlacesStayAway : Checker
                 if (!isThere && removers.Count == 0 && IsKept(put))
                 {
                     verdict.Lost++;
-                    verdict.Add(this, $"{put} has put {step} at {step.Path} of {data.Key.ToPlain()}, and it is gone though nobody has removed it.");
+                    verdict.Add(this, $"{put} wrote {step} at {step.Path} of {data.Key.ToPlain()}, which is gone but was never removed.");
                 }
 
                 if (!isThere || removers.Find(r => r != put && r.Given?.Places.ContainsKey(step.Path) == true && IsKept(r))
@@ -109,7 +109,7 @@ public sealed class RemovedPlacesStayAway : Checker
     }
 }
 
-/// <summary>Nobody ever sees a value that nobody has put under that key before, nor a deletion where nobody deletes.</summary>
+/// <summary>Checks that every value and tombstone observed under a key was written to that key by a client.</summary>
 public sealed class NoPhantoms : Checker
 {
     /// <inheritdoc/>
@@ -124,11 +124,11 @@ public sealed class NoPhantoms : Checker
             var deletes = key.Operations.Exists(static o => o.Kind is OperationKind.Delete or OperationKind.BlindDelete);
             foreach (var version in key.Versions)
                 if (!IsKnown(version.Sibling, version.FirstSeen))
-                    verdict.Add(this, $"{version} of {key.Key} appeared and nobody had written it.");
+                    verdict.Add(this, $"{version} of {key.Key} appeared but was never written.");
             foreach (var operation in key.Operations)
                 foreach (var sibling in operation.Shown)
                     if (!IsKnown(sibling, operation.Ended ?? long.MaxValue))
-                        verdict.Add(this, $"{operation} was shown {sibling}, which nobody had written.");
+                        verdict.Add(this, $"{operation} returned {sibling}, which was never written.");
 
             bool IsKnown(Sibling sibling, long seen) => sibling.IsTombstone
                 ? deletes
@@ -137,9 +137,10 @@ public sealed class NoPhantoms : Checker
     }
 }
 
-/// <summary>A value that expires is shown to nobody when every clock has passed its time, and kept until every clock has.</summary>
+/// <summary>Checks that a value is kept until it has expired by every clock, and never returned afterwards.</summary>
 /// <remarks>
-/// That it is shown until then <see cref="ContextsCoverWhatWasRead"/> says, and that it uncovers nothing <see cref="NothingIsResurrected"/>.
+/// <see cref="ContextsCoverWhatWasRead"/> checks that it is returned until then, and <see cref="NothingIsResurrected"/>
+/// that its expiry does not expose older values.
 /// </remarks>
 public sealed class ValuesEndInTime : Checker
 {
@@ -155,7 +156,7 @@ public sealed class ValuesEndInTime : Checker
             {
                 if (!version.WasLetGoEarly) continue;
                 verdict.Lost++;
-                verdict.Add(this, $"{version} of {key.Key} was let go of while some clocks had not come to its time.");
+                verdict.Add(this, $"{version} of {key.Key} was discarded before it had expired by every clock.");
             }
 
             foreach (var operation in key.Operations)
@@ -163,7 +164,7 @@ public sealed class ValuesEndInTime : Checker
                 {
                     if (key.Find(shown.Dot) is not { ExpiresAt: > 0 } version || version.ExpiresAt > operation.SlowestClock) continue;
                     verdict.Resurrected++;
-                    verdict.Add(this, $"{operation} was shown {version} after its time.");
+                    verdict.Add(this, $"{operation} returned {version} after it had expired.");
                 }
         }
     }

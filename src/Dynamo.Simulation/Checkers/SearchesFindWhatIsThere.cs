@@ -4,13 +4,12 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>
-/// A search that says it has found all has found every value that was acknowledged before it began and that nobody can have replaced, and none
-/// that an acknowledged write had replaced before; each term of a key once, in order. At the end it finds exactly what gets show.
-/// </summary>
+/// <summary>Checks the results of completed secondary index queries.</summary>
 /// <remarks>
-/// A write that was acknowledged by nodes which stood in for owners is known as long as these nodes can be reached. Judged by what clients sent, saw and were told, and nothing else (<see cref="ClientsView"/>). Excused is what faults took from as many nodes
-/// as it was acknowledged by.
+/// A query must return every value that was acknowledged before it began and cannot have been replaced, none that an
+/// acknowledged write had replaced, and each (term, key) pair once, in order. After healing it must match the gets
+/// exactly. A write acknowledged by fallbacks counts only while they are reachable, and a write is exempt if faults
+/// destroyed as many copies as acknowledged it. This is a black-box checker; see <see cref="ClientsView"/>.
 /// </remarks>
 public sealed class SearchesFindWhatIsThere : Checker
 {
@@ -30,20 +29,20 @@ public sealed class SearchesFindWhatIsThere : Checker
             foreach (var (key, view) in keys.GetValueOrDefault(search.Bucket, []))
             {
                 var name = Encoding.UTF8.GetString(key.Key.UserName);
-                var puts = key.Operations.Where(put => put.Kind == OperationKind.Put && IsAskedFor(search, TermOf(search.Field, put))).ToList();
+                var puts = key.Operations.Where(put => put.Kind == OperationKind.Put && IsInRange(search, TermOf(search.Field, put))).ToList();
                 foreach (var put in puts)
                 {
                     var isFound = found.Contains((TermOf(search.Field, put), name));
-                    if (isFound || !MustBeThere(search, key, view, put)) continue;
+                    if (isFound || !MustBeFound(search, key, view, put)) continue;
                     verdict.Lost++;
                     verdict.Add(this, $"{search} lacks the value of {put}, which is there.");
                 }
 
                 foreach (var (term, _) in found.Where(one => one.Name == name))
                 {
-                    if (puts.Exists(put => TermOf(search.Field, put) == term && MayBeThere(search, key, view, put))) continue;
+                    if (puts.Exists(put => TermOf(search.Field, put) == term && MayBeFound(search, key, view, put))) continue;
                     verdict.Resurrected++;
-                    verdict.Add(this, $"{search} found {key.Key} by {term}, and no value with that is there.");
+                    verdict.Add(this, $"{search} found {key.Key} under {term}, but no current value has that term.");
                 }
             }
         }
@@ -52,7 +51,7 @@ public sealed class SearchesFindWhatIsThere : Checker
     private static string TermOf(string field, Operation put) =>
         field == IndexWorkload.Number ? put.Id.ToString(CultureInfo.InvariantCulture) : IndexWorkload.ColourOf(put.Id);
 
-    private static bool IsAskedFor(SearchSeen search, string term) => Compare(search.Field, search.From, term) <= 0 && Compare(search.Field, term, search.To) <= 0;
+    private static bool IsInRange(SearchSeen search, string term) => Compare(search.Field, search.From, term) <= 0 && Compare(search.Field, term, search.To) <= 0;
 
     private static bool IsInOrder(SearchSeen search)
     {
@@ -68,29 +67,29 @@ public sealed class SearchesFindWhatIsThere : Checker
     private static int Compare(string field, string x, string y) => field == IndexWorkload.Number
         ? int.Parse(x, CultureInfo.InvariantCulture).CompareTo(int.Parse(y, CultureInfo.InvariantCulture)) : string.CompareOrdinal(x, y);
 
-    private static bool MustBeThere(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
+    private static bool MustBeFound(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
     {
         if (search.AtTheEnd && view.AtTheEnd is { } end) return end.Contains(put.Id) && put.Ttl is null;
-        if (!put.IsAcknowledgedWrite || !(put.Ended < search.Began) || !IsKnown(search, put) || !key.KeepsWhat(put.Needed, put.Began, search.Ended)) return false;
+        if (!put.IsAcknowledgedWrite || !(put.Ended < search.Began) || !IsVisibleTo(search, put) || !key.KeepsWhat(put.Needed, put.Began, search.Ended)) return false;
         if (put.Ttl is { } ttl && put.SlowestClock + Microseconds(ttl) <= search.FastestClock) return false;
         return !key.Operations.Exists(write => write != put && write.Began < search.Ended && IsWrite(write)
             && (key.LastWriteWins ? !ClientsView.IsSurelyLater(put, write) : view.Seen(write.GivenToken).Contains(put.Id)));
     }
 
-    private static bool MayBeThere(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
+    private static bool MayBeFound(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
     {
-        if (put.Began > search.Ended || EndOf(put) <= search.SlowestClock) return false;
+        if (put.Began > search.Ended || LatestExpiryOf(put) <= search.SlowestClock) return false;
         if (search.AtTheEnd && view.AtTheEnd is { } end) return end.Contains(put.Id) || put.Ttl is not null;
         return !key.Operations.Exists(write => write != put && write.IsAcknowledgedWrite && write.Ended < search.Began
-            && IsKnown(search, write) && key.KeepsWhat(write.Needed, write.Began, search.Ended)
+            && IsVisibleTo(search, write) && key.KeepsWhat(write.Needed, write.Began, search.Ended)
             && (key.LastWriteWins ? ClientsView.IsSurelyLater(write, put) && put.Ended is not null : view.Seen(write.GivenToken).Contains(put.Id)));
     }
 
-    // Two owners are asked of each key, by themselves or by whoever keeps hints for them.
-    private static bool IsKnown(SearchSeen search, Operation write) => search.IsUndisturbed || write.Owners + 2 > BucketProperties.Standard.NVal;
+    // A query reads each key from two owners, or from the nodes that hold hints for them.
+    private static bool IsVisibleTo(SearchSeen search, Operation write) => search.IsUndisturbed || write.Owners + 2 > BucketProperties.Standard.NVal;
 
-    // What the clock most ahead shows when it has expired at the latest; null for never, and for one that nobody was told of.
-    private static long? EndOf(Operation put) => put is { Ttl: { } ttl, IsAcknowledgedWrite: true } ? put.FastestClock + Microseconds(ttl) : null;
+    // The latest time at which the value expires, by the fastest clock; null if it has no TTL or was not acknowledged.
+    private static long? LatestExpiryOf(Operation put) => put is { Ttl: { } ttl, IsAcknowledgedWrite: true } ? put.FastestClock + Microseconds(ttl) : null;
 
     private static bool IsWrite(Operation operation) => operation.Kind is OperationKind.Put or OperationKind.Delete or OperationKind.BlindDelete;
 

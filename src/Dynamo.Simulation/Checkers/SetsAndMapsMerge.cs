@@ -3,23 +3,19 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>
-/// Sets and maps hold all that was put there and that no remove can have seen, and nothing that one has taken.
-/// </summary>
+/// <summary>Checks the observed-remove semantics of the set and map CRDTs.</summary>
 /// <remarks>
-/// A place is an element of a set, or a field of a map that is no set or map itself. Each add, assignment or switching
-/// on puts a version there. A remove, of the place or of what it lies in, takes the versions that it has seen: its
-/// context names them, and without one it is what the node finds. So a place that several clients add, remove and add
-/// again is
+/// An entry is a set element, or a map field that is not itself a set or map. Each add, assignment or flag enable
+/// writes a version of it. A remove of the entry or its container removes the versions that its context covers or,
+/// without a context, those that the node finds. An entry is
 /// <list type="bullet">
-/// <item><b>lost</b> when it is not there, though something was put there, acknowledged, that began after all that any
-/// remove can have seen;</item>
-/// <item><b>resurrected</b> when a version is there that the context of an acknowledged remove named. Where nothing
-/// goes wrong, also when a remove began, or the read for it, after everything that was put there had ended.</item>
+/// <item><b>lost</b> if it is absent although an acknowledged write to it began after everything that any remove can
+/// have observed;</item>
+/// <item><b>resurrected</b> if a version is present that an acknowledged remove's context covered or, in a run without
+/// faults, if a remove (or its read) began after every write to the entry had ended.</item>
 /// </list>
-/// An add that was tried at two nodes is two adds. Of each increment of a counter <see cref="Digits"/> tells how often
-/// it is there: never twice. Excused are places of which faults destroyed the last copy of some version, and updates
-/// that asked for no durable copy where nodes have buffers.
+/// An add attempted at two nodes counts as two adds. No counter increment may be applied twice (see
+/// <see cref="Digits"/>). Entries with a version destroyed by faults are exempt, as are buffered updates with DW = 0.
 /// </remarks>
 public sealed class SetsAndMapsMerge : Checker
 {
@@ -40,85 +36,85 @@ public sealed class SetsAndMapsMerge : Checker
             foreach (var all in changes)
             {
                 if (history.Of(data.Key.At(all.Key)).Versions.Any(static version => version.WasDestroyed)) continue;
-                var place = new Place(
+                var entry = new Entry(
                     data.Key, all.Key, [.. all.Where(static change => !change.Step.IsRemove)],
                     [.. removes.Where(r => all.Key.Bytes.StartsWith(r.Step.Path.Bytes))
                         .Select(static r => r.Operation)]);
-                CheckLost(history, place, end, verdict);
-                CheckResurrected(history, place, end, verdict);
+                CheckLost(history, entry, end, verdict);
+                CheckResurrected(history, entry, end, verdict);
             }
         }
     }
 
-    private void CheckLost(RunHistory history, Place place, DataSeen end, Verdict verdict)
+    private void CheckLost(RunHistory history, Entry entry, DataSeen end, Verdict verdict)
     {
-        var isThere = end.Places.TryGetValue(place.Path, out var shown);
-        var times = place.Path.Kind == DataKind.Counter ? CountsOf(shown, place.Puts).Times : null;
-        for (var i = 0; i < place.Puts.Count; i++)
+        var isThere = end.Places.TryGetValue(entry.Path, out var shown);
+        var times = entry.Path.Kind == DataKind.Counter ? CountsOf(shown, entry.Puts).Times : null;
+        for (var i = 0; i < entry.Puts.Count; i++)
         {
-            var (put, step) = place.Puts[i];
-            if (!IsSure(history, put) || (times is null ? isThere : times[i] > 0)) continue;
-            if (place.Takers.Exists(taker => taker != put && LatestSeen(taker, place.Path) >= put.Began)) continue;
+            var (put, step) = entry.Puts[i];
+            if (!IsDurablyAcknowledged(history, put) || (times is null ? isThere : times[i] > 0)) continue;
+            if (entry.Removes.Exists(remove => remove != put && LatestSeen(remove, entry.Path) >= put.Began)) continue;
             verdict.Lost++;
-            verdict.Add(this, $"{put} has put {step} at {place}, which is not there.");
+            verdict.Add(this, $"{put} wrote {step} at {entry}, which is missing.");
         }
     }
 
-    private void CheckResurrected(RunHistory history, Place place, DataSeen end, Verdict verdict)
+    private void CheckResurrected(RunHistory history, Entry entry, DataSeen end, Verdict verdict)
     {
-        // Nobody knows when something ended that was not acknowledged, or not by two of three.
-        var lastPut = place.Puts.Count > 0
-            && place.Puts.TrueForAll(static p => p.Operation is { IsAcknowledged: true, Needed: > 1 })
-            ? place.Puts.Max(static p => p.Operation.Ended!.Value)
+        // The end of a write is known only if at least two of the three replicas acknowledged it.
+        var lastPut = entry.Puts.Count > 0
+            && entry.Puts.TrueForAll(static p => p.Operation is { IsAcknowledged: true, Needed: > 1 })
+            ? entry.Puts.Max(static p => p.Operation.Ended!.Value)
             : long.MaxValue;
-        var living = history.Of(place.Key.At(place.Path))
+        var live = history.Of(entry.Key.At(entry.Path))
             .Merged.Siblings.RemoveAll(static version => version.IsTombstone);
-        foreach (var taker in place.Takers)
+        foreach (var remove in entry.Removes)
         {
-            if (!IsSure(history, taker)) continue;
-            var seen = taker.Given?.Versions(place.Path);
-            var isNamed = living.Any(version => seen?.Covers(version.Dot) == true);
-            var isLast = history.IsCalm && (taker.Given?.From ?? taker.Began) > lastPut;
-            if (!isNamed && !(isLast && end.Places.ContainsKey(place.Path))) continue;
+            if (!IsDurablyAcknowledged(history, remove)) continue;
+            var seen = remove.Given?.Versions(entry.Path);
+            var isCovered = live.Any(version => seen?.Covers(version.Dot) == true);
+            var isLast = history.IsCalm && (remove.Given?.From ?? remove.Began) > lastPut;
+            if (!isCovered && !(isLast && end.Places.ContainsKey(entry.Path))) continue;
             verdict.Resurrected++;
-            verdict.Add(this, $"{place} is there, though {taker} had seen and removed it.");
+            verdict.Add(this, $"{entry} is there, though {remove} had seen and removed it.");
         }
     }
 
-    // Nobody sees what nobody has put there before, nor an increment twice.
+    // A response must not contain a value that was not written earlier, or an increment applied twice.
     private void CheckShown(Key key, DataOperation operation, ILookup<DataPath, Change> changes, Verdict verdict)
     {
         if (operation.Returned is not { } shown) return;
         foreach (var (path, text) in shown.Places)
         {
-            var place = new Place(
+            var entry = new Entry(
                 key, path, [.. changes[path].Where(c => !c.Step.IsRemove && c.Operation.Began <= operation.Ended)], []);
             if (path.Kind != DataKind.Counter)
             {
-                if (!place.Puts.Exists(put => put.Step.Text == text))
-                    verdict.Add(this, $"{operation} was shown {text} at {place}, which nobody had put there.");
+                if (!entry.Puts.Exists(put => put.Step.Text == text))
+                    verdict.Add(this, $"{operation} returned {text} at {entry}, which was never written.");
                 continue;
             }
 
-            var (times, left) = CountsOf(text, place.Puts);
+            var (times, left) = CountsOf(text, entry.Puts);
             if (left != 0)
-                verdict.Add(this, $"{operation} was shown {text} at {place}, which is no sum of increments.");
+                verdict.Add(this, $"{operation} was shown {text} at {entry}, which is not a sum of increments.");
             for (var i = 0; i < times.Length; i++)
             {
-                var (put, step) = place.Puts[i];
+                var (put, step) = entry.Puts[i];
                 if (times[i] > (CountersCountOnce.CannotTakeEffect(put.Outcome) ? 0 : 1))
-                    verdict.Add(this, $"{operation} was shown the {step.Delta} of {put} {times[i]} times at {place}.");
+                    verdict.Add(this, $"{operation} was shown the {step.Delta} of {put} {times[i]} times at {entry}.");
             }
         }
     }
 
-    private static bool IsSure(RunHistory history, DataOperation update) =>
+    private static bool IsDurablyAcknowledged(RunHistory history, DataOperation update) =>
         update.IsAcknowledged && !(history.IsBuffered && update.Needed == 0);
 
-    // No later than this began what a remove may have taken of a place.
-    private static long LatestSeen(DataOperation taker, DataPath place) =>
-        taker.Given is not { } given ? taker.IsAcknowledged ? taker.Ended!.Value : long.MaxValue
-        : given.Versions(place).IsEmpty ? long.MinValue
+    // The latest start time of a write to the entry that this remove may have observed.
+    private static long LatestSeen(DataOperation remove, DataPath entry) =>
+        remove.Given is not { } given ? remove.IsAcknowledged ? remove.Ended!.Value : long.MaxValue
+        : given.Versions(entry).IsEmpty ? long.MinValue
         : given.Until;
 
     private static (int[] Times, Int128 Left) CountsOf(string? shown, List<Change> increments) => Digits.Read(
@@ -127,8 +123,8 @@ public sealed class SetsAndMapsMerge : Checker
 
     private sealed record Change(DataOperation Operation, DataStep Step);
 
-    // Takers are those who removed it, or what it lies in.
-    private sealed record Place(Key Key, DataPath Path, List<Change> Puts, List<DataOperation> Takers)
+    // Removes lists the operations that removed the entry or its container.
+    private sealed record Entry(Key Key, DataPath Path, List<Change> Puts, List<DataOperation> Removes)
     {
         public override string ToString() => $"{Path} of {Key.ToPlain()}";
     }

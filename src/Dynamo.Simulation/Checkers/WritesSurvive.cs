@@ -4,13 +4,13 @@ using Dynamo.Core;
 namespace Dynamo.Simulation;
 
 /// <summary>
-/// An acknowledged write is there at the end, or somebody who had read it has replaced it; so is every version that a client was shown.
+/// Checks that every acknowledged write and every returned version is present at the end, or was replaced by a client
+/// that had read it.
 /// </summary>
 /// <remarks>
-/// Excused is what faults destroyed: the last durable copy of it, on a wiped disk or in a damaged row. Where nodes have buffers, so is
-/// what never was durable, unless its client asked for a durable copy.
-/// In buckets that resolve by time a later version counts as a replacement, which is what such buckets lose; it may come while the
-/// version that it replaces is on its way to the disks, where that is then never seen.
+/// A version is exempt if faults destroyed its last durable copy or, with write buffers, if it was never durable and
+/// its client did not require that. Under last-write-wins any later version counts as a replacement, and may arrive
+/// before the replaced version has reached a disk.
 /// </remarks>
 public sealed class AcknowledgedWritesSurvive : Checker
 {
@@ -46,7 +46,7 @@ public sealed class AcknowledgedWritesSurvive : Checker
     }
 }
 
-/// <summary>An acknowledged put or delete was durable at as many nodes as it asked for when its client was told, fallbacks included.</summary>
+/// <summary>Checks that a write is acknowledged only when durable on enough nodes, including fallbacks.</summary>
 public sealed class AcknowledgedWritesAreDurable : Checker
 {
     /// <inheritdoc/>
@@ -62,10 +62,10 @@ public sealed class AcknowledgedWritesAreDurable : Checker
 }
 
 /// <summary>
-/// The value of an acknowledged put is there at the end, unless somebody who had seen it has replaced it, its time is over, or faults
-/// took as many copies as it was acknowledged by.
+/// Checks that an acknowledged value is present at the end, unless it was replaced by a client that had read it,
+/// expired, or lost as many copies to faults as acknowledged it.
 /// </summary>
-/// <remarks>Judged by what clients sent, saw and were told, and nothing else (<see cref="ClientsView"/>).</remarks>
+/// <remarks>A black-box checker; see <see cref="ClientsView"/>.</remarks>
 public sealed class AcknowledgedValuesStay : Checker
 {
     /// <inheritdoc/>
@@ -83,16 +83,16 @@ public sealed class AcknowledgedValuesStay : Checker
             {
                 if (put.Kind != OperationKind.Put || !put.IsAcknowledgedWrite || end.Contains(put.Id) || mayBeGone.Contains(put.Id)) continue;
                 verdict.Lost++;
-                verdict.Add(this, $"{put} was acknowledged, and its value is gone though nobody who had seen it has replaced it.");
+                verdict.Add(this, $"{put} was acknowledged, but its value is gone and no client that had read it replaced it.");
             }
         }
     }
 }
 
 /// <summary>
-/// Where time decides, a write that was acknowledged before another one began never outlives that one, if it was acknowledged, too.
+/// Checks that under last-write-wins no write outlives an acknowledged write that began after it ended.
 /// </summary>
-/// <remarks>Before means for every clock of the cluster, however wrong they stand.</remarks>
+/// <remarks>The order must hold by every clock in the cluster, however skewed.</remarks>
 public sealed class LatestWriteWins : Checker
 {
     /// <inheritdoc/>
@@ -117,7 +117,7 @@ public sealed class LatestWriteWins : Checker
     }
 }
 
-/// <summary>A dot stands for one version, everywhere and for ever; and one put makes no more versions than it was tried times.</summary>
+/// <summary>Checks that a dot always identifies one version, and that a put creates at most one per attempt.</summary>
 public sealed class DotsAreIssuedOnce : Checker
 {
     /// <inheritdoc/>
@@ -131,20 +131,20 @@ public sealed class DotsAreIssuedOnce : Checker
             foreach (var (first, second) in key.Disputes)
                 verdict.Add(this, $"{first.Dot} of {key.Key} stands for value {Operation.IdOf(first.Value)} "
                     + $"and for value {Operation.IdOf(second.Value)}.");
-            // A disk that failed may hold what it said it does not, so that a second try elsewhere doubles it.
+            // A write reported as failed may still be on the disk, so a retry elsewhere can duplicate it.
             if (history.WritesFailed) continue;
             var versions = key.Versions.Where(static v => v.Put > 0).ToLookup(static v => v.Put);
             foreach (var put in key.Operations.Where(static o => o.Kind == OperationKind.Put))
                 if (versions[put.Id].Count() > 1 + put.Forwards)
-                    verdict.Add(this, $"{put} was handed on {put.Forwards} times and was written {versions[put.Id].Count()} times.");
+                    verdict.Add(this, $"{put} was forwarded {put.Forwards} times and was written {versions[put.Id].Count()} times.");
         }
     }
 }
 
-/// <summary>The history of the membership at the end holds what administrators have committed, each change once, and nothing else.</summary>
+/// <summary>Checks that the final membership history contains only committed changes, each at most once.</summary>
 /// <remarks>
-/// A change may be missing that was committed at a node which died for good before it had told anybody. Whether every change that
-/// is there has come to its end shows in the rings, and a run in which it has not is no run that ends.
+/// A change may be missing if its node failed permanently before gossiping it. The liveness check verifies that the
+/// remaining changes complete.
 /// </remarks>
 public sealed class ChangesCountOnce : Checker
 {
@@ -159,16 +159,15 @@ public sealed class ChangesCountOnce : Checker
             if (!committed.Remove(change))
                 verdict.Add(this, history.ChangesCommitted.Contains(change)
                     ? $"\"{change}\" counts more often than it was committed."
-                    : $"\"{change}\" counts, and nobody has committed it.");
+                    : $"\"{change}\" is in the history but was never committed.");
     }
 }
 
-/// <summary>An acknowledged increment is counted once, one that may have taken effect once or not at all, any other never.</summary>
+/// <summary>Checks that an increment counts once if acknowledged, at most once if indeterminate, else never.</summary>
 /// <remarks>
-/// The increments of a key are +1 or -1 times 1, 8, 64, ... in the order in which they began, so that a value tells of each
-/// how often it is in it. What readers saw on the way need not have everything yet, but nothing twice.
-/// Excused are counters of which faults destroyed the last copy of some entry, and increments that asked for no durable copy where
-/// nodes have buffers.
+/// A key's increments are ±1, ±8, ±64 and so on, so the value reveals how often each was applied. Intermediate reads
+/// may miss increments but must not count any twice. Counters with an entry destroyed by faults are exempt, as are
+/// buffered increments with DW = 0.
 /// </remarks>
 public sealed class CountersCountOnce : Checker
 {
@@ -198,18 +197,18 @@ public sealed class CountersCountOnce : Checker
         var (counted, rest) = Digits.Read(value, [.. increments.Select(static o => o.Delta)]);
         foreach (var (increment, times) in increments.Zip(counted))
         {
-            var least = isTheEnd && increment.Outcome is Stored && !(isBuffered && increment.Needed == 0) ? 1 : 0;
-            var most = CannotTakeEffect(increment.Outcome) ? 0 : 1;
-            if (times >= least && times <= most) continue;
-            if (times < least) verdict.Lost++;
+            var min = isTheEnd && increment.Outcome is Stored && !(isBuffered && increment.Needed == 0) ? 1 : 0;
+            var max = CannotTakeEffect(increment.Outcome) ? 0 : 1;
+            if (times >= min && times <= max) continue;
+            if (times < min) verdict.Lost++;
             verdict.Add(this, $"{where}: {increment} of {increment.Delta}, which ended with "
-                + $"\"{increment.Outcome?.Sentence ?? "no answer"}\", is counted {times} times in {value}.");
+                + $"\"{increment.Outcome?.Sentence ?? "no response"}\", is counted {times} times in {value}.");
         }
 
-        if (rest != 0) verdict.Add(this, $"{where}: {value} is no sum of increments.");
+        if (rest != 0) verdict.Add(this, $"{where}: {value} is not a sum of increments.");
     }
 
-    /// <summary>Whether an increment that ended so is counted nowhere.</summary>
+    /// <summary>Returns whether this outcome guarantees that the increment was not applied.</summary>
     internal static bool CannotTakeEffect(Outcome? outcome) => outcome switch
     {
         null or Stored => false,

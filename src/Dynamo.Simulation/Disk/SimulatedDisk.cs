@@ -2,25 +2,27 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>A node's store on a disk that keeps what was synced, forgets what was not, and can be made to fail in every way.</summary>
+/// <summary>
+/// A node's store on a simulated disk, which loses unsynced writes in a crash and supports fault injection.
+/// </summary>
 /// <remarks>
 /// <code>
 ///   Enqueue --> waiting --> in flight (one sync carries all that waited) --> image: durable
 ///               |__________________________|
 ///                reads see it; a crash keeps a prefix of it at most
 /// </code>
-/// Changes of one write are applied all or none, in order. A sync that fails takes all its writes with it, and all that
-/// were handed over before the failure was known: a read may have built them on changes that are gone.
+/// The changes of one write are applied atomically, in order. A failed sync fails all its writes, and all that were
+/// enqueued before the failure was known, because they may depend on reads of the lost changes.
 /// </remarks>
 internal sealed class SimulatedDisk : INodeStore
 {
-    // Longer ones lie apart from their keys.
-    private const int ShortValue = 500;
+    // In bytes. Longer values are stored separately from their keys.
+    private const int MaxInlineBytes = 500;
 
-    private const int RowsAtOnce = 3;
+    private const int MaxRowsPerPage = 3;
 
-    // Outlines of rows whose long value alone was damaged, which only a reader of the value finds out.
-    private readonly SortedDictionary<(PartitionId Partition, Key Key), (StoredRecord Outline, long BodyBytes)> _rotten = [];
+    // Version metadata of rows in which only the large value is corrupt, which only a read of the value detects.
+    private readonly SortedDictionary<(PartitionId Partition, Key Key), (StoredRecord Outline, long BodyBytes)> _corruptValues = [];
     private readonly Mutant? _mutant;
     private readonly List<DiskWrite> _waiting = [];
     private readonly List<(StoreChange Change, object? Before)> _cached = [];
@@ -31,22 +33,21 @@ internal sealed class SimulatedDisk : INodeStore
 
     public SimulatedDisk(Mutant? mutant) => _mutant = mutant;
 
-    /// <summary>What a crash would leave, but for what a lying disk has only in its cache.</summary>
+    /// <summary>The state that survives a crash, except for changes that are only in a lying disk's cache.</summary>
     public StoreImage Durable => _image;
 
-    /// <summary>Whether a sync is under way.</summary>
     public bool IsSyncing => _inFlight > 0;
 
-    /// <summary>Rows that the sync under way carries.</summary>
+    /// <summary>The number of rows in the current sync.</summary>
     public int RowsInFlight => _waiting.Take(_inFlight).Sum(static write => write.Changes.Count);
 
-    /// <summary>Whether writes wait for the next sync.</summary>
+    /// <summary>Whether any writes are not yet synced.</summary>
     public bool HasWaiting => _waiting.Count > 0;
 
     /// <inheritdoc/>
     public int Backlog => _waiting.Count - _inFlight;
 
-    /// <summary>The writes that its buffer takes; 0 for a store without one.</summary>
+    /// <summary>The capacity of the write buffer, in writes; 0 for an unbuffered store.</summary>
     public int BufferWrites { get; init; }
 
     /// <inheritdoc/>
@@ -57,38 +58,38 @@ internal sealed class SimulatedDisk : INodeStore
     /// <inheritdoc/>
     public long FailedTransactions => _mutant?.OnFailures(_failures) ?? _failures;
 
-    /// <summary>Whether syncs leave everything in a cache.</summary>
+    /// <summary>Whether syncs report success but leave the data in a volatile cache.</summary>
     public bool Lies { get; set; }
 
-    /// <summary>Asked before each read whether it fails; null while none does.</summary>
+    /// <summary>Called before each read to decide whether it fails; null if reads never fail.</summary>
     public Func<bool>? ReadFails { get; set; }
 
-    /// <summary>The partition's generation as of the first lease ever taken; mutants bring it back.</summary>
+    /// <summary>The first lease taken for each partition, which mutants reuse.</summary>
     public SortedDictionary<PartitionId, GenerationLease> FirstLeases { get; } = [];
 
-    /// <summary>Takes a write; its changes are seen by reads from now on.</summary>
-    public void Enqueue(WriteId id, IReadOnlyList<StoreChange> asked)
+    /// <summary>Queues a write. Its changes are visible to reads immediately.</summary>
+    public void Enqueue(WriteId id, IReadOnlyList<StoreChange> requested)
     {
-        var changes = _mutant?.OnWrite(this, asked) ?? asked;
+        var changes = _mutant?.OnWrite(this, requested) ?? requested;
         foreach (var change in changes)
         {
             _hints.Add(_image, change);
             if (change is StoreChange.PutLease lease) FirstLeases.TryAdd(lease.Partition, lease.Lease);
         }
 
-        _waiting.Add(new DiskWrite(id, asked, changes, _failures));
+        _waiting.Add(new DiskWrite(id, requested, changes, _failures));
     }
 
-    /// <summary>Begins a sync of all that waits.</summary>
+    /// <summary>Starts a sync of all queued writes.</summary>
     public void BeginSync() => _inFlight = _waiting.Count;
 
-    /// <summary>Ends it: what it carried is durable, or failed and forgotten.</summary>
-    /// <returns>Every write it carried, in order, and how it ended.</returns>
+    /// <summary>Completes the sync, whose writes become durable or are discarded.</summary>
+    /// <returns>The writes of the sync, in order, with their results.</returns>
     public List<(DiskWrite Write, WriteResult Result)> EndSync(bool fails)
     {
-        // A sync of nothing but questions has nothing to fail at.
+        // A sync that contains only empty writes cannot fail.
         if (fails) fails = _waiting.Take(_inFlight).Any(static write => write.Changes.Count > 0);
-        // What was handed over since was built on what has failed now, so it fails as well.
+        // Writes queued in the meantime depend on the failed ones, so they fail too.
         if (fails) _inFlight = _waiting.Count;
         var done = _waiting.GetRange(0, _inFlight);
         _waiting.RemoveRange(0, _inFlight);
@@ -98,19 +99,19 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var write in done)
         {
             foreach (var change in fails ? [] : write.Changes) Apply(change);
-            var doubtful = write.Asked.Count == 0 && write.Failures != _failures;
-            ended.Add((write, fails || doubtful ? new WriteResult("The disk failed.") : WriteResult.Durable));
+            var followsFailure = write.Asked.Count == 0 && write.Failures != _failures;
+            ended.Add((write, fails || followsFailure ? new WriteResult("The disk failed.") : WriteResult.Durable));
         }
 
-        LayHints();
+        RebuildHintOverlay();
         return ended;
     }
 
-    /// <summary>Empties the cache of a lying disk onto the platter.</summary>
+    /// <summary>Makes the contents of a lying disk's cache durable.</summary>
     public void Flush() => _cached.Clear();
 
-    // The image has changed under the writes that still wait.
-    private void LayHints()
+    // Must be called whenever the image changes beneath the queued writes.
+    private void RebuildHintOverlay()
     {
         _hints.Clear();
         foreach (var write in _waiting)
@@ -123,12 +124,12 @@ internal sealed class SimulatedDisk : INodeStore
         _image.Apply(change);
     }
 
-    // What machines read: what is durable, with all that waits on top of it.
+    // Reads see the durable image, overlaid with the queued writes.
 
     public StoreRead Read(PartitionId partition, Key key)
     {
         if (ReadFails?.Invoke() == true) return new StoreRead(StoreReadStatus.Failed, Error: "The disk could not be read.");
-        var read = ReadTruly(partition, key);
+        var read = ReadWithoutFaults(partition, key);
         return _mutant is null ? read : _mutant.OnRead(this, partition, key, read);
     }
 
@@ -137,9 +138,9 @@ internal sealed class SimulatedDisk : INodeStore
     public StoreRead ReadOutline(PartitionId partition, Key key, int longerThan)
     {
         var read = Read(partition, key);
-        longerThan = Math.Max(longerThan, ShortValue);
+        longerThan = Math.Max(longerThan, MaxInlineBytes);
         var outline = read.Stored is { } stored && stored.Record.BodyBytes > longerThan ? OutlineOf(stored)
-            : read.Status == StoreReadStatus.Corrupt && _rotten.TryGetValue((partition, key), out var rotten) && rotten.BodyBytes > longerThan ? rotten.Outline
+            : read.Status == StoreReadStatus.Corrupt && _corruptValues.TryGetValue((partition, key), out var corrupt) && corrupt.BodyBytes > longerThan ? corrupt.Outline
             : null;
         return outline is null ? read : read with { Status = StoreReadStatus.Found, Stored = outline, IsOutline = true };
     }
@@ -151,9 +152,9 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var key in VisibleKeys(partition, after))
         {
             if (page.Count >= limit) break;
-            if (ReadTruly(partition, key).Stored is not { } stored) continue;
+            if (ReadWithoutFaults(partition, key).Stored is not { } stored) continue;
             page.Add((key, stored));
-            // As the true store does, which does not hold pages of long values in memory.
+            // Like the real store, end the page at a large value to bound memory use.
             if (IsLong(stored)) break;
         }
 
@@ -167,9 +168,9 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var key in after is null ? VisibleKeys(partition, whole).Prepend(whole) : VisibleKeys(partition, after))
         {
             if (!key.IsRowOf(whole)) return false;
-            // Few rows a page, so that others come between the pages of nearly every read.
-            if (taken >= Math.Min(limit, RowsAtOnce)) return true;
-            var read = ReadTruly(partition, key);
+            // Keep pages small, so that other operations interleave with nearly every read.
+            if (taken >= Math.Min(limit, MaxRowsPerPage)) return true;
+            var read = ReadWithoutFaults(partition, key);
             if (read.Status == StoreReadStatus.Missing) continue;
             take(key.Name, read.Stored is { } stored ? RecordCodec.ToBytes(stored.Record) : default);
             taken++;
@@ -185,9 +186,9 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var key in VisibleKeys(partition, after))
         {
             if (page.Count >= limit) break;
-            var read = ReadTruly(partition, key);
+            var read = ReadWithoutFaults(partition, key);
             if (read.Stored is { } stored) page.Add((key, IsLong(stored) ? OutlineOf(stored) : stored));
-            else if (read.Status == StoreReadStatus.Corrupt && _rotten.TryGetValue((partition, key), out var rotten)) page.Add((key, rotten.Outline));
+            else if (read.Status == StoreReadStatus.Corrupt && _corruptValues.TryGetValue((partition, key), out var corrupt)) page.Add((key, corrupt.Outline));
         }
 
         return page;
@@ -201,7 +202,7 @@ internal sealed class SimulatedDisk : INodeStore
         {
             if (page.Count >= limit) break;
             if (bucket is not null && key.Bucket != bucket) continue;
-            var read = ReadTruly(partition, key);
+            var read = ReadWithoutFaults(partition, key);
             if (read.Stored is { } stored) page.Add((key, stored.Record.IsDeleted));
             else if (read.Status == StoreReadStatus.Corrupt) page.Add((key, false));
         }
@@ -256,7 +257,7 @@ internal sealed class SimulatedDisk : INodeStore
     {
         ThrowIfUnreadable();
         var page = new List<Hint>();
-        foreach (var key in Together(_image.HintKeysOf(owner, after), _hints.NewKeys(_image, owner), after))
+        foreach (var key in MergeKeys(_image.HintKeysOf(owner, after), _hints.NewKeys(_image, owner), after))
         {
             if (page.Count >= limit) break;
             if (VisibleHint(owner, key) is { } hint) page.Add(hint);
@@ -287,7 +288,7 @@ internal sealed class SimulatedDisk : INodeStore
         if (ReadFails?.Invoke() == true) throw new StoreFailedException("The disk could not be read.");
     }
 
-    private StoreRead ReadTruly(PartitionId partition, Key key)
+    private StoreRead ReadWithoutFaults(PartitionId partition, Key key)
     {
         for (var i = _waiting.Count - 1; i >= 0; i--)
         {
@@ -315,29 +316,29 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var write in _waiting)
             foreach (var change in write.Changes)
                 if (change is StoreChange.PutRecord put && put.Partition == partition) (added ??= []).Add(put.Key);
-        return Together(_image.KeysOf(partition, after), added, after);
+        return MergeKeys(_image.KeysOf(partition, after), added, after);
     }
 
-    private static IEnumerable<Key> Together(IEnumerable<Key> settled, List<Key>? added, Key? after)
+    private static IEnumerable<Key> MergeKeys(IEnumerable<Key> durable, List<Key>? added, Key? after)
     {
-        if (added is null) return settled;
-        var all = new SortedSet<Key>(settled);
+        if (added is null) return durable;
+        var all = new SortedSet<Key>(durable);
         foreach (var key in added)
             if (after is null || key.CompareTo(after) > 0) all.Add(key);
         return all;
     }
 
-    private static bool IsLong(StoredRecord stored) => stored.Record.BodyBytes > ShortValue;
+    private static bool IsLong(StoredRecord stored) => stored.Record.BodyBytes > MaxInlineBytes;
 
     private static StoredRecord OutlineOf(StoredRecord stored) => stored with { Record = RecordCodec.OutlineOf(stored.Record) };
 
-    // What faults leave of it.
+    // Fault injection.
 
-    /// <summary>What is left after the process has died.</summary>
-    /// <param name="random">Decides how much of what was not synced reached the disk all the same.</param>
-    /// <param name="torn">Whether the first write that did not get there left a row that is neither old nor new.</param>
+    /// <summary>Simulates a process crash.</summary>
+    /// <param name="random">Decides how many unsynced writes reached the disk anyway.</param>
+    /// <param name="torn">Whether the first write that did not reach the disk leaves a corrupt row.</param>
     /// <returns>
-    /// Writes that nobody was told of and that are durable all the same; and what had been reported durable and is gone.
+    /// The unacknowledged writes that became durable, and the rows that were reported durable but are lost.
     /// </returns>
     public (List<DiskWrite> Survivors, List<(Key Key, VersionVector Clock, bool ByLie)> Lost) Crash(Prng random, bool torn)
     {
@@ -361,18 +362,17 @@ internal sealed class SimulatedDisk : INodeStore
         return (reached, lost);
     }
 
-    /// <summary>A new disk.</summary>
-    /// <returns>What was on the old one.</returns>
+    /// <summary>Replaces the disk with an empty one, and returns the rows that were lost.</summary>
     public List<(Key Key, VersionVector Clock, bool ByLie)> Wipe()
     {
         List<(Key, VersionVector, bool)> lost = [.. _image.Knowledge().Select(static row => (row.Key, row.Clock, false))];
         _image = new StoreImage();
-        _rotten.Clear();
+        _corruptValues.Clear();
         _cached.Clear();
         return lost;
     }
 
-    /// <summary>A backup of what is durable, without leases.</summary>
+    /// <summary>Returns a backup of the durable data, without leases.</summary>
     public SimulatedDisk Copy(int partitions, BackupMark mark)
     {
         var copy = new SimulatedDisk(null);
@@ -391,14 +391,14 @@ internal sealed class SimulatedDisk : INodeStore
         return copy;
     }
 
-    /// <summary>Puts something onto a new disk before a node is started over it.</summary>
+    /// <summary>Writes initial data to a new disk before its node starts.</summary>
     public void Begin(IReadOnlyList<StoreChange> changes)
     {
         foreach (var change in changes) _image.Apply(change);
     }
 
-    /// <summary>Damages one row at rest: a record, a hint or a lease.</summary>
-    /// <returns>What it held; null when there was nothing to damage.</returns>
+    /// <summary>Corrupts one stored record, hint or lease.</summary>
+    /// <returns>The row that was lost, or null if there was nothing to corrupt.</returns>
     public (Key Key, VersionVector Clock, bool ByLie)? FlipBit(Prng random)
     {
         var partitions = _image.Partitions.ToList();
@@ -407,11 +407,11 @@ internal sealed class SimulatedDisk : INodeStore
         if (random.Chance(0.1)) _image.ForgetLease(partition);
         if (random.Chance(0.2) && _image.HintOwners.FirstOrDefault() is { IsNone: false } owner)
         {
-            // A damaged hint is found and thrown away by the engine itself, so it is simply gone.
+            // The storage engine detects and discards a corrupt hint, so it simply disappears.
             var hintKey = _image.HintKeysOf(owner, null).First();
             var clock = _image.Hint(owner, hintKey)!.Stored.Record.Clock;
             _image.SetHint(owner, hintKey, null);
-            LayHints();
+            RebuildHintOverlay();
             return (hintKey, clock, false);
         }
 
@@ -419,8 +419,8 @@ internal sealed class SimulatedDisk : INodeStore
         var key = keys[random.Below(keys.Count)];
         var row = _image.Record(partition, key)!;
         var held = row.Record.Clock;
-        if (IsLong(row)) _rotten[(partition, key)] = (OutlineOf(row), row.Record.BodyBytes);
-        else _rotten.Remove((partition, key));
+        if (IsLong(row)) _corruptValues[(partition, key)] = (OutlineOf(row), row.Record.BodyBytes);
+        else _corruptValues.Remove((partition, key));
         _image.SetRecord(partition, key, StoreImage.Damaged);
         return (key, held, false);
     }
@@ -432,7 +432,7 @@ internal sealed class SimulatedDisk : INodeStore
             if (change is not StoreChange.PutRecord put) continue;
             if (_image.Record(put.Partition, put.Key) is { } old) lost.Add((put.Key, old.Record.Clock, false));
             _image.SetRecord(put.Partition, put.Key, StoreImage.Damaged);
-            _rotten.Remove((put.Partition, put.Key));
+            _corruptValues.Remove((put.Partition, put.Key));
             return;
         }
     }
@@ -447,10 +447,10 @@ internal sealed class SimulatedDisk : INodeStore
     }
 }
 
-/// <summary>A write on its way to the disk.</summary>
-/// <param name="Id">The machine's number for it.</param>
-/// <param name="Asked">What the machine asked for.</param>
-/// <param name="Changes">What is written: the same, unless a mutant meddles.</param>
-/// <param name="Failures">How many syncs had failed when it was handed over.</param>
+/// <summary>A write that is not yet synced.</summary>
+/// <param name="Id">The id that the state machine assigned.</param>
+/// <param name="Asked">The changes that the state machine requested.</param>
+/// <param name="Changes">The changes actually written, which a mutant may have altered.</param>
+/// <param name="Failures">The number of failed syncs when the write was queued.</param>
 internal readonly record struct DiskWrite(
     WriteId Id, IReadOnlyList<StoreChange> Asked, IReadOnlyList<StoreChange> Changes, int Failures);

@@ -4,10 +4,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>What lies on a disk.</summary>
+/// <summary>The contents of a simulated disk.</summary>
 internal sealed class StoreImage
 {
-    /// <summary>A row whose checksum fails; what it held is gone.</summary>
+    /// <summary>The sentinel for a row whose checksum fails.</summary>
     public static readonly StoredRecord Damaged = new(Core.Record.Empty, 0, 0);
 
     private readonly SortedDictionary<PartitionId, Rows<StoredRecord>> _records = [];
@@ -40,7 +40,7 @@ internal sealed class StoreImage
     public IEnumerable<Key> HintKeysOf(NodeId owner, Key? after) =>
         _hints.TryGetValue(owner, out var rows) ? rows.KeysAfter(after) : [];
 
-    /// <summary>Every sound record and hint: the key, what its clock knows, and the owner when it is a hint.</summary>
+    /// <summary>Enumerates the key and vector clock of every record and hint, and the owner of each hint.</summary>
     public IEnumerable<(Key Key, VersionVector Clock, NodeId HintFor)> Knowledge()
     {
         foreach (var rows in _records.Values)
@@ -49,7 +49,7 @@ internal sealed class StoreImage
             foreach (var key in rows.KeysAfter(null)) yield return (key, rows.Find(key)!.Stored.Record.Clock, owner);
     }
 
-    /// <summary>What the row that a change touches holds now, for <see cref="Restore"/>.</summary>
+    /// <summary>Returns the current contents of the row that a change affects, for <see cref="Restore"/>.</summary>
     public object? Before(StoreChange change) => change switch
     {
         StoreChange.PutRecord put => Record(put.Partition, put.Key),
@@ -61,7 +61,7 @@ internal sealed class StoreImage
         _ => throw new UnreachableException($"Unknown change {change.GetType().Name}."),
     };
 
-    /// <summary>Puts back what <see cref="Before"/> saw.</summary>
+    /// <summary>Undoes a change, given the result of <see cref="Before"/>.</summary>
     public void Restore(StoreChange change, object? before)
     {
         switch (change)
@@ -149,7 +149,7 @@ internal sealed class StoreImage
     public void ForgetLease(PartitionId partition) => _leases.Remove(partition);
 }
 
-/// <summary>Rows by key: found by hash, walked in key order.</summary>
+/// <summary>A hash map of rows that can also be enumerated in key order.</summary>
 internal sealed class Rows<T>
     where T : class
 {
@@ -174,8 +174,8 @@ internal sealed class Rows<T>
         if (_rows.Remove(key)) _order?.RemoveAt(_order.BinarySearch(key));
     }
 
-    /// <summary>Keys in order, from the first above <paramref name="after"/>.</summary>
-    /// <remarks>Sorted when somebody first asks, and kept in order from then on.</remarks>
+    /// <summary>Enumerates the keys greater than <paramref name="after"/>, in order.</summary>
+    /// <remarks>The sorted list is built on first use and maintained afterwards.</remarks>
     public IEnumerable<Key> KeysAfter(Key? after)
     {
         _order ??= [.. _rows.Keys.Order()];
@@ -190,21 +190,20 @@ internal sealed class Rows<T>
     }
 }
 
-/// <summary>What the writes that wait will make of the hints on disk, so that a read need not go through them all.</summary>
-/// <remarks>A storm leaves thousands of hints, and each step of a node asks how many there are.</remarks>
+/// <summary>An index of the queued changes to hints, so that reads need not scan every queued write.</summary>
+/// <remarks>A hint storm leaves thousands of hints, and every step of a node counts them.</remarks>
 internal sealed class HintOverlay
 {
     private readonly SortedDictionary<NodeId, Layer> _layers = [];
 
-    /// <summary>Whether no change of a hint waits.</summary>
     public bool IsEmpty => _layers.Count == 0;
 
-    /// <summary>The owners of which hints are being changed, in order.</summary>
+    /// <summary>The owners that have queued changes, in order.</summary>
     public IEnumerable<NodeId> Owners => _layers.Keys;
 
     public void Clear() => _layers.Clear();
 
-    /// <summary>Takes a change that waits on top of what waits already.</summary>
+    /// <summary>Applies a change on top of those already queued.</summary>
     public void Add(StoreImage image, StoreChange change)
     {
         switch (change)
@@ -219,15 +218,15 @@ internal sealed class HintOverlay
         }
     }
 
-    /// <summary>A hint as it will be.</summary>
+    /// <summary>Returns a hint with the queued changes applied.</summary>
     public Hint? Find(StoreImage image, NodeId owner, Key key) =>
         _layers.TryGetValue(owner, out var layer) && layer.Hints.TryGetValue(key, out var hint) ? hint : image.Hint(owner, key);
 
-    /// <summary>How many hints an owner will have.</summary>
+    /// <summary>Returns an owner's hint count with the queued changes applied.</summary>
     public int Count(StoreImage image, NodeId owner) =>
         image.HintCount(owner) + (_layers.TryGetValue(owner, out var layer) ? layer.Added : 0);
 
-    /// <summary>The keys of an owner's hints that are new.</summary>
+    /// <summary>Returns the keys of an owner's hints that are queued but not yet on disk.</summary>
     public List<Key>? NewKeys(StoreImage image, NodeId owner)
     {
         if (!_layers.TryGetValue(owner, out var layer)) return null;

@@ -5,7 +5,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>What a client asked for.</summary>
+/// <summary>The kind of a client request.</summary>
 public enum OperationKind
 {
     /// <summary>A get.</summary>
@@ -17,106 +17,106 @@ public enum OperationKind
     /// <summary>A delete with a context.</summary>
     Delete,
 
-    /// <summary>A delete without one: it covers what its coordinator reads.</summary>
+    /// <summary>A delete without a context, which covers whatever its coordinator reads.</summary>
     BlindDelete,
 
     /// <summary>An increment of a counter.</summary>
     Increment,
 }
 
-/// <summary>One operation of a client, as the client saw it: what it gave, what it got, and when.</summary>
+/// <summary>One client operation: its request, its response and their timing.</summary>
 public sealed class Operation
 {
-    /// <summary>The number, from 1: a put's value is this number in ASCII, so that every version names its put.</summary>
+    /// <summary>The id, from 1. A put's value is this id in ASCII, so every version identifies its put.</summary>
     public required int Id { get; init; }
 
-    /// <summary>Who asked; a name of the workload.</summary>
+    /// <summary>The name of the simulated client.</summary>
     public required string Client { get; init; }
 
-    /// <summary>What was asked for.</summary>
+    /// <summary>The kind of request.</summary>
     public required OperationKind Kind { get; init; }
 
     /// <summary>The key.</summary>
     public required Key Key { get; init; }
 
-    /// <summary>When it began, in virtual microseconds.</summary>
+    /// <summary>The start time, in virtual microseconds.</summary>
     public required long Began { get; init; }
 
-    /// <summary>The dots of the context that was given; empty for none.</summary>
+    /// <summary>The version vector of the request's context; empty if there was none.</summary>
     public VersionVector Given { get; init; } = VersionVector.Empty;
 
-    /// <summary>The context that was given, as its client holds it; empty for none.</summary>
+    /// <summary>The request's context as an opaque token; empty if there was none.</summary>
     public ReadOnlyMemory<byte> GivenToken { get; init; }
 
-    /// <summary>How long a put's value lives; null for ever.</summary>
+    /// <summary>The time to live of a put's value; null if it never expires.</summary>
     public TimeSpan? Ttl { get; init; }
 
-    /// <summary>What the clock most behind showed when it began, in microseconds since the epoch.</summary>
+    /// <summary>The reading of the slowest clock at the start, in microseconds since the epoch.</summary>
     public long SlowestClock { get; init; }
 
-    /// <summary>What the clock most ahead showed when it ended.</summary>
+    /// <summary>The reading of the fastest clock at the end, in microseconds since the epoch.</summary>
     public long FastestClock { get; set; } = long.MaxValue;
 
-    /// <summary>Whether the bucket resolves by time.</summary>
+    /// <summary>Whether the bucket uses last-write-wins.</summary>
     public bool LastWriteWins { get; init; }
 
     /// <summary>
-    /// The coming ring that every node wrote under when it began, as the node asked knew; null when there was none.
+    /// The pending ring that, in the contacted node's view, all nodes wrote to at the start; or null.
     /// </summary>
     public RingVersion? Coming { get; set; }
 
-    /// <summary>When it ended; null when nobody ever answered.</summary>
+    /// <summary>The end time, in virtual microseconds; null if there was no response.</summary>
     public long? Ended { get; set; }
 
-    /// <summary>How it ended; null when nobody ever answered.</summary>
+    /// <summary>The outcome; null if there was no response.</summary>
     public Outcome? Outcome { get; set; }
 
-    /// <summary>The dots of the context that came back; null when none did.</summary>
+    /// <summary>The version vector of the response's context; null if there was none.</summary>
     public VersionVector? Returned { get; set; }
 
-    /// <summary>The versions that the answer showed.</summary>
+    /// <summary>The versions in the response.</summary>
     public ImmutableArray<Sibling> Shown { get; set; } = [];
 
-    /// <summary>Whether the answer to a put was to show all versions.</summary>
+    /// <summary>Whether a write requested all versions in its response.</summary>
     public bool ReturnsBody { get; init; }
 
-    /// <summary>How many nodes must hold a put or delete durably before it is acknowledged: its W, or its DW where nodes have buffers.</summary>
+    /// <summary>The number of durable copies required before acknowledgment: W, or DW with write buffers.</summary>
     public int Needed { get; init; }
 
-    /// <summary>How many owners must have a put before it is acknowledged: its PW; 0 when that is not known.</summary>
+    /// <summary>The number of owners that must acknowledge a put (PW); 0 if unknown.</summary>
     public int Owners { get; init; }
 
-    /// <summary>How many replicas answer a get: its R; 0 when that is not known.</summary>
+    /// <summary>The number of replicas that must respond to a get (R); 0 if unknown.</summary>
     public int Replicas { get; init; }
 
-    /// <summary>How many nodes had held an acknowledged put or delete durably when its client was told.</summary>
+    /// <summary>The number of nodes that had stored the write durably when it was acknowledged.</summary>
     public int DurableAt { get; set; }
 
-    /// <summary>What an increment adds.</summary>
+    /// <summary>The amount of an increment.</summary>
     public long Delta { get; init; }
 
-    /// <summary>Whether it belongs to the end, when everything has healed.</summary>
+    /// <summary>Whether it is one of the final reads, made after all faults have healed.</summary>
     public bool AtTheEnd { get; init; }
 
-    /// <summary>How often a node handed it to another one to coordinate.</summary>
+    /// <summary>The number of times that it was forwarded to another coordinator.</summary>
     public int Forwards { get; set; }
 
     /// <summary>Whether it is a put, delete or increment that was acknowledged.</summary>
     public bool IsAcknowledgedWrite => Kind != OperationKind.Get && Outcome is Stored;
 
-    /// <summary>What an operation writes: its number.</summary>
+    /// <summary>Returns the value that the put with this id writes.</summary>
     public static Value ValueOf(int id) => ValueOf(id, longest: 0);
 
-    /// <summary>The value that a put with this number writes: the number, with zeros before it where one in eight is to be long.</summary>
-    /// <param name="id">The number.</param>
-    /// <param name="longest">Bytes of the longest; 0 for none.</param>
+    /// <summary>Returns the value that the put with this id writes, zero-padding one value in eight.</summary>
+    /// <param name="id">The id of the put.</param>
+    /// <param name="longest">The maximum padded length in bytes; 0 for no padding.</param>
     public static Value ValueOf(int id, int longest) => new()
     {
         Body = Encoding.ASCII.GetBytes(id.ToString(CultureInfo.InvariantCulture).PadLeft(id % 8 == 0 ? longest >> (id / 8 % 4) : 0, '0')),
         ContentType = "text/plain",
     };
 
-    /// <summary>The number of the put that wrote a value; 0 when no put can have.</summary>
+    /// <summary>Returns the id of the put that wrote a value, or 0 if no put can have written it.</summary>
     public static int IdOf(Value? value) =>
         value is not null && int.TryParse(value.Body.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id : 0;
 
@@ -127,19 +127,17 @@ public sealed class Operation
 /// <summary>One update or read of a set or a map, as its client saw it.</summary>
 internal sealed class DataOperation
 {
-    /// <summary>The number, from 1.</summary>
     public required int Id { get; init; }
 
-    /// <summary>Who asked; a name of the workload.</summary>
     public required string Client { get; init; }
 
-    /// <summary>When it began, in virtual microseconds.</summary>
+    /// <summary>The start time, in virtual microseconds.</summary>
     public required long Began { get; init; }
 
-    /// <summary>What it does; nothing for a read.</summary>
+    /// <summary>The changes; empty for a read.</summary>
     public ImmutableArray<DataStep> Steps { get; init; } = [];
 
-    /// <summary>What the context that was given had seen; null for none.</summary>
+    /// <summary>The response whose context was sent with the request; null if there was none.</summary>
     public DataSeen? Given { get; init; }
 
     /// <summary>How many nodes must hold an update durably before it is acknowledged.</summary>
@@ -148,71 +146,62 @@ internal sealed class DataOperation
     /// <inheritdoc cref="Operation.Owners"/>
     public int Owners { get; init; }
 
-    /// <summary>When it ended; null when nobody ever answered.</summary>
+    /// <summary>The end time; null if there was no response.</summary>
     public long? Ended { get; set; }
 
-    /// <summary>How it ended; null when nobody ever answered.</summary>
+    /// <summary>The outcome; null if there was no response.</summary>
     public Outcome? Outcome { get; set; }
 
-    /// <summary>What the answer showed; null when it showed nothing.</summary>
+    /// <summary>The value and context in the response; null if it had none.</summary>
     public DataSeen? Returned { get; set; }
 
-    /// <summary>Whether it is an update that was acknowledged.</summary>
     public bool IsAcknowledged => !Steps.IsEmpty && Outcome is Stored;
 
     /// <inheritdoc/>
     public override string ToString() => $"{(Steps.IsEmpty ? "read" : "update")} {Id} by {Client}";
 }
 
-/// <summary>What an update does to one place.</summary>
+/// <summary>The change that an update makes to one element or field.</summary>
 /// <param name="Path">The element or field.</param>
-/// <param name="IsRemove">
-/// Whether it removes that with all that is in it, or switches it off; else it puts there.
-/// </param>
-/// <param name="Text">What it puts there: a register's text.</param>
-/// <param name="Delta">What it adds to a counter.</param>
+/// <param name="IsRemove">Whether it removes the entry with its contents, or disables a flag.</param>
+/// <param name="Text">The value assigned to a register.</param>
+/// <param name="Delta">The amount added to a counter.</param>
 internal sealed record DataStep(DataPath Path, bool IsRemove, string Text = "", long Delta = 0)
 {
     /// <inheritdoc/>
     public override string ToString() => Delta != 0 ? $"{Delta}" : Text.Length > 0 ? Text : "an element";
 }
 
-/// <summary>All that happened to one set or map.</summary>
-/// <param name="Key">Its key.</param>
+/// <summary>The history of one set or map.</summary>
 internal sealed record DataHistory(Key Key)
 {
     /// <summary>Every operation, in the order in which they began.</summary>
     public List<DataOperation> Operations { get; } = [];
 
-    /// <summary>What clients asked of single elements, in the order in which they began.</summary>
+    /// <summary>The membership queries for single elements.</summary>
     public List<ElementAsked> Asked { get; } = [];
 
-    /// <summary>What everybody sees when all has healed; null when nobody could read it.</summary>
+    /// <summary>The value after all faults have healed; null if the final read failed.</summary>
     public DataSeen? AtTheEnd { get; set; }
 }
 
-/// <summary>A client asked whether an element is there.</summary>
-/// <param name="Path">The element.</param>
-/// <param name="Replicas">How many replicas answered.</param>
-/// <param name="Began">When it asked, in virtual microseconds.</param>
-/// <param name="Ended">When it was answered.</param>
-/// <param name="Outcome">What it was told.</param>
+/// <summary>A query for whether a set contains an element, with its R and its times in virtual microseconds.</summary>
 internal sealed record ElementAsked(DataPath Path, int Replicas, long Began, long Ended, Outcome? Outcome);
 
-/// <summary>What an answer showed of a set or a map, and what the context that came with it names.</summary>
-/// <param name="From">It knows all that had ended by then, when nothing went wrong.</param>
-/// <param name="Until">It knows nothing that began later.</param>
-/// <param name="Token">The context as clients hold it.</param>
-/// <param name="Places">Every element, and every field with what it holds.</param>
-/// <param name="Versions">The versions that the context names of a place.</param>
+/// <summary>The value and context of a set or map in one response.</summary>
+/// <param name="From">In a run without faults, the response reflects every update that ended before this time.</param>
+/// <param name="Until">The response reflects no update that began after this time.</param>
+/// <param name="Token">The context as an opaque token.</param>
+/// <param name="Places">Every element, and every field with its value.</param>
+/// <param name="Versions">Returns the versions of an entry that the context covers.</param>
 internal sealed record DataSeen(
     long From, long Until, ReadOnlyMemory<byte> Token, IReadOnlyDictionary<DataPath, string> Places,
     Func<DataPath, VersionVector> Versions)
 {
-    /// <summary>What a flag holds that is on.</summary>
+    /// <summary>The value of an enabled flag.</summary>
     public const string On = "on";
 
-    /// <summary>Lists the places of a set or a map.</summary>
+    /// <summary>Flattens a set or map into its elements and fields.</summary>
     public static Dictionary<DataPath, string> PlacesOf(DataValue? root)
     {
         var places = new Dictionary<DataPath, string>();
@@ -230,45 +219,47 @@ internal sealed record DataSeen(
     }
 }
 
-/// <summary>One version that was durable on some disk, or shown to a client: a dot and what it stands for.</summary>
+/// <summary>A version that was durable on some disk or returned to a client.</summary>
 public sealed class VersionSeen
 {
     /// <summary>The version.</summary>
     public required Sibling Sibling { get; init; }
 
-    /// <summary>When it was first seen, in virtual microseconds.</summary>
+    /// <summary>The time at which it was first observed, in virtual microseconds.</summary>
     public required long FirstSeen { get; init; }
 
     /// <summary>
-    /// When a node first asked its disk to keep it; <see cref="FirstSeen"/> where that is not known. Others may have it before any disk
-    /// has, and where something replaces it in between no disk has it ever, so this is when its write was under way.
+    /// The time at which a node first queued it for its disk, or <see cref="FirstSeen"/> if unknown. This dates the
+    /// write, since a version can spread, and even be replaced, before any disk has it.
     /// </summary>
     public required long FirstAsked { get; init; }
 
     /// <summary>The put that wrote it; 0 for a tombstone, or for a counter's entry.</summary>
     public required int Put { get; init; }
 
-    /// <summary>When it expires, in microseconds since the epoch of the nodes' clocks; 0 for never.</summary>
+    /// <summary>The expiry time, in microseconds since the epoch of the nodes' clocks; 0 for never.</summary>
     public long ExpiresAt { get; set; }
 
-    /// <summary>Whether a node let go of its value while the clock of another one still had to show it.</summary>
+    /// <summary>Whether a node discarded its value before it had expired by every clock.</summary>
     public bool WasLetGoEarly { get; set; }
 
     /// <summary>Its dot.</summary>
     public Dot Dot => Sibling.Dot;
 
-    /// <summary>Whether some client was shown it.</summary>
+    /// <summary>Whether it was returned to a client.</summary>
     public bool WasShown { get; set; }
 
     /// <summary>Whether it was ever durable on some disk.</summary>
     public bool WasDurable { get; set; }
 
     /// <summary>
-    /// Whether a fault destroyed the last durable copy that knew of it: then it may be lost, and what it replaced may return.
+    /// Whether a fault destroyed its last durable copy, so that it may be lost and older versions return.
     /// </summary>
     public bool WasDestroyed { get; set; }
 
-    /// <summary>Whether it is a tombstone that some owner has removed for good; what it replaced must stay away all the same.</summary>
+    /// <summary>
+    /// Whether it is a tombstone that an owner has reaped. The versions it replaced must still not return.
+    /// </summary>
     public bool WasReaped { get; set; }
 
     /// <inheritdoc/>

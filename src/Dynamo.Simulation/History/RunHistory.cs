@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>All that checkers decide from: what clients did and saw, what was ever durable, and how it ended.</summary>
+/// <summary>The checkers' input: the client operations, every durable version, and the final state of a run.</summary>
 public sealed class RunHistory
 {
     private readonly SortedDictionary<Key, KeyHistory> _keys = [];
@@ -15,19 +15,19 @@ public sealed class RunHistory
     /// <summary>Every key that clients put to, in order.</summary>
     public IEnumerable<KeyHistory> Keys => _keys.Values.Where(static key => !key.IsCounter && !key.Key.IsData);
 
-    /// <summary>Every key, in order, counters and the rows of sets and maps among them.</summary>
+    /// <summary>Every key, in order, including counters and the rows of sets and maps.</summary>
     public IEnumerable<KeyHistory> AllKeys => _keys.Values;
 
     /// <summary>The sets and maps.</summary>
     internal List<DataHistory> DataTypes { get; } = [];
 
-    /// <summary>Every complete list, in the order in which they ended.</summary>
+    /// <summary>Every complete key listing, in order of completion.</summary>
     public List<ListSeen> Lists { get; } = [];
 
-    /// <summary>Every search by an index field that came to its end, in the order in which they ended.</summary>
+    /// <summary>Every completed secondary index query, in order of completion.</summary>
     public List<SearchSeen> Searches { get; } = [];
 
-    /// <summary>Every hint that a node was told is durable.</summary>
+    /// <summary>Every hint that was reported durable.</summary>
     public List<HintStay> Hints { get; } = [];
 
     /// <summary>Hints on all disks at the end.</summary>
@@ -36,10 +36,12 @@ public sealed class RunHistory
     /// <summary>The cluster as each node sees it at the end, in the order of their names.</summary>
     public List<ClusterView> ViewsAtTheEnd { get; } = [];
 
-    /// <summary>Every node's clock after the last fault, before an administrator sets them right; none where clocks are right.</summary>
+    /// <summary>
+    /// Every node's clock after the last fault, before it is corrected; empty if clocks are not checked.
+    /// </summary>
     public List<ClockSeen> Clocks { get; } = [];
 
-    /// <summary>By how much clocks may differ.</summary>
+    /// <summary>The maximum tolerated clock skew.</summary>
     public TimeSpan MaxClockSkew { get; set; }
 
     /// <summary>The members at the end; empty in a history that has none on record.</summary>
@@ -51,42 +53,44 @@ public sealed class RunHistory
     /// <summary>Every change in the longest history of the membership at the end, in its order.</summary>
     public ImmutableArray<MembershipChange> ChangesAtTheEnd { get; set; } = [];
 
-    /// <summary>What clients felt of a hint storm; null in a run that has none.</summary>
+    /// <summary>The latency measurements of a hint storm; null in other runs.</summary>
     public StormMeasure? Storm { get; set; }
 
-    /// <summary>The siblings that a client's put may not exceed.</summary>
+    /// <summary>The maximum number of siblings that a put may create.</summary>
     public int SiblingsMax { get; set; } = 100;
 
-    /// <summary>How many clients may write to one key at a time.</summary>
+    /// <summary>The number of clients that may write to one key concurrently.</summary>
     public int Writers { get; set; } = 1;
 
     /// <summary>The largest number of versions that any record ever had.</summary>
     public int SiblingsSeen { get; set; }
 
     /// <summary>
-    /// Whether nodes answered for what was not durable yet: then a version that never was durable may be gone, though it was shown,
-    /// or acknowledged to a client who asked for no durable copy.
+    /// Whether nodes use write buffers. A version that was never durable may then be lost, even if it was returned to a
+    /// client or acknowledged with DW = 0.
     /// </summary>
     public bool IsBuffered { get; set; }
 
-    /// <summary>Whether nothing went wrong.</summary>
+    /// <summary>Whether the run had no faults.</summary>
     public bool IsCalm { get; set; }
 
-    /// <summary>Whether writes failed for a disk's sake: then a put may be tried at a second node though the first had it.</summary>
+    /// <summary>
+    /// Whether disk writes failed, so that a put stored by one node may have been retried at another.
+    /// </summary>
     public bool WritesFailed { get; set; }
 
-    /// <summary>The history of a key.</summary>
+    /// <summary>Returns the history of a key, creating it if necessary.</summary>
     public KeyHistory Of(Key key)
     {
         if (!_keys.TryGetValue(key, out var history)) _keys.Add(key, history = new KeyHistory(key) { IsBuffered = IsBuffered });
         return history;
     }
 
-    /// <summary>Notes a version of a key; a dot belongs to one key, too.</summary>
+    /// <summary>Records a version of a key, and a conflict if another key already uses its dot.</summary>
     /// <param name="key">The key.</param>
     /// <param name="sibling">The version.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="asked">When a node first asked its disk to keep it, where that is known.</param>
+    /// <param name="now">The time, in virtual microseconds.</param>
+    /// <param name="asked">The time at which a node first queued it for its disk, if known.</param>
     public VersionSeen See(Key key, Sibling sibling, long now, long? asked = null)
     {
         var history = Of(key);
@@ -106,7 +110,7 @@ public sealed class RunHistory
     }
 }
 
-/// <summary>All that happened to one key, and what became of it.</summary>
+/// <summary>The history and final state of one key.</summary>
 /// <param name="key">The key.</param>
 public sealed class KeyHistory(Key key)
 {
@@ -116,55 +120,57 @@ public sealed class KeyHistory(Key key)
     /// <summary>The key.</summary>
     public Key Key { get; } = key;
 
-    /// <summary>Whether its bucket resolves by time.</summary>
+    /// <summary>Whether its bucket uses last-write-wins.</summary>
     public bool LastWriteWins { get; set; }
 
     /// <inheritdoc cref="RunHistory.IsBuffered"/>
     public bool IsBuffered { get; init; }
 
-    /// <summary>Whether it is a counter, of which <see cref="CountersCountOnce"/> judges instead of those who follow contexts.</summary>
+    /// <summary>
+    /// Whether it is a counter, which <see cref="CountersCountOnce"/> checks instead of the causal checkers.
+    /// </summary>
     public bool IsCounter { get; set; }
 
     /// <summary>Every operation on it, in the order in which they began.</summary>
     public List<Operation> Operations { get; } = [];
 
-    /// <summary>Every version that was durable or shown, in the order in which they were seen.</summary>
+    /// <summary>Every version that was durable or returned to a client, in the order observed.</summary>
     public IReadOnlyList<VersionSeen> Versions => _versions;
 
-    /// <summary>Two different versions that bear one dot, as found.</summary>
+    /// <summary>The pairs of different versions that share a dot.</summary>
     public List<(Sibling First, Sibling Second)> Disputes { get; } = [];
 
-    /// <summary>What each owner holds at the end; <see cref="Record.Empty"/> for nothing, null for a damaged row.</summary>
+    /// <summary>Each owner's final record: <see cref="Record.Empty"/> if absent, null if corrupt.</summary>
     public List<(NodeId Owner, Record? Record)> AtTheEnd { get; } = [];
 
-    /// <summary>Members that hold a row at the end and are no owners.</summary>
+    /// <summary>The members that hold a row at the end but are not owners.</summary>
     public List<NodeId> StraysAtTheEnd { get; } = [];
 
-    /// <summary>The copies of it that faults took from disks, in order.</summary>
+    /// <summary>The copies that faults destroyed, in order.</summary>
     public List<CopyLost> CopiesLost { get; } = [];
 
-    /// <summary>Whether what was once at so many nodes must still be at one, whatever faults have taken since.</summary>
+    /// <summary>Returns whether at least one copy of a write must have survived the faults in a period.</summary>
     /// <remarks>
-    /// It must, unless as many nodes have lost a copy of the key. A disk that lied about one makes its store answer for what it does not
-    /// have, and then others may lose theirs as well.
+    /// It must, unless that many nodes lost a copy of the key. A false sync voids the guarantee: the store vouches for
+    /// data that it lacks, so other nodes may lose theirs too.
     /// </remarks>
-    /// <param name="copies">How many nodes had it.</param>
-    /// <param name="since">When it began to spread.</param>
-    /// <param name="until">When it is looked for.</param>
+    /// <param name="copies">The number of nodes that had the write.</param>
+    /// <param name="since">The start of the write, in virtual microseconds.</param>
+    /// <param name="until">The time of the read, in virtual microseconds.</param>
     public bool KeepsWhat(int copies, long since, long until = long.MaxValue)
     {
-        var losers = new SortedSet<NodeId>();
+        var nodesWithLoss = new SortedSet<NodeId>();
         foreach (var loss in CopiesLost)
         {
             if (loss.At < since || loss.At > until) continue;
             if (loss.ByLie) return false;
-            losers.Add(loss.Node);
+            nodesWithLoss.Add(loss.Node);
         }
 
-        return losers.Count < copies;
+        return nodesWithLoss.Count < copies;
     }
 
-    /// <summary>Everything that the owners know at the end.</summary>
+    /// <summary>The merge of the owners' final records.</summary>
     public Record Merged
     {
         get
@@ -176,7 +182,7 @@ public sealed class KeyHistory(Key key)
         }
     }
 
-    /// <summary>Notes a version; a dot that is known already must stand for the same version.</summary>
+    /// <summary>Records a version, and a conflict if its dot already identifies a different one.</summary>
     public VersionSeen See(Sibling sibling, long now, long asked)
     {
         if (_byDot.TryGetValue(sibling.Dot, out var known))
@@ -193,26 +199,26 @@ public sealed class KeyHistory(Key key)
         return seen;
     }
 
-    // Clients are not told when a value expires, and a value that has may be let go of.
+    // Responses omit the expiry time, and an expired value may have been discarded.
     private static bool IsSame(VersionSeen known, Sibling sibling) => known.Sibling.Equals(sibling)
         || (known.Sibling.Timestamp == sibling.Timestamp && known.ExpiresAt > 0
             && (sibling.ExpiresAt == known.ExpiresAt || (sibling.ExpiresAt == 0 && !sibling.IsTombstone))
             && (sibling.IsTombstone || known.Sibling.IsTombstone || sibling.Value!.Equals(known.Sibling.Value)));
 
-    /// <summary>The version of a dot; null when it was never durable nor shown.</summary>
+    /// <summary>Returns the version with this dot, or null if it was never durable or returned to a client.</summary>
     public VersionSeen? Find(Dot dot) => _byDot.GetValueOrDefault(dot);
 }
 
-/// <summary>A copy of a key that a fault took.</summary>
-/// <param name="Node">Who had it.</param>
-/// <param name="At">When, in virtual microseconds.</param>
-/// <param name="ByLie">Whether its disk had only pretended to have it.</param>
+/// <summary>A copy of a key that a fault destroyed.</summary>
+/// <param name="Node">The node that held it.</param>
+/// <param name="At">The time, in virtual microseconds.</param>
+/// <param name="ByLie">Whether it was lost because the disk had falsely reported a sync.</param>
 public readonly record struct CopyLost(NodeId Node, long At, bool ByLie = false);
 
-/// <summary>One hint from the moment a node was told that it is durable to the moment it was removed.</summary>
+/// <summary>The lifetime of one hint, from being reported durable until its removal.</summary>
 public sealed class HintStay
 {
-    /// <summary>Where it lay.</summary>
+    /// <summary>The node that stored the hint.</summary>
     public required NodeId Holder { get; init; }
 
     /// <summary>The node it was for.</summary>
@@ -224,46 +230,46 @@ public sealed class HintStay
     /// <summary>The hint's stamp.</summary>
     public required ulong Stamp { get; init; }
 
-    /// <summary>What the hint knew.</summary>
+    /// <summary>The vector clock of the hinted record.</summary>
     public required VersionVector Clock { get; init; }
 
-    /// <summary>Whether its holder had left when it went, or worked by a ring without its owner, and so gave it to others.</summary>
+    /// <summary>
+    /// Whether it was rerouted, because its holder had left or its owner was not in the holder's ring.
+    /// </summary>
     public bool WasRehomed { get; set; }
 
-    /// <summary>Whether a fault took it from its holder's disk.</summary>
+    /// <summary>Whether a fault destroyed it on its holder's disk.</summary>
     public bool WasDestroyed { get; set; }
 
-    /// <summary>
-    /// Whether its owner, at some moment since, durably knew all that it knew. That is delivery in effect, whoever brought it.
-    /// </summary>
+    /// <summary>Whether its owner has durably stored a record that covers it, from any source.</summary>
     public bool WasDelivered { get; set; }
 
-    /// <summary>Whether it was removed while its owner did not know all of it.</summary>
+    /// <summary>Whether it was removed before it was delivered.</summary>
     public bool WasRemovedTooEarly { get; set; }
 
-    /// <summary>Whether no hint was left anywhere, and its owner still did not know all that it knew.</summary>
+    /// <summary>Whether it was still undelivered when no hints were left in the cluster.</summary>
     public bool WasMissed { get; set; }
 
     /// <inheritdoc/>
     public override string ToString() => $"the hint for {Owner} at {Holder} of {Key} ({Clock})";
 }
 
-/// <summary>What clients felt of a hint storm: the same load without it and under it.</summary>
+/// <summary>The client latencies under the same load, before and during a hint storm.</summary>
 public sealed class StormMeasure
 {
-    /// <summary>The foreground alone.</summary>
+    /// <summary>The baseline, without hint delivery.</summary>
     public LatencyWindow Calm { get; } = new();
 
-    /// <summary>The foreground while hints were delivered.</summary>
+    /// <summary>The latencies while hints were delivered.</summary>
     public LatencyWindow Storm { get; } = new();
 
-    /// <summary>Hints delivered meanwhile.</summary>
+    /// <summary>The number of hints delivered.</summary>
     public int Delivered { get; set; }
 
-    /// <summary>How long their delivery took, from the owner's return on.</summary>
+    /// <summary>The time from the owner's return until all hints were delivered.</summary>
     public TimeSpan Took { get; set; }
 
-    /// <summary>The p99.9 that the storm may have: a tenth above the calm one's, or a millisecond if that is more.</summary>
+    /// <summary>The limit for p99.9 during the storm: the baseline plus 10% or 1 ms, whichever is greater.</summary>
     public TimeSpan Allowed
     {
         get
@@ -273,7 +279,7 @@ public sealed class StormMeasure
         }
     }
 
-    /// <summary>The figures in words, a line each.</summary>
+    /// <summary>Returns the results as lines of text.</summary>
     public IEnumerable<string> Describe()
     {
         yield return $"calm:  {Calm}";
@@ -282,34 +288,33 @@ public sealed class StormMeasure
     }
 }
 
-/// <summary>How long the requests took that clients began within one stretch of a run.</summary>
+/// <summary>The latencies of the requests that began in one phase of a run.</summary>
 public sealed class LatencyWindow
 {
-    private readonly List<long> _taken = [];
+    private readonly List<long> _latencies = [];
     private bool _sorted;
 
-    /// <summary>Requests that were answered.</summary>
-    public int Answered => _taken.Count;
+    /// <summary>The number of successful requests.</summary>
+    public int Answered => _latencies.Count;
 
-    /// <summary>Requests that were refused, failed, or were never answered.</summary>
+    /// <summary>The number of requests that were rejected, failed, or got no response.</summary>
     public int Failed { get; set; }
 
-    /// <summary>Notes a request that was answered.</summary>
-    /// <param name="microseconds">How long its client waited.</param>
+    /// <summary>Records the latency of a successful request.</summary>
     public void Add(long microseconds)
     {
-        _taken.Add(microseconds);
+        _latencies.Add(microseconds);
         _sorted = false;
     }
 
-    /// <summary>The time within which a share of the requests was answered; zero when there were none.</summary>
-    /// <param name="share">Above 0, at most 1: 0.999 for p99.9. The smallest time that is long enough, by nearest rank.</param>
+    /// <summary>Returns a latency percentile by nearest rank, or zero if there were no requests.</summary>
+    /// <param name="share">The fraction, above 0 and at most 1: 0.999 for p99.9.</param>
     public TimeSpan Percentile(double share)
     {
-        if (_taken.Count == 0) return TimeSpan.Zero;
-        if (!_sorted) _taken.Sort();
+        if (_latencies.Count == 0) return TimeSpan.Zero;
+        if (!_sorted) _latencies.Sort();
         _sorted = true;
-        return TimeSpan.FromMicroseconds(_taken[Math.Max(0, (int)Math.Ceiling(share * _taken.Count) - 1)]);
+        return TimeSpan.FromMicroseconds(_latencies[Math.Max(0, (int)Math.Ceiling(share * _latencies.Count) - 1)]);
     }
 
     /// <inheritdoc/>
@@ -320,43 +325,43 @@ public sealed class LatencyWindow
 
 /// <summary>A node's clock, some time after clocks were last changed.</summary>
 /// <param name="Node">The node.</param>
-/// <param name="Shows">What it shows, in microseconds since the epoch; all at the same moment.</param>
-/// <param name="Verdict">What the node thinks of it.</param>
+/// <param name="Shows">The reading, in microseconds since the epoch, taken at the same instant on all nodes.</param>
+/// <param name="Verdict">The node's own assessment of its clock.</param>
 public sealed record ClockSeen(NodeId Node, long Shows, ClockVerdict Verdict);
 
-/// <summary>A list of a bucket's keys that a client was told is complete.</summary>
+/// <summary>A listing of a bucket's keys that was reported as complete.</summary>
 /// <param name="Bucket">The bucket.</param>
-/// <param name="Began">When the client asked, in virtual microseconds.</param>
-/// <param name="Ended">When the last page came.</param>
-/// <param name="Names">The keys' names.</param>
+/// <param name="Began">The time of the request, in virtual microseconds.</param>
+/// <param name="Ended">The time at which the last page arrived. </param>
+/// <param name="Names">The key names.</param>
 public sealed record ListSeen(string Bucket, long Began, long Ended, IReadOnlySet<string> Names);
 
-/// <summary>What a search by an index field has found, by the word of the nodes all there is.</summary>
+/// <summary>The results of a secondary index query that was reported as complete.</summary>
 /// <param name="Bucket">The bucket.</param>
 /// <param name="Field">The field.</param>
-/// <param name="From">The lowest number or text asked for.</param>
-/// <param name="To">The highest.</param>
+/// <param name="From">The inclusive lower bound, an integer or a string.</param>
+/// <param name="To">The inclusive upper bound.</param>
 public sealed record SearchSeen(string Bucket, string Field, string From, string To)
 {
-    /// <summary>When the first page was asked for, in virtual microseconds.</summary>
+    /// <summary>The time of the first request, in virtual microseconds.</summary>
     public required long Began { get; init; }
 
-    /// <summary>When the last page came.</summary>
+    /// <summary>The time at which the last page arrived.</summary>
     public required long Ended { get; init; }
 
-    /// <summary>What the clock most behind showed at the beginning, in microseconds since the epoch.</summary>
+    /// <summary>The reading of the slowest clock at the start, in microseconds since the epoch.</summary>
     public required long SlowestClock { get; init; }
 
-    /// <summary>What the clock most ahead showed at the end.</summary>
+    /// <summary>The reading of the fastest clock at the end.</summary>
     public required long FastestClock { get; init; }
 
-    /// <summary>Whether everything had healed before.</summary>
+    /// <summary>Whether the query ran after all faults had healed.</summary>
     public bool AtTheEnd { get; init; }
 
-    /// <summary>Whether every node could be reached, and knew that, when each page was asked for and when it came.</summary>
+    /// <summary>Whether all nodes were reachable, and known to be, at every page's request and response.</summary>
     public bool IsUndisturbed { get; init; }
 
-    /// <summary>Terms and the names of keys, in the order in which they came.</summary>
+    /// <summary>The terms and key names, in the order returned.</summary>
     public required IReadOnlyList<(string Term, string Name)> Found { get; init; }
 
     /// <inheritdoc/>

@@ -3,15 +3,15 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Two linked clusters, each with its own faults and changes of membership, and a link that breaks.</summary>
+/// <summary>Simulates cross-cluster replication: two clusters with independent faults, and a link that fails.</summary>
 /// <remarks>
-/// Clients write to the same keys on either side and take their contexts along. When all has healed both clusters must hold the same, without a
-/// tombstone anywhere.
+/// Clients write the same keys in both clusters and carry contexts between them. After healing, both must hold the same
+/// data and no tombstones.
 /// </remarks>
 internal sealed class LinkedClusters
 {
     private const long Second = 1_000_000, LivenessLimit = 240 * Second, SafetyLimit = 3_600 * Second;
-    private const int FullWay = 80_000;
+    private const int MaxLinkDelay = 80_000;
     private readonly Simulator _here, _there;
     private readonly FaultInjector _faultsHere, _faultsThere;
     private readonly LinkedWorkload _workload;
@@ -21,9 +21,9 @@ internal sealed class LinkedClusters
     private LinkedClusters(SimulationEnvironment environment, Mutant? mutant, Trace trace)
     {
         _random = new Prng(environment.Seed ^ 0x714E);
-        var delay = 500 + _random.Below(FullWay);
+        var delay = 500 + _random.Below(MaxLinkDelay);
         var other = SimulationEnvironment.Draw(environment.Seed ^ 0x07E2, environment.Profile) with { Troubles = environment.Troubles };
-        // What goes wrong is the same on both sides, and how long things take and last is not.
+        // Both clusters have the same kinds of faults, but different timings.
         other = other with { Settings = other.Settings with { MaxClockSkew = environment.Settings.MaxClockSkew }, Faults = environment.Faults };
         _there = new Simulator(other with { Newcomers = environment.Newcomers }, mutant, trace, "w") { LinkDelay = delay };
         _here = new Simulator(environment, mutant, trace) { LinkDelay = delay, Linked = _there };
@@ -33,15 +33,14 @@ internal sealed class LinkedClusters
 
     private IEnumerable<Simulator> Both => [_here, _there];
 
-    /// <summary>Carries a run out.</summary>
-    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? story)
+    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
         var clock = Stopwatch.StartNew();
-        if (story is not null)
-            foreach (var line in environment.Describe()) story.WriteLine(line);
-        var trace = new Trace(story);
+        if (output is not null)
+            foreach (var line in environment.Describe()) output.WriteLine(line);
+        var trace = new Trace(output);
         var run = new LinkedClusters(environment, mutant, trace);
-        var notLive = run.Live();
+        var notLive = run.RunPhases();
         return new SimulationReport
         {
             Environment = environment,
@@ -57,38 +56,38 @@ internal sealed class LinkedClusters
         };
     }
 
-    private string? Live()
+    private string? RunPhases()
     {
         foreach (var side in Both) side.StartAll();
         _here.Run(Second);
         _workload.Prepare();
         _here.Run(3 * Second);
         var (number, linksHere, linksThere) = (_random.Next() | 1, false, false);
-        if (!Until(() => (linksHere |= Link(_here, _there, "west", number)) & (linksThere |= Link(_there, _here, "east", number))))
+        if (!RunUntil(() => (linksHere |= Link(_here, _there, "west", number)) & (linksThere |= Link(_there, _here, "east", number))))
             return "The clusters could not be linked.";
-        // As the command that makes a link does.
-        if (!Until(() => Both.All(static side => side.Nodes.All(static node => node.Machine?.View?.Rings?.AnyLink is not null))))
+        // Wait until every node knows of the link, as the CLI command does.
+        if (!RunUntil(() => Both.All(static side => side.Nodes.All(static node => node.Machine?.View?.Rings?.AnyLink is not null))))
             return "Not every node has heard of the link.";
         _faultsHere.Start();
         _faultsThere.Start();
-        PlanCut();
+        ScheduleCut();
         _workload.Start();
-        if (!_here.Run(SafetyLimit, () => _workload.IsOver)) return "Clients still wait for an answer after an hour.";
+        if (!_here.Run(SafetyLimit, () => _workload.IsOver)) return "Clients are still waiting for a response after an hour.";
         _hasHealed = true;
         foreach (var side in Both) side.LinkCutUntil = 0;
         _faultsHere.HealAll();
         _faultsThere.HealAll();
         _here.Run((10 * Second) + (long)_here.Environment.LongDelay.TotalMicroseconds);
-        if (!Until(() => _faultsHere.ChangesAreOver && _faultsThere.ChangesAreOver && Both.All(static side => side.HasOneRing),
+        if (!RunUntil(() => _faultsHere.ChangesAreOver && _faultsThere.ChangesAreOver && Both.All(static side => side.HasOneRing),
                 () => Both.Sum(static side => side.TransfersLeft)))
             return $"A ring is not settled after everything healed: {_here.DescribeRings()} | {_there.DescribeRings()}.";
-        if (!Until(() => Both.All(static side => side.HasCalmed), () => Both.Sum(static side => side.HintsLeft)))
+        if (!RunUntil(() => Both.All(static side => side.HasCalmed), () => Both.Sum(static side => side.HintsLeft)))
             return $"{Both.Sum(static side => side.HintsLeft)} hints and {Both.Sum(static side => side.RequestsLeft)} requests are left after everything healed.";
-        // Then come the last of the messages that were late, when no tombstone is left to keep them out.
-        for (var rest = 0; rest < 2; rest++)
+        // The second pass lets the last delayed messages arrive when no tombstone is left to suppress them.
+        for (var pass = 0; pass < 2; pass++)
         {
-            if (rest > 0) _here.Run(Simulator.LongestLateness);
-            if (!Until(() => _workload.Differing == 0 && _workload.Tombstones == 0, () => _workload.Differing + _workload.Tombstones))
+            if (pass > 0) _here.Run(Simulator.LongestLateness);
+            if (!RunUntil(() => _workload.Differing == 0 && _workload.Tombstones == 0, () => _workload.Differing + _workload.Tombstones))
                 return $"{_workload.Differing} keys differ and {_workload.Tombstones} tombstones are left after everything healed: {_workload.DescribeDifference()}";
         }
 
@@ -100,7 +99,7 @@ internal sealed class LinkedClusters
         nodes[0], at => new MembershipChange.Link(new ClusterLink(name, with.ClusterId, number, ""), new ChangeOrigin(nodes[0].Name, "simulated", at)),
         force: false).Length == 0;
 
-    private void PlanCut() => _here.After(1 + _random.Below((int)(8 * Second)), () =>
+    private void ScheduleCut() => _here.After(1 + _random.Below((int)(8 * Second)), () =>
     {
         if (_hasHealed) return;
         var until = _here.Now + _random.Below((int)(12 * Second));
@@ -108,16 +107,16 @@ internal sealed class LinkedClusters
         if (direction != 1) _here.LinkCutUntil = until;
         if (direction != 2) _there.LinkCutUntil = until;
         if (_here.Trace.Tells) _here.Trace.Tell(_here.Now, "", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
-        PlanCut();
+        ScheduleCut();
     });
 
-    private bool Until(Func<bool> condition, Func<int>? left = null)
+    private bool RunUntil(Func<bool> condition, Func<int>? left = null)
     {
-        var fewest = int.MaxValue;
+        var minLeft = int.MaxValue;
         for (var passed = 0L; passed < LivenessLimit; passed += Second / 2)
         {
             if (condition()) return true;
-            if (left?.Invoke() is { } now && now < fewest) (fewest, passed) = (now, 0);
+            if (left?.Invoke() is { } now && now < minLeft) (minLeft, passed) = (now, 0);
             _here.Run(Second / 2);
         }
 

@@ -3,19 +3,19 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that go from one cluster to the other, and change a few keys, a counter, a set and a map there with the contexts that they have.</summary>
+/// <summary>Clients that update a few keys, a counter, a set and a map in both clusters, sharing contexts.</summary>
 internal sealed class LinkedWorkload
 {
     private const string Bucket = "carts", LatestBucket = "latest";
-    private const int Clients = 6, MostIncrements = 20;
+    private const int Clients = 6, MaxIncrements = 20;
     private static readonly Key Visits = Key.Of("counters", "visits");
     private readonly Simulator _here, _there;
     private readonly Prng _random;
     private readonly List<Key> _keys = [];
     private readonly List<(DataHistory History, UpdateDraw Updates)> _data = [];
     private readonly Dictionary<Key, List<ReadOnlyMemory<byte>>> _contexts = [];
-    private readonly List<string> _refusals = [];
-    private int _begun, _open, _increments;
+    private readonly List<string> _rejections = [];
+    private int _begun, _inFlight, _increments;
 
     public LinkedWorkload(Simulator here, Simulator there)
     {
@@ -39,37 +39,36 @@ internal sealed class LinkedWorkload
         }
     }
 
-    /// <summary>What clients did and saw, on either side.</summary>
+    /// <summary>The client operations in both clusters.</summary>
     public RunHistory History { get; } = new();
 
     /// <summary>Whether every operation has begun and ended.</summary>
-    public bool IsOver => _begun >= _here.Environment.Operations && _open == 0;
+    public bool IsOver => _begun >= _here.Environment.Operations && _inFlight == 0;
 
-    /// <summary>Keys that not all owners of both clusters hold the same of.</summary>
+    /// <summary>The number of keys that differ among the owners of both clusters.</summary>
     public int Differing => AllKeys.Count(key => Merged(key) is null);
 
-    /// <summary>Keys of which nothing is left but that they are deleted.</summary>
+    /// <summary>The number of keys for which only tombstones remain.</summary>
     public int Tombstones => AllKeys.Count(key => Merged(key) is { IsDeleted: true });
 
     private IEnumerable<Key> AllKeys => _keys.Append(Visits).Concat(RowsOf(_here).Union(RowsOf(_there)));
 
-    /// <summary>Sets the buckets up on both sides.</summary>
+    /// <summary>Configures the buckets in both clusters.</summary>
     public void Prepare()
     {
         foreach (var side in (Simulator[])[_here, _there]) side.SetProperties(side.Nodes[0], LatestBucket, new BucketProperties { LastWriteWins = true });
     }
 
-    /// <summary>Lets the clients begin.</summary>
     public void Start()
     {
         for (var i = 0; i < Clients; i++)
         {
             var client = $"c{i + 1}";
-            _here.After(Think(), () => Act(client));
+            _here.After(ThinkTime(), () => NextOperation(client));
         }
     }
 
-    /// <summary>Reads everything on both sides, once all has healed.</summary>
+    /// <summary>Reads every key in both clusters. Call it after healing.</summary>
     public void ReadOnce()
     {
         foreach (var side in (Simulator[])[_here, _there])
@@ -78,20 +77,20 @@ internal sealed class LinkedWorkload
             foreach (var key in _keys.Append(Visits))
             {
                 var read = Begin("end", OperationKind.Get, key, default, atTheEnd: true);
-                Ask(side, members[_random.Below(members.Length)], read, new GetRequest(key, GetOptions.None), static () => { });
+                Send(side, members[_random.Below(members.Length)], read, new GetRequest(key, GetOptions.None), static () => { });
             }
 
             foreach (var (data, _) in _data)
             {
                 var read = new DataOperation { Id = data.Operations.Count + 1, Client = "end", Began = side.Now };
-                Ask(side, members[0], data, read, new GetRequest(data.Key, GetOptions.None), () => data.AtTheEnd = read.Returned);
+                Send(side, members[0], data, read, new GetRequest(data.Key, GetOptions.None), () => data.AtTheEnd = read.Returned);
             }
         }
 
-        _here.Run(30_000_000, () => _open == 0);
+        _here.Run(30_000_000, () => _inFlight == 0);
     }
 
-    /// <summary>Whether clients were kept what they were promised, and both clusters show the same.</summary>
+    /// <summary>Runs the black-box checkers, and checks that both clusters return the same values.</summary>
     public Verdict Judge()
     {
         foreach (var side in (Simulator[])[_here, _there])
@@ -101,7 +100,7 @@ internal sealed class LinkedWorkload
         foreach (var checker in (Checker[])[new AcknowledgedValuesStay(), new ReplacedValuesStayAway(), new LatestWriteWins(), new RemovedPlacesStayAway()])
             checker.Check(History, verdict);
         CheckCount(History.Of(Visits), verdict);
-        foreach (var refusal in _refusals) verdict.Add(new ContextsCoverWhatWasRead(), refusal);
+        foreach (var rejection in _rejections) verdict.Add(new ContextsCoverWhatWasRead(), rejection);
         foreach (var key in History.Keys)
         {
             var last = key.Operations.Where(static o => o is { AtTheEnd: true }).ToList();
@@ -115,7 +114,9 @@ internal sealed class LinkedWorkload
         return verdict;
     }
 
-    /// <summary>The first key that is not as it should be, for whoever looks at a run that does not end.</summary>
+    /// <summary>
+    /// Describes the first key that differs or is still a tombstone, to diagnose a liveness violation.
+    /// </summary>
     public string DescribeDifference()
     {
         foreach (var key in AllKeys)
@@ -124,54 +125,54 @@ internal sealed class LinkedWorkload
         return "";
     }
 
-    private void Act(string client)
+    private void NextOperation(string client)
     {
         if (_begun >= _here.Environment.Operations) return;
         var side = _random.Chance(0.5) ? _here : _there;
-        var askable = side.Answering;
-        if (askable.Count == 0)
+        var candidates = side.Answering;
+        if (candidates.Count == 0)
         {
-            _here.After(Think(), () => Act(client));
+            _here.After(ThinkTime(), () => NextOperation(client));
             return;
         }
 
         _begun++;
-        var node = askable[_random.Below(askable.Count)];
-        void Ended() => _here.After(Think(), () => Act(client));
-        var dice = _random.Below(100);
-        if (dice < 25)
+        var node = candidates[_random.Below(candidates.Count)];
+        void Ended() => _here.After(ThinkTime(), () => NextOperation(client));
+        var roll = _random.Below(100);
+        if (roll < 25)
         {
             ChangeData(client, side, node, Ended);
             return;
         }
 
-        if (dice < 32 && _increments < MostIncrements)
+        if (roll < 32 && _increments < MaxIncrements)
         {
             var add = Begin(client, OperationKind.Increment, Visits, default, needed: 2, delta: Digits.Next(_increments++, down: _random.Chance(0.3)));
-            Ask(side, node, add, new IncrementRequest(Visits, add.Delta, PutOptions.None), Ended);
+            Send(side, node, add, new IncrementRequest(Visits, add.Delta, PutOptions.None), Ended);
             return;
         }
 
         var key = _keys[_random.Below(_keys.Count)];
-        if (dice < 50)
+        if (roll < 50)
         {
-            Ask(side, node, Begin(client, OperationKind.Get, key, default), new GetRequest(key, GetOptions.None), Ended);
+            Send(side, node, Begin(client, OperationKind.Get, key, default), new GetRequest(key, GetOptions.None), Ended);
             return;
         }
 
         var given = _contexts[key];
         var context = given.Count == 0 || _random.Chance(0.15) ? default : given[_random.Chance(0.8) ? given.Count - 1 : _random.Below(given.Count)];
         var size = QuorumSize.Of(1 + _random.Below(3));
-        if (dice < 68 && !context.IsEmpty)
+        if (roll < 68 && !context.IsEmpty)
         {
             var delete = Begin(client, OperationKind.Delete, key, context, needed: size.Resolve(3));
-            Ask(side, node, delete, new DeleteRequest(key, context, new PutOptions { W = size }, GetOptions.None), Ended);
+            Send(side, node, delete, new DeleteRequest(key, context, new PutOptions { W = size }, GetOptions.None), Ended);
             return;
         }
 
         var ttl = _random.Chance(0.1) ? TimeSpan.FromMilliseconds(500 + _random.Below(20_000)) : (TimeSpan?)null;
         var put = Begin(client, OperationKind.Put, key, context, needed: size.Resolve(3), ttl: ttl);
-        Ask(side, node, put, new PutRequest(key, context, Operation.ValueOf(put.Id), new PutOptions { W = size, Ttl = ttl }), Ended);
+        Send(side, node, put, new PutRequest(key, context, Operation.ValueOf(put.Id), new PutOptions { W = size, Ttl = ttl }), Ended);
     }
 
     private Operation Begin(
@@ -197,15 +198,15 @@ internal sealed class LinkedWorkload
         return operation;
     }
 
-    private void Ask(Simulator side, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
+    private void Send(Simulator side, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
     {
-        _open++;
+        _inFlight++;
         if (side.Trace.Tells) side.Trace.Tell(side.Now, operation.Client, $"{operation} at {node.Name}");
         side.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
-            _open--;
-            NoteRefusal(node, operation, outcome);
+            _inFlight--;
+            RecordRejection(node, operation, outcome);
             operation.Outcome = outcome;
             operation.Ended = side.Now;
             operation.FastestClock = Math.Max(_here.Clocks.Fastest, _there.Clocks.Fastest);
@@ -216,7 +217,7 @@ internal sealed class LinkedWorkload
         });
     }
 
-    // With what any client was shown lately, on either side.
+    // Uses the latest context that any client received from either cluster.
     private void ChangeData(string client, Simulator side, SimulatedNode node, Action ended)
     {
         var (data, updates) = _data[_random.Below(_data.Count)];
@@ -224,19 +225,19 @@ internal sealed class LinkedWorkload
         var given = update is not null && _random.Chance(0.8) ? data.Operations.FindLast(static o => o.Returned is not null)?.Returned : null;
         var operation = new DataOperation { Id = data.Operations.Count + 1, Client = client, Began = side.Now, Given = given, Needed = 2, Steps = steps };
         ClientRequest request = update is null ? new GetRequest(data.Key, GetOptions.None) : update.ToRequest(data.Key, given?.Token ?? default, PutOptions.None);
-        Ask(side, node, data, operation, request, ended);
+        Send(side, node, data, operation, request, ended);
     }
 
-    private void Ask(Simulator side, SimulatedNode node, DataHistory data, DataOperation operation, ClientRequest request, Action ended)
+    private void Send(Simulator side, SimulatedNode node, DataHistory data, DataOperation operation, ClientRequest request, Action ended)
     {
         data.Operations.Add(operation);
-        _open++;
+        _inFlight++;
         if (side.Trace.Tells) side.Trace.Tell(side.Now, operation.Client, $"{operation.Id} of {data.Key.ToPlain()}: {Story.Of(operation)} at {node.Name}");
         side.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
-            _open--;
-            NoteRefusal(node, operation, outcome);
+            _inFlight--;
+            RecordRejection(node, operation, outcome);
             (operation.Outcome, operation.Ended) = (outcome, side.Now);
             if (outcome is Found or NotFound)
             {
@@ -248,14 +249,14 @@ internal sealed class LinkedWorkload
         });
     }
 
-    // A refusal excuses the write for all other checkers, and clients give back only what a node has given them. Every
-    // node knew of the link when they began: one that does not has lost that with its disk, and has not been told again.
-    private void NoteRefusal(SimulatedNode node, object operation, Outcome? outcome)
+    // The other checkers ignore rejected writes, but clients send only valid contexts, so a rejection is a finding. The
+    // exception is a node that lost its knowledge of the link with its disk and has not relearned it.
+    private void RecordRejection(SimulatedNode node, object operation, Outcome? outcome)
     {
-        if (outcome is BadContext && node.Machine?.View?.Rings?.AnyLink is not null) _refusals.Add($"{operation} was refused: {outcome.Sentence}");
+        if (outcome is BadContext && node.Machine?.View?.Rings?.AnyLink is not null) _rejections.Add($"{operation} was rejected: {outcome.Sentence}");
     }
 
-    // Excused is a counter of which a fault has destroyed a copy.
+    // A counter is exempt if a fault destroyed one of its copies.
     private static void CheckCount(KeyHistory counter, Verdict verdict)
     {
         if (counter.CopiesLost.Count > 0) return;
@@ -277,7 +278,7 @@ internal sealed class LinkedWorkload
         }
     }
 
-    // What all owners of both clusters hold; null while they do not hold the same.
+    // Returns the record that all owners in both clusters hold, or null if they differ.
     private Record? Merged(Key key)
     {
         Record? first = null;
@@ -290,5 +291,5 @@ internal sealed class LinkedWorkload
         return first;
     }
 
-    private long Think() => 1 + (long)(_random.Next() % (ulong)(2 * _here.Environment.Think.TotalMicroseconds));
+    private long ThinkTime() => 1 + (long)(_random.Next() % (ulong)(2 * _here.Environment.Think.TotalMicroseconds));
 }

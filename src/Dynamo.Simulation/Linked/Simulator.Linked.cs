@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <content>A second cluster, linked with this one: both live in one time.</content>
+/// <content>Cross-cluster replication: a linked cluster that shares this one's virtual time.</content>
 internal sealed partial class Simulator
 {
     private Simulator? _linked;
@@ -18,13 +18,13 @@ internal sealed partial class Simulator
         }
     }
 
-    /// <summary>By how much a message that comes twice over the link is late at most, in microseconds.</summary>
+    /// <summary>The maximum extra delay of a duplicated cross-cluster message, in microseconds.</summary>
     public const long LongestLateness = 20_000_000;
 
-    /// <summary>Until when nothing that this cluster sends reaches the other one.</summary>
+    /// <summary>The virtual time until which messages to the other cluster are dropped.</summary>
     public long LinkCutUntil { get; set; }
 
-    /// <summary>What a message to the other cluster takes at least, in microseconds.</summary>
+    /// <summary>The minimum latency to the other cluster, in microseconds.</summary>
     public long LinkDelay { get; init; }
 
     private Simulator? _other;
@@ -45,7 +45,7 @@ internal sealed partial class Simulator
         var delay = LinkDelay + _diskRandom.Below((int)(LinkDelay / 2) + 1000);
         var (id, from, receiver) = (link.Id, node.Name, Abroad.OwnNameOf(to));
         neighbour.After(delay, () => neighbour.HearAbroad(id, from, receiver, bytes));
-        // Connections break and are made anew, and what nobody has confirmed is sent once more.
+        // Simulates a reconnect, after which unacknowledged messages are sent again.
         if (_diskRandom.Chance(crossing is ForwardMerge ? 0.15 : 0.01))
             neighbour.After(delay + _diskRandom.Below((int)LongestLateness), () => neighbour.HearAbroad(id, from, receiver, bytes));
     }
@@ -58,7 +58,7 @@ internal sealed partial class Simulator
         return status;
     }
 
-    /// <summary>A node is told something over the link.</summary>
+    /// <summary>Delivers a message from the remote cluster to a node.</summary>
     public void HearAbroad(ulong link, NodeId from, NodeId to, byte[] bytes)
     {
         var node = to.IsNone ? _nodes.Find(static any => any is { IsGone: false, Machine: not null })
@@ -71,7 +71,7 @@ internal sealed partial class Simulator
         }
 
         var message = SimulatedWire.Decode(bytes);
-        if (Trace.Tells && Story.Of(message) is { } said) Trace.Tell(Now, node.Name.Name, $"hears {from} abroad: {said}");
+        if (Trace.Tells && Story.Of(message) is { } description) Trace.Tell(Now, node.Name.Name, $"receives from remote {from}: {description}");
         Step(node, (machine, now, effects) => machine.OnMessage(link, from, message, now, effects));
     }
 }

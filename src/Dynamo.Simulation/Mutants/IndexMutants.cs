@@ -40,7 +40,7 @@ internal sealed class GoOnBehindTerm : Mutant
 
 internal sealed class ConcealHints : Mutant
 {
-    // The first of the keys says that the question was understood.
+    // The first key is a marker that the request was understood.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         [(from, to, message is ListPageReply { Keys: { Length: > 1 } keys, Rest.IsEmpty: true } reply ? reply with { Keys = keys[..1] } : message)];
 }

@@ -18,7 +18,7 @@ internal sealed class LinkFenceInWordOnly : Mutant
         if (message is ReapAsk { Stage: ReapStage.Fence } ask)
         {
             _asked.Add(ask.Id);
-            // The question itself would move the fence, so the node is asked something else.
+            // The original request would advance the fence, so send a different one.
             return ask with { Stage = ReapStage.Idle };
         }
 
@@ -38,7 +38,7 @@ internal sealed class LinkReplaceNotMerge : Mutant
     private readonly Dictionary<Key, VersionVector> _known = [];
     private readonly Dictionary<RequestId, ImmutableArray<KeyIn>> _asked = [];
 
-    // What the other side was found to know counts as replaced by what it is sent.
+    // Makes the record that is sent replace every version that the other cluster reported.
     public override Message? OnCross(NodeId from, Message message)
     {
         switch (message)
@@ -65,7 +65,7 @@ internal sealed class LinkBuryTombstones : Mutant
             ? merge with { Record = bare } : message;
 }
 
-/// <summary>A record crosses the link with the dots of its values, and without what they have replaced.</summary>
+/// <summary>Sends records across the link with their values' dots but without their causal history.</summary>
 internal sealed class LinkShortenClocks : Mutant
 {
     public override Message? OnCross(NodeId from, Message message) =>

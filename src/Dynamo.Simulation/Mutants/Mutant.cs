@@ -3,56 +3,56 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>A bug planted between the machines and their world: it drops, reorders or alters what they say, write and read.</summary>
-/// <remarks>Core holds no switch for any of it. One is made for each run, so a mutant may remember.</remarks>
+/// <summary>An injected bug that drops, reorders or alters the state machines' messages, writes and reads.</summary>
+/// <remarks>Core has no hooks for mutants. Each run creates its own instance, so a mutant may keep state.</remarks>
 internal abstract class Mutant
 {
     /// <summary>Whether writes are reported durable before they are.</summary>
     public virtual bool ReportsEarly => false;
 
-    /// <summary>Whether members that are replaced count as dead, though they answer.</summary>
+    /// <summary>Whether members being replaced are treated as dead even though they respond.</summary>
     public virtual bool TakesForDead => false;
 
-    /// <summary>What a node is started with.</summary>
+    /// <summary>Returns the settings that a node starts with.</summary>
     public virtual NodeSettings OnSettings(NodeSettings settings) => settings;
 
-    /// <summary>What becomes of a message: itself by default; none when it is lost, more when others join it.</summary>
+    /// <summary>Returns the messages to deliver in place of this one; none to drop it.</summary>
     public virtual IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         [(from, to, message)];
 
-    /// <summary>What becomes of a message to a linked cluster: itself by default; null when it is lost.</summary>
+    /// <summary>Returns the message to deliver to the linked cluster, or null to drop it.</summary>
     public virtual Message? OnCross(NodeId from, Message message) => message;
 
-    /// <summary>What is really written of a write that will be reported as asked.</summary>
+    /// <summary>Returns the changes to write. The original changes are still reported as written.</summary>
     public virtual IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) => changes;
 
-    /// <summary>What a read gives.</summary>
+    /// <summary>Alters the result of a store read.</summary>
     public virtual StoreRead OnRead(SimulatedDisk disk, PartitionId partition, Key key, StoreRead read) => read;
 
-    /// <summary>What a store's index says.</summary>
+    /// <summary>Alters the result of an index scan.</summary>
     public virtual IReadOnlyList<IndexRow> OnIndex(SimulatedDisk disk, IndexRange range, int limit, IReadOnlyList<IndexRow> rows) => rows;
 
-    /// <summary>What a store says of its lease.</summary>
+    /// <summary>Alters the lease that a store returns.</summary>
     public virtual GenerationLease? OnLease(SimulatedDisk disk, PartitionId partition, GenerationLease? lease) => lease;
 
-    /// <summary>What a store says of how often it has failed.</summary>
+    /// <summary>Alters the failure count that a store reports.</summary>
     public virtual int OnFailures(int failures) => failures;
 
-    /// <summary>What a client is told.</summary>
+    /// <summary>Alters the response to a client.</summary>
     public virtual Outcome OnReply(Outcome outcome) => outcome;
 
-    /// <summary>What a node is asked.</summary>
+    /// <summary>Alters a client's request.</summary>
     public virtual ClientRequest OnRequest(ClientRequest request) => request;
 
-    /// <summary>Whether a request is carried out twice.</summary>
+    /// <summary>Returns whether to execute a request twice.</summary>
     public virtual bool Repeats(ClientRequest request) => false;
 
-    /// <summary>The update of a data type that a request asks for; null for any other request.</summary>
+    /// <summary>Returns the data type update in a request, or null for any other request.</summary>
     protected static DataUpdate? UpdateOf(ClientRequest request) =>
         request is PutRequest { Key.IsData: true } put ? DataUpdate.Read(put.Value, out _) : null;
 }
 
-/// <summary>A bug that can be planted in a run, to show that the checkers would find it.</summary>
+/// <summary>A mutant: a bug that can be injected into a run to show that the checkers detect it.</summary>
 public sealed class PlantedBug
 {
     /// <summary>Every planted bug.</summary>
@@ -62,21 +62,21 @@ public sealed class PlantedBug
             static _ => new DropHint()),
         new("forget-hint-early", "partition", "a hint is removed when it is sent, not when it has arrived",
             static _ => new ForgetHintEarly()),
-        new("ignore-hint-stamp", FaultProfile.Buffered, "removing a delivered hint also removes what it has grown since",
+        new("ignore-hint-stamp", FaultProfile.Buffered, "removing a delivered hint also removes its later updates",
             static _ => new IgnoreHintStamp()),
         new("misdeliver-hint", "crash", "hints are delivered to the wrong node",
             static _ => new MisdeliverHint()),
         new("early-acknowledgement", "crash", "writes are reported durable before they are",
             static _ => new EarlyAcknowledgement()),
-        new("applied-is-durable", FaultProfile.Buffered, "what a replica has in its buffer alone passes for durable",
+        new("applied-is-durable", FaultProfile.Buffered, "a write that is only buffered is reported as durable",
             static _ => new AppliedIsDurable()),
-        new("conceal-failures", FaultProfile.Buffered, "a buffer that could not be kept is not told of, so claims go on over what it held",
+        new("conceal-failures", FaultProfile.Buffered, "a failed buffer flush is not reported, so claims still cover the lost writes",
             static _ => new ConcealFailures()),
-        new("show-unsynced", "crash", "reads do not say that what they show is not durable yet",
+        new("show-unsynced", "crash", "reads do not report that their result is not yet durable",
             static _ => new ShowUnsynced()),
-        new("reuse-dots", "crash", "a store that was not closed in order goes on with its counters from the start, and the others vouch for it",
+        new("reuse-dots", "crash", "a store restarts its dot counters after an unclean shutdown, and its peers confirm them",
             static _ => new ReuseDots()),
-        new("keep-generation", "wipe", "an empty store goes on in the generation it had before, and the others vouch for it",
+        new("keep-generation", "wipe", "an empty store reuses its previous generation, and its peers confirm it",
             static _ => new KeepGeneration()),
         new("claim-too-much", "partition", "a row claims all dots of its store, those of its forgotten versions included",
             static _ => new ClaimTooMuch()),
@@ -96,69 +96,69 @@ public sealed class PlantedBug
             static random => new LoseWrite(random)),
         new("acknowledge-unwritten", "lossy", "a replica acknowledges a put that never reached it",
             static random => new AcknowledgeUnwritten(random)),
-        new("count-repairs", "lossy", "a replica that acknowledges the read repair of a delete has acknowledged the tombstone as well",
+        new("count-repairs", "lossy", "an acknowledgment of a delete's read repair is counted for the tombstone too",
             static _ => new CountRepairs()),
         new("write-twice", "calm", "one put in twenty is carried out twice",
             static random => new WriteTwice(random)),
-        new("serve-damaged", "disk", "a damaged row is served as it lies there",
+        new("serve-damaged", "disk", "a corrupt row is served as if it were valid",
             static _ => new ServeDamaged()),
-        new("hand-over-puts", FaultProfile.Stall, "a node that is no owner hands a put to one, and to the next when that one is silent",
+        new("hand-over-puts", FaultProfile.Stall, "a non-owner forwards a put to an owner, and to the next if that one does not respond",
             static _ => new HandOverPuts()),
-        new("replace-as-dead", FaultProfile.ReplaceLiving, "a member that is replaced counts as dead, though it answers",
+        new("replace-as-dead", FaultProfile.ReplaceLiving, "a member being replaced is treated as dead although it responds",
             static _ => new ReplaceAsDead()),
-        new("conceal-emptiness", FaultProfile.Presence, "a store that began empty answers as if it had been filled",
+        new("conceal-emptiness", FaultProfile.Presence, "a store that started empty responds as if it had been filled",
             static _ => new ConcealEmptiness()),
         new("count-twice", "calm", "one increment in ten is carried out twice",
             static random => new CountTwice(random)),
-        new("hand-to-two", "calm", "an increment is handed over with every ticket that comes",
+        new("hand-to-two", "calm", "an increment is forwarded once for every ticket received",
             static _ => new HandToTwo()),
-        new("start-from-sum", "calm", "an increment begins with what all entries of its row come to",
+        new("start-from-sum", "calm", "an increment starts from the sum of all entries in its row",
             static _ => new StartFromSum()),
         new("lose-add", FaultProfile.Data, "one element or field in twenty is acknowledged and not written",
             static random => new LoseAdd(random)),
         new("forget-remove", FaultProfile.Data, "the row of a removed element or field is removed at once, without a tombstone",
             static _ => new ForgetRemove()),
-        new("remove-unseen", FaultProfile.Data, "removing a map in a map takes along what its client had not seen",
+        new("remove-unseen", FaultProfile.Data, "removing a nested map also removes fields that its client had not seen",
             static _ => new RemoveUnseen()),
         new("count-field-twice", FaultProfile.Data, "one increment in ten of a counter in a map is carried out twice",
             static random => new CountFieldTwice(random)),
-        new("skip-comparison", "lossy", "nodes never find out that they hold other properties of buckets",
+        new("skip-comparison", "lossy", "nodes never detect that their bucket properties differ",
             static _ => new SkipComparison()),
-        new("believe-clocks", FaultProfile.Clock, "every member's clock passes for right",
+        new("believe-clocks", FaultProfile.Clock, "every member's clock is assumed to be correct",
             static _ => new BelieveClocks()),
-        new("skip-exchange", FaultProfile.Rebuild, "no exchange ever finds a difference",
+        new("skip-exchange", FaultProfile.Rebuild, "anti-entropy never finds a difference",
             static _ => new SkipExchange()),
-        new("reap-over-objections", "slow", "tombstones are reaped whatever the others answer",
+        new("reap-over-objections", "slow", "tombstones are reaped despite other nodes' objections",
             static _ => new ReapOverObjections()),
-        new("fence-in-word-only", "late", "fences are said to have moved and have not",
+        new("fence-in-word-only", "late", "fences are reported as advanced but are not",
             static _ => new FenceInWordOnly()),
-        new("restore-all", FaultProfile.Restore, "a backup is put back as it is, whatever was reaped since",
+        new("restore-all", FaultProfile.Restore, "a backup is restored unchanged, ignoring what was reaped since",
             static _ => new RestoreAll()),
-        new("forget-membership", FaultProfile.Churn, "what a node knows of the membership is reported durable and not written",
+        new("forget-membership", FaultProfile.Churn, "the membership state is reported durable but not written",
             static _ => new ForgetMembership()),
-        new("switch-in-word-only", FaultProfile.Churn, "every node passes for one that holds what it gains and reads by the latest ring",
+        new("switch-in-word-only", FaultProfile.Churn, "every node appears to have finished its transfers and switched to the latest ring",
             static _ => new SwitchInWordOnly()),
-        new("lose-commit", FaultProfile.Churn, "one node keeps the latest commit it knows to itself",
+        new("lose-commit", FaultProfile.Churn, "one node never gossips its latest membership commit",
             static _ => new LoseCommit()),
-        new("write-under-one-ring", FaultProfile.Churn, "a put is not written to those who are owners by the coming ring alone",
+        new("write-under-one-ring", FaultProfile.Churn, "a put is not written to nodes that own the key only in the pending ring",
             static _ => new WriteUnderOneRing()),
-        new("drop-rows-early", FaultProfile.Churn, "a node drops the rows it is to lose as soon as it hears of the change",
+        new("drop-rows-early", FaultProfile.Churn, "a node drops the rows that it will lose as soon as it learns of the change",
             static _ => new DropRowsEarly()),
-        new("reapply-change", FaultProfile.Churn, "the first change is committed once more, by whoever tells of it",
+        new("reapply-change", FaultProfile.Churn, "the first membership change is committed again by a node that gossips it",
             static _ => new ReapplyChange()),
-        new("let-go-early", FaultProfile.Expiry, "a value is let go of as soon as the own clock has come to its time",
+        new("let-go-early", FaultProfile.Expiry, "a value is discarded as soon as it expires by the local clock",
             static _ => new LetGoEarly()),
         new("forget-expired", FaultProfile.Expiry, "the row of a value that has expired is removed at once, without a tombstone",
             static _ => new ForgetExpired()),
         new("expire-never", FaultProfile.Expiry, "replicas are not told when a value expires",
             static _ => new ExpireNever()),
-        new("expire-by-arrival", FaultProfile.Expiry, "each replica counts a value's time from when it was told",
+        new("expire-by-arrival", FaultProfile.Expiry, "each replica measures a value's TTL from when it arrived",
             static _ => new ExpireByArrival()),
-        new("uncover-older", FaultProfile.Expiry, "a value that was let go of hides nothing any more",
+        new("uncover-older", FaultProfile.Expiry, "a discarded expired value no longer hides older versions",
             static _ => new UncoverOlder()),
-        new("link-reap-over-objections", FaultProfile.Linked, "tombstones are reaped whatever the linked cluster answers",
+        new("link-reap-over-objections", FaultProfile.Linked, "tombstones are reaped despite the linked cluster's objections",
             static _ => new LinkReapOverObjections()),
-        new("link-fence-in-word-only", FaultProfile.Linked, "fences of the linked cluster are said to have moved and have not",
+        new("link-fence-in-word-only", FaultProfile.Linked, "the linked cluster's fences are reported as advanced but are not",
             static _ => new LinkFenceInWordOnly()),
         new("link-drop-sibling", FaultProfile.Linked, "one sibling of several crosses the link",
             static _ => new LinkDropSibling()),
@@ -166,35 +166,35 @@ public sealed class PlantedBug
             static _ => new LinkReplaceNotMerge()),
         new("link-bury-tombstones", FaultProfile.Linked, "a delete crosses the link without its tombstone",
             static _ => new LinkBuryTombstones()),
-        new("link-shorten-clocks", FaultProfile.Linked, "a value crosses the link without what it has replaced",
+        new("link-shorten-clocks", FaultProfile.Linked, "a value crosses the link without its causal history",
             static _ => new LinkShortenClocks()),
-        new("keep-index-rows", FaultProfile.Indexes, "the index goes on saying what a replaced version had in its fields",
+        new("keep-index-rows", FaultProfile.Indexes, "the index keeps the terms of replaced versions",
             static _ => new KeepIndexRows()),
         new("index-without-end", FaultProfile.Indexes, "the index does not know when a value expires",
             static _ => new IndexWithoutEnd()),
-        new("go-on-behind-term", FaultProfile.Indexes, "a page goes on behind the last one's term, whatever other keys have it",
+        new("go-on-behind-term", FaultProfile.Indexes, "the next page skips the remaining keys of the last term",
             static _ => new GoOnBehindTerm()),
-        new("conceal-hints", FaultProfile.Indexes, "no node says whom it keeps hints for",
+        new("conceal-hints", FaultProfile.Indexes, "nodes do not report which owners they hold hints for",
             static _ => new ConcealHints()),
-        new("index-first-owner", FaultProfile.Indexes, "where owners differ about a key, what the first one knows decides",
+        new("index-first-owner", FaultProfile.Indexes, "when owners disagree about a key, the first response wins",
             static _ => new IndexFirstOwner()),
     ];
 
-    private PlantedBug(string name, string profile, string sentence, Func<Prng, Mutant> make) =>
-        (Name, Profile, Sentence, Make) = (name, profile, sentence, make);
+    private PlantedBug(string name, string profile, string description, Func<Prng, Mutant> make) =>
+        (Name, Profile, Sentence, Make) = (name, profile, description, make);
 
-    /// <summary>The bug of a name; null when there is none.</summary>
+    /// <summary>Returns the mutant with this name, or null if there is none.</summary>
     public static PlantedBug? Find(string name) => All.FirstOrDefault(bug => bug.Name == name);
 
-    /// <summary>What the command line calls it.</summary>
+    /// <summary>The name used on the command line.</summary>
     public string Name { get; }
 
-    /// <summary>The profile whose troubles bring it to light.</summary>
+    /// <summary>The profile whose faults expose it.</summary>
     public string Profile { get; }
 
-    /// <summary>What it does.</summary>
+    /// <summary>A one-line description of the bug.</summary>
     public string Sentence { get; }
 
-    /// <summary>Plants it in a run; chance is drawn from the numbers given.</summary>
+    /// <summary>Creates the mutant for one run, given its random number generator.</summary>
     internal Func<Prng, Mutant> Make { get; }
 }

@@ -13,8 +13,8 @@ internal sealed class DropSibling : Mutant
 {
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         message is ReplicaPut { Record.Siblings.Length: > 1 } put
-        && Record.TryCreate(put.Record.Clock, put.Record.Siblings.RemoveAt(0), out var less)
-            ? [(from, to, put with { Record = less })]
+        && Record.TryCreate(put.Record.Clock, put.Record.Siblings.RemoveAt(0), out var reduced)
+            ? [(from, to, put with { Record = reduced })]
             : [(from, to, message)];
 }
 
@@ -44,7 +44,7 @@ internal sealed class NarrowContext : Mutant
 {
     private Found? _earlier;
 
-    // The context of the last single version passes for that of several.
+    // Returns the context of the last single-version response with a response that has siblings.
     public override Outcome OnReply(Outcome outcome)
     {
         if (outcome is not Found found) return outcome;
@@ -60,7 +60,7 @@ internal sealed class MixUpContexts : Mutant
 {
     private readonly Dictionary<Dot, ReadOnlyMemory<byte>> _read = [];
 
-    // A get that shows what an earlier one showed, and more, is answered with the earlier one's context.
+    // A get that repeats a version from an earlier get receives the earlier context.
     public override Outcome OnReply(Outcome outcome)
     {
         if (outcome is not Found found) return outcome;
@@ -89,7 +89,7 @@ internal sealed class ShowUnsynced : Mutant
 
 internal sealed class AppliedIsDurable : Mutant
 {
-    // The coordinator's own word does not leave its node, but those of the others do.
+    // Only remote replies are altered: the coordinator's own reply never crosses the network.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         [(from, to, message is ReplicaPutReply { Durable: false, Refusal: WriteRefusal.None } reply ? reply with { Durable = true } : message)];
 }
@@ -132,7 +132,7 @@ internal sealed class ClaimTooMuch : Mutant
             _ => change,
         })];
 
-    // As a plain version vector would have it: whoever knows a counter knows all before it.
+    // Behaves like a plain version vector, in which a counter implies all earlier ones.
     private static StoredRecord Widen(StoredRecord stored)
     {
         var ranges = stored.Record.Clock.Ranges.ToArray();
@@ -176,13 +176,13 @@ internal sealed class LoseWrite(Prng random) : Mutant
 
 internal sealed class ServeDamaged : Mutant
 {
-    private static readonly Dot Nobody = new(new ReplicaId(new NodeId("n0"), 1), 1);
+    private static readonly Dot UnknownDot = new(new ReplicaId(new NodeId("n0"), 1), 1);
 
     public override StoreRead OnRead(SimulatedDisk disk, PartitionId partition, Key key, StoreRead read)
     {
         if (read.Status != StoreReadStatus.Corrupt) return read;
-        var nonsense = new Sibling(Nobody, 1, new Value { Body = "~#!"u8.ToArray() });
-        var record = Record.Empty.Put(VersionVector.Empty, nonsense, DotRange.Of(Nobody));
+        var garbage = new Sibling(UnknownDot, 1, new Value { Body = "~#!"u8.ToArray() });
+        var record = Record.Empty.Put(VersionVector.Empty, garbage, DotRange.Of(UnknownDot));
         return new StoreRead(StoreReadStatus.Found, new StoredRecord(record, 1, 0));
     }
 }
@@ -195,7 +195,7 @@ internal sealed class DropHint : Mutant
 
 internal sealed class ForgetHintEarly : Mutant
 {
-    // The owner's word is forged the moment the hint leaves, and the hint itself is lost.
+    // Drops the hint and forges the owner's acknowledgment.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         message is ReplicaPut { Reason: PutReason.Handoff } put
             ? [(to, from, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor))]
@@ -214,7 +214,7 @@ internal sealed class IgnoreHintStamp : Mutant
         }
         catch (StoreFailedException)
         {
-            // The disk cannot be read just now; the bug waits for another time.
+            // The disk is unreadable, so leave this write unchanged.
             return changes;
         }
     }
@@ -222,7 +222,7 @@ internal sealed class IgnoreHintStamp : Mutant
 
 internal sealed class MisdeliverHint : Mutant
 {
-    // It goes back to its holder, whose answer passes for the owner's.
+    // Sends the hint back to its holder, whose reply is taken for the owner's.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         message is ReplicaPut { Reason: PutReason.Handoff }
             ? [(to, from, message)]
@@ -231,7 +231,7 @@ internal sealed class MisdeliverHint : Mutant
 
 internal sealed class SkipExchange : Mutant
 {
-    // As if both trees were always alike.
+    // Behaves as if the Merkle trees always matched.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         message is TreeGetReply or ReplicaGetReply { Id.IsSync: true } ? [] : [(from, to, message)];
 }
@@ -244,23 +244,23 @@ internal sealed class ReapOverObjections : Mutant
 
 internal sealed class FenceInWordOnly : Mutant
 {
-    private readonly HashSet<RequestId> _asked = [];
+    private readonly HashSet<RequestId> _fenceRequests = [];
     private long _number;
 
-    // Each answer claims a fence far above the last one's, which no node has moved to.
+    // Each reply reports a much higher fence than the last, which no node has reached.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
-        if (message is ReapAsk { Stage: ReapStage.Fence } ask) _asked.Add(ask.Id);
-        return [(from, to, message is ReapReply reply && _asked.Contains(reply.Id) ? reply with { Number = _number += 1000 } : message)];
+        if (message is ReapAsk { Stage: ReapStage.Fence } ask) _fenceRequests.Add(ask.Id);
+        return [(from, to, message is ReapReply reply && _fenceRequests.Contains(reply.Id) ? reply with { Number = _number += 1000 } : message)];
     }
 }
 
 internal sealed class RestoreAll : Mutant
 {
-    // Nobody remembers to have reaped anything, so backups are taken as they are.
+    // Erases the record of what was reaped, so backups are restored unfiltered.
     public override IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) => [.. changes.Select(Forget)];
 
-    // The second number of a mark is the last removal.
+    // The second number in a reap mark identifies the last removal.
     private static StoreChange Forget(StoreChange change)
     {
         if (change is not StoreChange.PutCell cell || !cell.Name.StartsWith("reaped/", StringComparison.Ordinal)) return change;
@@ -284,14 +284,14 @@ internal sealed class SkipComparison : Mutant
 
 internal sealed class SwitchInWordOnly : Mutant
 {
-    // Whoever is heard of passes for one that holds all of the latest ring and reads by it.
+    // Reports every member as having acknowledged, confirmed and switched to the latest ring.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
         if (message is not MembershipState state || state.History.Commits.IsEmpty) return [(from, to, message)];
         var latest = state.History.Fold().Current.Digest;
         return [(from, to, state with
         {
-            Standings = [.. state.Standings.Select(standing => standing with
+            Standings = [.. state.Standings.Select(status => status with
             {
                 Acked = latest, Confirmed = latest, Switched = latest,
             })],
@@ -303,36 +303,36 @@ internal sealed class LoseCommit : Mutant
 {
     private NodeId _forgetful;
 
-    // Whoever commits first never tells anybody of the latest commit he knows.
+    // The first node to gossip a commit always omits its latest one.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
         if (message is not MembershipState { History: { Commits.IsEmpty: false } history } state) return [(from, to, message)];
         if (_forgetful.IsNone) _forgetful = from;
         if (from != _forgetful) return [(from, to, message)];
-        var less = MembershipHistory.Of(history.Founding);
-        foreach (var commit in history.Commits[..^1]) less = less.Add(commit);
-        return [(from, to, state with { History = less })];
+        var reduced = MembershipHistory.Of(history.Founding);
+        foreach (var commit in history.Commits[..^1]) reduced = reduced.Add(commit);
+        return [(from, to, state with { History = reduced })];
     }
 }
 
 internal sealed class WriteUnderOneRing : Mutant
 {
-    private readonly Dictionary<NodeId, MembershipState> _said = [];
+    private readonly Dictionary<NodeId, MembershipState> _lastState = [];
 
-    // A put to a node that is an owner by the coming ring alone gets its answer without ever arriving.
+    // Drops and acknowledges puts to nodes that own the key only in the pending ring.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
-        if (message is MembershipState state) _said[from] = state;
-        return message is ReplicaPut { Reason: PutReason.Write } put && IsOfComingRing(from, to, put.Partition)
+        if (message is MembershipState state) _lastState[from] = state;
+        return message is ReplicaPut { Reason: PutReason.Write } put && OwnsOnlyInPendingRing(from, to, put.Partition)
             ? [(to, from, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor))]
             : [(from, to, message)];
     }
 
-    private bool IsOfComingRing(NodeId from, NodeId to, PartitionId partition)
+    private bool OwnsOnlyInPendingRing(NodeId from, NodeId to, PartitionId partition)
     {
-        if (!_said.TryGetValue(from, out var said)) return false;
-        var versions = said.History.Fold().Versions;
-        var settled = said.Standings.FirstOrDefault(standing => standing.Node == from)?.Settled ?? 0;
+        if (!_lastState.TryGetValue(from, out var lastState)) return false;
+        var versions = lastState.History.Fold().Versions;
+        var settled = lastState.Standings.FirstOrDefault(status => status.Node == from)?.Settled ?? 0;
         var at = settled == 0 ? 0 : versions.Select(static version => version.Digest).ToList().IndexOf(settled);
         return at >= 0 && at + 1 < versions.Length && Owns(versions[at + 1].Ring) && !Owns(versions[at].Ring);
 
@@ -342,19 +342,19 @@ internal sealed class WriteUnderOneRing : Mutant
 
 internal sealed class DropRowsEarly : Mutant
 {
-    // By digest: a ring takes long to place, and a node notes what it knows often.
+    // Cached by digest: computing a ring is slow, and nodes persist their membership state often.
     private readonly Dictionary<ulong, Ring> _rings = [];
 
-    // What a node notes of itself tells which ring it has just begun to write by.
+    // The status that a node persists reveals which ring it has just begun to write to.
     public override IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes)
     {
         if (changes is not [StoreChange.PutCell { Name: Membership.Cell } cell]) return changes;
         var reader = new WireReader(cell.Bytes.Span);
         var history = MembershipHistory.Read(ref reader);
         var own = Standing.Read(ref reader);
-        var coming = history?.Fold().Versions.FirstOrDefault(version => version.Digest == own.Acked && version.Number > 0);
-        if (coming is null) return changes;
-        if (!_rings.TryGetValue(coming.Digest, out var ring)) _rings.Add(coming.Digest, ring = coming.Ring);
+        var pending = history?.Fold().Versions.FirstOrDefault(version => version.Digest == own.Acked && version.Number > 0);
+        if (pending is null) return changes;
+        if (!_rings.TryGetValue(pending.Digest, out var ring)) _rings.Add(pending.Digest, ring = pending.Ring);
         try
         {
             return
@@ -368,7 +368,7 @@ internal sealed class DropRowsEarly : Mutant
         }
         catch (StoreFailedException)
         {
-            // The planted bug finds nothing to drop on a disk that cannot be read; failing there would be another one.
+            // The disk is unreadable. Throwing here would inject a different bug.
             return changes;
         }
     }
@@ -376,14 +376,14 @@ internal sealed class DropRowsEarly : Mutant
 
 internal sealed class ReapplyChange : Mutant
 {
-    private MembershipCommit? _again;
+    private MembershipCommit? _duplicate;
 
-    // It bears a later time than all others, so it takes effect after them.
+    // The copy has the highest Lamport timestamp, so it takes effect last.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
         if (message is not MembershipState { History: { Commits.Length: > 1 } history } state) return [(from, to, message)];
-        if (_again is null)
-            MembershipCommit.TryCreate(history.Lamport + 1, from, history.Digest, history.Commits[0].Changes, out _again, out _);
-        return [(from, to, state with { History = history.Add(_again!) })];
+        if (_duplicate is null)
+            MembershipCommit.TryCreate(history.Lamport + 1, from, history.Digest, history.Commits[0].Changes, out _duplicate, out _);
+        return [(from, to, state with { History = history.Add(_duplicate!) })];
     }
 }

@@ -4,7 +4,7 @@ namespace Dynamo.Simulation;
 
 internal sealed class HandOverPuts : Mutant
 {
-    // As nodes do while some of them cannot name versions for others.
+    // Selects the protocol level at which nodes cannot request dots from owners, and forward puts instead.
     public override NodeSettings OnSettings(NodeSettings settings) => settings with { FormatLevel = VersionAsk.Level - 1 };
 }
 
@@ -33,13 +33,13 @@ internal sealed class HandToTwo : Mutant
 {
     private readonly Dictionary<(NodeId Asker, RequestId Id), ForwardIncrement> _asked = [];
 
-    // A node that was given one ticket too many hands the increment over once more.
+    // Requests two tickets, and forwards the increment for each.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
         switch (message)
         {
-            case ForwardIncrement { Ticket: 0 } asks:
-                _asked[(from, asks.Id)] = asks;
+            case ForwardIncrement { Ticket: 0 } ticketRequest:
+                _asked[(from, ticketRequest.Id)] = ticketRequest;
                 return [(from, to, message), (from, to, message)];
             case IncrementTicket given when _asked.TryGetValue((to, given.Id), out var asked):
                 return [(to, from, asked with { Ticket = given.Ticket })];
@@ -53,7 +53,7 @@ internal sealed class StartFromSum : Mutant
 {
     private readonly Dictionary<Dot, Value> _altered = [];
 
-    // A version is met first where its coordinator writes it, with all the row holds beside it.
+    // A version first appears in its coordinator's write, together with the other entries of the row.
     public override IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) =>
         [.. changes.Select(change => change switch
         {
@@ -86,10 +86,10 @@ internal sealed class LoseAdd(Prng random) : Mutant
     public override ClientRequest OnRequest(ClientRequest request)
     {
         if (UpdateOf(request) is not { } update) return request;
-        var less = new DataUpdate(update.Root.Kind);
+        var reduced = new DataUpdate(update.Root.Kind);
         foreach (var change in update.Changes)
-            if (change.Action != DataAction.Put || !random.Chance(0.05)) less.With(change);
-        return (PutRequest)request with { Value = less.ToValue() };
+            if (change.Action != DataAction.Put || !random.Chance(0.05)) reduced.With(change);
+        return (PutRequest)request with { Value = reduced.ToValue() };
     }
 }
 
@@ -104,7 +104,7 @@ internal sealed class ForgetRemove : Mutant
 
 internal sealed class RemoveUnseen : Mutant
 {
-    // Without a context a remove takes what the node sees, and that may have come since.
+    // Without a context, a remove covers whatever the node holds, including later additions.
     public override ClientRequest OnRequest(ClientRequest request) =>
         UpdateOf(request)?.Changes.Any(static c => c is { Action: DataAction.Remove, Path.Kind: DataKind.Map }) == true
             ? (PutRequest)request with { Context = default }
@@ -120,7 +120,7 @@ internal sealed class LetGoEarly : Mutant
 {
     public override NodeSettings OnSettings(NodeSettings settings) => settings with { MaxClockSkew = TimeSpan.Zero };
 
-    // Else nodes notice that clocks differ by more than that, and let go of nothing.
+    // Otherwise nodes would detect the excess clock skew and discard nothing.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         [(from, to, BelieveClocks.Believed(message))];
 }

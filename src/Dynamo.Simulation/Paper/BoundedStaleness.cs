@@ -3,34 +3,33 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Probabilistically bounded staleness: how soon after a write's acknowledgement a read sees it, with R = W = 1.</summary>
+/// <summary>Probabilistically bounded staleness: how soon a read sees an acknowledged write at R = W = 1.</summary>
 /// <remarks>
-/// First latencies are measured over some races, then <see cref="StalenessModel"/> predicts from them, then other races are
-/// run on the real coordinators and replicas and counted.
+/// Calibration trials measure latencies, <see cref="StalenessModel"/> predicts from them, and separate trials on the
+/// real coordinators and replicas test the prediction.
 /// Source: Bailis et al., Probabilistically Bounded Staleness for Practical Partial Quorums (VLDB 2012).
 /// </remarks>
 internal sealed class BoundedStaleness
 {
     private const int Nodes = 5, Points = 18;
 
-    // A prediction that is off by more on average (root mean square) does not predict.
-    private const double MostError = 0.01;
+    // The maximum acceptable root mean square error of the prediction.
+    private const double MaxError = 0.01;
 
     public required ulong Seed { get; init; }
 
-    /// <summary>Races at each point in time.</summary>
+    /// <summary>The number of write-then-read trials for each delay.</summary>
     public int Races { get; init; } = 5_000;
 
-    /// <summary>Races over which latencies are measured.</summary>
+    /// <summary>The number of trials in which latencies are measured.</summary>
     public int Calibration { get; init; } = 20_000;
 
-    /// <summary>Races imagined by the model.</summary>
+    /// <summary>The number of Monte Carlo trials in the model.</summary>
     public int Draws { get; init; } = 200_000;
 
-    /// <summary>Where they are run.</summary>
+    /// <summary>The latency environments to measure.</summary>
     public IReadOnlyList<StalenessScene> Scenes { get; init; } = StalenessScene.All;
 
-    /// <summary>Carries it out.</summary>
     public PaperReport Run()
     {
         List<Result> results = [.. Scenes.Select(Measure)];
@@ -42,12 +41,12 @@ internal sealed class BoundedStaleness
             Setting =
             [
                 $"{Nodes} nodes, N = 3, R = W = 1: a put at one of the key's owners, then a get at any node; "
-                    + $"{Races} races for each point in time.",
+                    + $"{Races} trials for each delay.",
                 "Our put coordinator is an owner: it stores its own copy while the record is on its way to the two others; "
-                    + "our get coordinator asks all three owners, itself without any way if it is one.",
-                "LNKD-SSD, LNKD-DISK and YMMR: latencies as Bailis et al. fitted them, W with the disk in it; "
+                    + "our get coordinator asks all three owners, itself without delay if it is one.",
+                "LNKD-SSD, LNKD-DISK and YMMR: latencies as Bailis et al. fitted them, W including the disk; "
                     + "SYNC: those of LNKD-SSD and a sync of 1 to 3 ms.",
-                $"Predicted by {Draws} Monte Carlo draws from the latencies of {Calibration} other races.",
+                $"Predicted by {Draws} Monte Carlo draws from the latencies of {Calibration} separate trials.",
             ],
             Columns = ["environment", "after_ms", "predicted", "measured"],
             Rows =
@@ -64,13 +63,13 @@ internal sealed class BoundedStaleness
                     $"{r.Scene.Name}: measured at that time", "99.9 %",
                     $"{r.Points.First(p => p.After == r.When).Measured:P2}")),
                 .. results.Select(static r => new PaperComparison(
-                    $"{r.Scene.Name}: RMS error of the prediction", $"<= {MostError} asked", $"{r.Error:F4}")),
+                    $"{r.Scene.Name}: RMS error of the prediction", $"<= {MaxError} asked", $"{r.Error:F4}")),
             ],
-            Sentence = $"The prediction is off by {worst:F4} at most (root mean square; {MostError} asked), "
+            Sentence = $"The prediction is off by {worst:F4} at most (root mean square; {MaxError} asked), "
                 + "and a read is 99.9 % consistent after "
                 + string.Join(", ", results.Where(static r => r.Scene.Published is not null).Select(static r =>
                     $"{r.When / 1000.0:F2} ms where Bailis has {r.Scene.Published} ({r.Scene.Name})")) + ".",
-            Holds = worst <= MostError,
+            Holds = worst <= MaxError,
             Chart = Chart(results),
         };
     }
@@ -82,8 +81,8 @@ internal sealed class BoundedStaleness
         [
             .. results.SelectMany(static (r, i) => (ChartSeries[])
             [
-                new($"{r.Scene.Name}, predicted", SeriesStyle.Line, i, [.. Shown(r).Select(static p => (p.After / 1000.0, p.Predicted))]),
-                new("measured", SeriesStyle.Rings, i, [.. Shown(r).Select(static p => (p.After / 1000.0, p.Measured))]),
+                new($"{r.Scene.Name}, predicted", SeriesStyle.Line, i, [.. Plotted(r).Select(static p => (p.After / 1000.0, p.Predicted))]),
+                new("measured", SeriesStyle.Rings, i, [.. Plotted(r).Select(static p => (p.After / 1000.0, p.Measured))]),
             ]),
             .. results.SelectMany(static (r, i) => r.Scene.Published is { } at
                 ? (ChartSeries[])[new($"Bailis: 99.9 % after {at} ms", SeriesStyle.Broken, i, [(at, 0.2), (at, 1)])]
@@ -91,7 +90,7 @@ internal sealed class BoundedStaleness
         ]);
 
     // A logarithmic axis has no place for time 0.
-    private static IEnumerable<Point> Shown(Result result) => result.Points.Where(static p => p.After >= 10);
+    private static IEnumerable<Point> Plotted(Result result) => result.Points.Where(static p => p.After >= 10);
 
     private Result Measure(StalenessScene scene, int number)
     {
@@ -101,7 +100,7 @@ internal sealed class BoundedStaleness
         var model = new StalenessModel(first.Samples, Nodes, Draws, new Prng(random.Next()));
         var when = model.When(0.999);
         var races = new StalenessRace(scene, Nodes, random.Next());
-        // Squares, so that most points lie where the curve still rises; the last but one is the time for 99.9 %.
+        // Quadratic spacing puts most points where the curve still rises. The next to last is the time for 99.9%.
         var points = Enumerable.Range(0, Points + 1)
             .Select(i => (long)(when * (double)(i * i) / ((Points - 1) * (Points - 1))))
             .Select(after => new Point(
@@ -117,18 +116,18 @@ internal sealed class BoundedStaleness
     }
 }
 
-/// <summary>Predicts by Monte Carlo whether a read sees a write, out of nothing but one-way latencies.</summary>
+/// <summary>Predicts whether a read sees a write, by Monte Carlo simulation from one-way latencies.</summary>
 /// <remarks>
 /// <code>
-///   put, W = 1:  the coordinator owns the key; its sync begins and the record leaves for the two others in the same moment,
-///                time 0. It arrives at owner i at W(i), is durable a sync later, and the word of that takes A(i). The client is told
-///                at T, when the first of the three is durable as the coordinator knows.
-///   get, R = 1, at time T + t: all three owners are asked, the one that is read at among them without any way.
-///                The question arrives at T + t + R(i); before W(i) the answer is stale and leaves at once; after it the answer is the
-///                new version, and leaves when that is durable, with the next sync if one is under way. It takes S(i).
+/// put, W = 1: at time 0 the coordinator, an owner, starts its sync and sends the record to the other owners. It
+///     arrives at owner i at W(i) and is durable one sync later; the acknowledgment takes A(i). The client gets its
+///     response at T, when the coordinator first knows of a durable copy.
+/// get, R = 1, at time T + t: all three owners are queried, the local one without delay. The request arrives at
+///     T + t + R(i). Before W(i) the response is stale and is sent at once. Afterwards it is the new version and is
+///     sent once that is durable, with the next sync if one is in flight. It takes S(i).
 /// </code>
-/// The read is consistent when the first answer is. Differs from Bailis: there the coordinator is nobody's replica; here one owner is
-/// never stale, and a sync holds fresh answers back.
+/// The read is consistent if the first response is. In Bailis's model the coordinator is not a replica; here one owner
+/// is never stale, and syncs delay fresh responses.
 /// Source: Bailis et al., Probabilistically Bounded Staleness for Practical Partial Quorums (VLDB 2012), section 5.1.
 /// </remarks>
 internal sealed class StalenessModel
@@ -136,32 +135,34 @@ internal sealed class StalenessModel
     private const int N = 3;
     private readonly Draw[] _draws;
 
-    /// <summary>A model out of measured latencies.</summary>
-    /// <param name="samples">What was measured; drawn from with replacement.</param>
-    /// <param name="nodes">Nodes of the cluster, 3 or more: a read goes to any of them.</param>
-    /// <param name="draws">How many races are imagined.</param>
-    /// <param name="random">Draws them; the same races serve for every time that is asked about.</param>
+    /// <summary>Creates a model from measured latencies.</summary>
+    /// <param name="samples">The measurements, which are sampled with replacement.</param>
+    /// <param name="nodes">The cluster size, at least 3. A read goes to a random node.</param>
+    /// <param name="draws">The number of trials. The same trials are used for every delay.</param>
+    /// <param name="random">Generates the trials.</param>
     public StalenessModel(LatencySamples samples, int nodes, int draws, Prng random)
     {
         long One(List<long> of) => of[random.Below(of.Count)];
         _draws = new Draw[draws];
         for (var i = 0; i < draws; i++)
         {
-            var owners = new Way[N];
+            var owners = new OwnerLatencies[N];
             // Node 0 coordinates the write, 0 to 2 own the key, and the others only read.
             var reader = random.Below(nodes);
             for (var o = 0; o < N; o++)
-                owners[o] = new Way(
+                owners[o] = new OwnerLatencies(
                     o == 0 ? 0 : One(samples.Writes), One(samples.Syncs), One(samples.Syncs),
                     o == 0 ? 0 : One(samples.Acknowledgements), o == reader ? 0 : One(samples.Reads), o == reader ? 0 : One(samples.Answers));
             _draws[i] = new Draw(owners);
         }
     }
 
-    /// <summary>The probability that a read begun <paramref name="after"/> microseconds after the acknowledgement sees the write.</summary>
+    /// <summary>Returns the probability that a read sees a write acknowledged this many microseconds earlier.</summary>
     public double Consistent(long after) => _draws.Count(draw => draw.IsConsistent(after)) / (double)_draws.Length;
 
-    /// <summary>The first microsecond after which that is at least <paramref name="probability"/>, 0..1.</summary>
+    /// <summary>
+    /// Returns the shortest delay, in microseconds, that reaches <paramref name="probability"/> (0..1).
+    /// </summary>
     public long When(double probability)
     {
         if (Consistent(0) >= probability) return 0;
@@ -177,24 +178,23 @@ internal sealed class StalenessModel
         return high;
     }
 
-    // What befalls one owner: the record's way to it and its sync, the sync that an answer waits for, the acknowledgement's way, the
-    // question's and the answer's.
-    private readonly record struct Way(long Write, long Sync, long NextSync, long Acknowledgement, long Read, long Answer);
+    // One owner's latencies. NextSync is the additional sync that a fresh response may have to wait for.
+    private readonly record struct OwnerLatencies(long Write, long Sync, long NextSync, long Acknowledgement, long Read, long Answer);
 
-    private readonly record struct Draw(Way[] Owners)
+    private readonly record struct Draw(OwnerLatencies[] Owners)
     {
         public bool IsConsistent(long after)
         {
-            var told = Owners.Min(static owner => owner.Write + owner.Sync + owner.Acknowledgement);
+            var acknowledged = Owners.Min(static owner => owner.Write + owner.Sync + owner.Acknowledgement);
             var (first, isFresh) = (long.MaxValue, false);
             foreach (var owner in Owners)
             {
-                var asked = told + after + owner.Read;
-                var fresh = asked >= owner.Write;
+                var requestArrives = acknowledged + after + owner.Read;
+                var fresh = requestArrives >= owner.Write;
                 var durable = owner.Write + owner.Sync;
-                var answer = (fresh && asked < durable ? durable + owner.NextSync : asked) + owner.Answer;
-                if (answer >= first) continue;
-                (first, isFresh) = (answer, fresh);
+                var response = (fresh && requestArrives < durable ? durable + owner.NextSync : requestArrives) + owner.Answer;
+                if (response >= first) continue;
+                (first, isFresh) = (response, fresh);
             }
 
             return isFresh;
@@ -202,10 +202,10 @@ internal sealed class StalenessModel
     }
 }
 
-/// <summary>Writes a key and reads it a moment after the acknowledgement, again and again, with R = W = 1 on the real machines.</summary>
+/// <summary>Repeatedly writes a key and reads it shortly after the acknowledgment, at R = W = 1.</summary>
 /// <remarks>
-/// Each race has a key of its own and the cluster for itself. The put goes to one of its owners, the get to any node; the client
-/// stands beside both. Time-outs are set so high that none is met: nobody is replaced for being slow.
+/// Each trial uses a new key on an idle cluster. The put goes to an owner and the get to a random node, with no client
+/// latency. Timeouts are too long to fire, so fallbacks are never used.
 /// </remarks>
 internal sealed class StalenessRace
 {
@@ -222,16 +222,16 @@ internal sealed class StalenessRace
             nodes, 64,
             new PaperTiming
             {
-                Link = message => message is null ? 0 : Noted(message, (message is ReplicaPut ? scene.Write : scene.Other).Draw(times)),
-                Sync = _ => Noted(Samples.Syncs, SyncTime(scene, times)),
+                Link = message => message is null ? 0 : RecordSample(message, (message is ReplicaPut ? scene.Write : scene.Other).Draw(times)),
+                Sync = _ => RecordSample(Samples.Syncs, SyncTime(scene, times)),
             },
             _random.Next(), settings);
     }
 
-    /// <summary>What messages and syncs have taken so far.</summary>
+    /// <summary>The message and sync latencies measured so far.</summary>
     public LatencySamples Samples { get; } = new();
 
-    /// <summary>Runs one race.</summary>
+    /// <summary>Runs one trial.</summary>
     /// <param name="after">When to read, in microseconds after the acknowledgement.</param>
     /// <returns>Whether the read saw the write.</returns>
     public bool Run(long after)
@@ -242,7 +242,7 @@ internal sealed class StalenessRace
         Outcome? read = null;
         _world.Request(writer, new PutRequest(key, default, new Value(), new PutOptions { W = QuorumSize.One }), stored =>
         {
-            Invariant.Holds(stored is Stored, "Where nothing fails a put is stored.");
+            Invariant.Holds(stored is Stored, "A put succeeds when there are no faults.");
             _world.After(after, () => _world.Request(
                 reader, new GetRequest(key, new GetOptions { R = QuorumSize.One }), outcome => read = outcome));
         });
@@ -256,24 +256,24 @@ internal sealed class StalenessRace
         return mean == 0 ? 0 : (mean / 2) + times.Below(mean);
     }
 
-    private long Noted(Message message, long time) => message switch
+    private long RecordSample(Message message, long time) => message switch
     {
         // Read repair comes after the race is decided.
-        ReplicaPut { Reason: PutReason.Write } => Noted(Samples.Writes, time),
-        ReplicaPutReply => Noted(Samples.Acknowledgements, time),
-        ReplicaGet or ReplicaDigest => Noted(Samples.Reads, time),
-        ReplicaGetReply or ReplicaDigestReply => Noted(Samples.Answers, time),
+        ReplicaPut { Reason: PutReason.Write } => RecordSample(Samples.Writes, time),
+        ReplicaPutReply => RecordSample(Samples.Acknowledgements, time),
+        ReplicaGet or ReplicaDigest => RecordSample(Samples.Reads, time),
+        ReplicaGetReply or ReplicaDigestReply => RecordSample(Samples.Answers, time),
         _ => time,
     };
 
-    private static long Noted(List<long> samples, long time)
+    private static long RecordSample(List<long> samples, long time)
     {
         samples.Add(time);
         return time;
     }
 }
 
-/// <summary>One-way latencies that were measured, in microseconds: W, A, R and S of Bailis, and syncs.</summary>
+/// <summary>Measured latencies in microseconds: W, A, R and S in Bailis et al., and syncs.</summary>
 internal sealed class LatencySamples
 {
     public List<long> Writes { get; } = [];

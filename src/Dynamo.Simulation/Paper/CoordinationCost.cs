@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Table 2: requests coordinated at the client's end against requests through a node that the client picked at random.</summary>
+/// <summary>Table 2: the latency of client-driven coordination compared with coordination by a random node.</summary>
 /// <remarks>
 /// <code>
 ///   server-driven get   client -> any node -> owners -> any node -> client                  4 links
@@ -11,31 +11,29 @@ namespace Dynamo.Simulation;
 ///   server-driven put   client -> any node -> owner -> owners -> owner -> any node -> client  6 links
 ///   client-driven put   client -> owner -> owners -> owner -> client                        4 links
 /// </code>
-/// The same requests in the same order in two worlds. At the client's end runs the real <see cref="GetCoordinator"/>; a put goes to
-/// an owner, since a dot is an owner's to issue. Source: DeCandia et al., Dynamo (SOSP 2007), section 6.4.
+/// Both variants run the same requests in the same order. The client runs the real <see cref="GetCoordinator"/>; puts
+/// go to an owner, because only owners issue dots. Source: DeCandia et al., Dynamo (SOSP 2007), section 6.4.
 /// </remarks>
 internal sealed class CoordinationCost
 {
     private const int Partitions = 4096, KeysToRead = 2_000;
-    private const double MicrosecondsBetween = 50, LinkTail = 200, LongestStall = 30_000, Stalls = 0.0005;
+    private const double MicrosecondsBetween = 50, LinkTail = 200, LongestStall = 30_000, StallProbability = 0.0005;
     private static readonly double[] Published = [3.9, 68.9, 4.02, 68.5, 1.55, 30.4, 1.9, 30.4];
 
     public required ulong Seed { get; init; }
 
-    /// <summary>The nodes.</summary>
     public int Nodes { get; init; } = 200;
 
-    /// <summary>Requests measured in each world, half of them gets.</summary>
+    /// <summary>The number of requests measured for each variant, half of them gets.</summary>
     public int Requests { get; init; } = 100_000;
 
-    /// <summary>Carries it out.</summary>
     public PaperReport Run()
     {
         var server = Measure(isClientDriven: false);
         var client = Measure(isClientDriven: true);
         double[] ours = [.. server, .. client];
         var holds = server.Zip(client).All(static pair => pair.Second < pair.First);
-        int Cut(double[] of, int at) => (int)Math.Round(100 * (1 - (of[at + 4] / of[at])));
+        int PercentSaved(double[] of, int at) => (int)Math.Round(100 * (1 - (of[at + 4] / of[at])));
         return new PaperReport
         {
             Name = "table2",
@@ -45,8 +43,8 @@ internal sealed class CoordinationCost
                 $"{Nodes} nodes, (N, R, W) = (3, 2, 2), {Requests} requests, half gets and half puts, "
                     + $"{1e6 / MicrosecondsBetween:0} a second.",
                 $"A link takes 1 ms and {LinkTail / 1000} ms more on average (exponential); "
-                    + $"{Stalls:P2} of messages are held up for up to {LongestStall / 1000} ms.",
-                "A node works 20 microseconds on each message, one after the other; a sync takes 0.5 to 1.5 ms and carries all that wait.",
+                    + $"{StallProbability:P2} of messages are held up for up to {LongestStall / 1000} ms.",
+                "A node processes messages serially, in 20 microseconds each; a sync takes 0.5 to 1.5 ms and includes all queued writes.",
                 "The paper's client was linked into web servers, and its server-driven requests went through a load balancer; "
                     + "ours go to a random node.",
             ],
@@ -62,10 +60,10 @@ internal sealed class CoordinationCost
                     $"{(i < 4 ? "server-driven" : "client-driven")} {Request(i)}, {(i % 2 == 0 ? "mean" : "p99.9")}, ms",
                     $"{Published[i]}", $"{ours[i]:F2}")),
             ],
-            Sentence = $"Coordination at the client's end takes {Cut(ours, 0)} % off the mean of gets "
-                + $"and {Cut(ours, 2)} % off that of puts "
-                + $"(published {Cut(Published, 0)} % and {Cut(Published, 2)} %), and {Cut(ours, 1)} % and {Cut(ours, 3)} % off their p99.9 "
-                + $"(published {Cut(Published, 1)} % and {Cut(Published, 3)} %).",
+            Sentence = $"Coordination at the client's end takes {PercentSaved(ours, 0)} % off the mean of gets "
+                + $"and {PercentSaved(ours, 2)} % off that of puts "
+                + $"(published {PercentSaved(Published, 0)} % and {PercentSaved(Published, 2)} %), and {PercentSaved(ours, 1)} % and {PercentSaved(ours, 3)} % off their p99.9 "
+                + $"(published {PercentSaved(Published, 1)} % and {PercentSaved(Published, 3)} %).",
             Holds = holds,
             Chart = new BarChart(
                 "Client-driven and server-driven coordination (table 2)", "ms",
@@ -116,42 +114,42 @@ internal sealed class CoordinationCost
 
         world.Run();
         Invariant.Holds(gets.Count + puts.Count == Requests, "Every request is answered.");
-        return [Mean(gets), Tail(gets), Mean(puts), Tail(puts)];
+        return [Mean(gets), P999(gets), Mean(puts), P999(puts)];
     }
 
-    private static void Get(PaperWorld world, NodeId at, Key key, List<long> took)
+    private static void Get(PaperWorld world, NodeId at, Key key, List<long> latencies)
     {
         var began = world.Now;
         world.Request(at, new GetRequest(key, GetOptions.None), outcome =>
         {
-            Invariant.Holds(outcome is Found, "What was written is found.");
-            took.Add(world.Now - began);
+            Invariant.Holds(outcome is Found, "A written key is found.");
+            latencies.Add(world.Now - began);
         });
     }
 
-    private static void Put(PaperWorld world, NodeId at, Key key, List<long>? took)
+    private static void Put(PaperWorld world, NodeId at, Key key, List<long>? latencies)
     {
         var began = world.Now;
         var value = new Value { Body = new byte[100] };
         world.Request(at, new PutRequest(key, default, value, PutOptions.None), outcome =>
         {
-            Invariant.Holds(outcome is Stored, "Where nothing fails a put is stored.");
-            took?.Add(world.Now - began);
+            Invariant.Holds(outcome is Stored, "A put succeeds when there are no faults.");
+            latencies?.Add(world.Now - began);
         });
     }
 
     private static long Link(Prng random)
     {
         var time = 1_000 + Draws.Exponential(random, LinkTail);
-        if (random.Chance(Stalls)) time += random.Below((int)LongestStall);
+        if (random.Chance(StallProbability)) time += random.Below((int)LongestStall);
         return (long)time;
     }
 
-    private static double Mean(List<long> took) => took.Average() / 1000;
+    private static double Mean(List<long> latencies) => latencies.Average() / 1000;
 
-    private static double Tail(List<long> took)
+    private static double P999(List<long> latencies)
     {
-        took.Sort();
-        return took[(int)(took.Count * 0.999)] / 1000.0;
+        latencies.Sort();
+        return latencies[(int)(latencies.Count * 0.999)] / 1000.0;
     }
 }

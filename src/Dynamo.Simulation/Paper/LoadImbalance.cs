@@ -4,40 +4,39 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Figure 6: how many nodes are out of balance, half hour by half hour, while the load falls to an eighth of its peak.</summary>
+/// <summary>Figure 6: the share of unbalanced nodes per half hour, as load varies from 1/8 of its peak.</summary>
 /// <remarks>
-/// Each request is served by the first N nodes of its key's preference list, so it counts at each of them. The same requests are
-/// counted twice: as this system places keys (strategy 3), and as the paper's did then, with random tokens (strategy 1).
-/// When the load is low fewer keys are asked for, and the popular ones among them weigh more.
+/// A request counts at each of the first N nodes of its key's preference list. The same requests are counted under this
+/// system's placement (strategy 3) and under the paper's original random tokens (strategy 1). At low load fewer keys
+/// are requested, so the popular ones weigh more.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.2.
 /// </remarks>
 internal sealed class LoadImbalance
 {
     private const int Windows = 48, N = 3;
 
-    // The paper's: within 15 % of the mean a node is in balance.
+    // As in the paper, a node within 15% of the mean load is in balance.
     private const double Threshold = 0.15;
-    private const double LeastLoad = 1.0 / 8;
-    private const int MostRequests = 1_000;
+    private const double MinLoad = 1.0 / 8;
+    private const int MaxRequestsPerKey = 1_000;
 
-    // How many half hours count as the low load and as the high.
-    private const int Extreme = 8;
+    // The number of half hours averaged for the low and for the high load.
+    private const int ExtremeWindows = 8;
 
     public required ulong Seed { get; init; }
 
-    /// <summary>The nodes: "a couple of hundred".</summary>
+    /// <summary>The number of nodes; the paper says "a couple of hundred".</summary>
     public int Nodes { get; init; } = 200;
 
-    /// <summary>Q of strategy 3.</summary>
+    /// <summary>The number of partitions (Q) for strategy 3.</summary>
     public int Partitions { get; init; } = 4096;
 
-    /// <summary>T of strategy 1.</summary>
+    /// <summary>The number of tokens per node (T) for strategy 1.</summary>
     public int Tokens { get; init; } = 50;
 
-    /// <summary>Different keys asked for in the half hour of peak load; as many fewer as the load is lower.</summary>
+    /// <summary>The number of distinct keys requested in the peak half hour. It scales with the load.</summary>
     public int KeysAtPeak { get; init; } = 250_000;
 
-    /// <summary>Carries it out.</summary>
     public PaperReport Run()
     {
         var random = new Prng(Seed);
@@ -45,11 +44,11 @@ internal sealed class LoadImbalance
         var ring = Cluster.RingOf(Cluster.Founding(Nodes, Partitions));
         ImmutableArray<HalfHour> day = [.. Enumerable.Range(0, Windows).Select(i => Count(i, tokens, ring, random))];
         List<HalfHour> byLoad = [.. day.OrderBy(static h => h.Load).ThenBy(static h => h.Hour)];
-        var (low, high) = (byLoad[..Extreme], byLoad[^Extreme..]);
+        var (low, high) = (byLoad[..ExtremeWindows], byLoad[^ExtremeWindows..]);
         double Mean(List<HalfHour> hours, Func<HalfHour, double> of) => hours.Average(of);
         var (oursLow, oursHigh) = (Mean(low, static h => h.Ours), Mean(high, static h => h.Ours));
         var (theirsLow, theirsHigh) = (Mean(low, static h => h.Theirs), Mean(high, static h => h.Theirs));
-        // The paper's observation, and that ours is no worse than its figures.
+        // Checks the paper's observation, and that our imbalance is no worse than its figures.
         var holds = theirsLow > theirsHigh && oursLow > oursHigh && oursLow <= 0.20 && oursHigh <= 0.10;
         return new PaperReport
         {
@@ -59,12 +58,12 @@ internal sealed class LoadImbalance
             [
                 $"{Nodes} nodes, N = {N}, {Windows} half hours; a node more than {Threshold:P0} away from the mean is out of balance.",
                 "The load follows a cosine from 1/8 of its peak at midnight to the peak at noon, when "
-                    + $"{KeysAtPeak} different keys are asked for, each at least x times with probability 1/x^2, {MostRequests} times at most.",
+                    + $"{KeysAtPeak} different keys are asked for, each at least x times with probability 1/x^2, {MaxRequestsPerKey} times at most.",
                 $"Strategy 1 with {Tokens} random tokens a node stands for the system of the paper; "
                     + $"strategy 3 with Q = {Partitions} is this system's own placement.",
                 "The paper says neither how many keys and tokens it had nor how popular keys were: these are chosen so that "
-                    + "strategy 1 comes near its figures, and ours is what the same requests make of our placement.",
-                $"Low and high are the means of the {Extreme} half hours with the least and the most load.",
+                    + "strategy 1 comes near its figures, and our placement is measured under the same requests.",
+                $"Low and high are the means of the {ExtremeWindows} half hours with the least and the most load.",
             ],
             Columns = ["hour", "load", "keys", "requests", "out_of_balance_strategy1", "out_of_balance_strategy3"],
             Rows =
@@ -99,7 +98,7 @@ internal sealed class LoadImbalance
     private HalfHour Count(int window, TokenRing tokens, Ring ring, Prng random)
     {
         var hour = (window + 0.5) / 2;
-        var load = LeastLoad + ((1 - LeastLoad) * (1 - Math.Cos(2 * Math.PI * hour / 24)) / 2);
+        var load = MinLoad + ((1 - MinLoad) * (1 - Math.Cos(2 * Math.PI * hour / 24)) / 2);
         var keys = (int)Math.Round(KeysAtPeak * load);
         var (theirs, ours) = (new long[Nodes], new long[Nodes]);
         var sum = 0L;
@@ -118,8 +117,8 @@ internal sealed class LoadImbalance
         return new HalfHour(hour, load, keys, sum, OutOfBalance(theirs), OutOfBalance(ours));
     }
 
-    // P(n >= x) = 1/x^2, cut off: most keys are asked for once, and some very often.
-    private static int Popularity(Prng random) => (int)Math.Min(MostRequests, 1 / Math.Sqrt(Draws.Unit(random)));
+    // P(n >= x) = 1/x^2, truncated: most keys are requested once, and a few very often.
+    private static int Popularity(Prng random) => (int)Math.Min(MaxRequestsPerKey, 1 / Math.Sqrt(Draws.Unit(random)));
 
     private static double OutOfBalance(long[] load)
     {

@@ -3,37 +3,37 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>What an experiment found, beside what was published.</summary>
+/// <summary>The results of an experiment, alongside the published ones.</summary>
 public sealed record PaperReport
 {
     /// <summary>The experiment's name.</summary>
     public required string Name { get; init; }
 
-    /// <summary>What everything was drawn from.</summary>
+    /// <summary>The random seed.</summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>How it was done: sizes, distributions, what differs from the paper; a sentence each.</summary>
+    /// <summary>The setup, as sentences: sizes, distributions, and differences from the paper.</summary>
     public required ImmutableArray<string> Setting { get; init; }
 
     /// <summary>The names of the columns of <see cref="Rows"/>, each a word.</summary>
     public required ImmutableArray<string> Columns { get; init; }
 
-    /// <summary>Every figure, in the order of <see cref="Columns"/>; no cell holds a comma but clocks, which are quoted.</summary>
+    /// <summary>The data, in the order of <see cref="Columns"/>. Only vector clocks contain commas.</summary>
     public required ImmutableArray<ImmutableArray<string>> Rows { get; init; }
 
-    /// <summary>The few figures that are compared.</summary>
+    /// <summary>The headline figures, compared with the paper's.</summary>
     public required ImmutableArray<PaperComparison> Comparisons { get; init; }
 
-    /// <summary>How this system compares, one sentence.</summary>
+    /// <summary>A one-sentence conclusion.</summary>
     public required string Sentence { get; init; }
 
-    /// <summary>Whether what the paper claims, or this project, is so here.</summary>
+    /// <summary>Whether the results confirm the claim under test.</summary>
     public required bool Holds { get; init; }
 
-    /// <summary>The same as a picture.</summary>
+    /// <summary>A chart of the results.</summary>
     public required PaperChart Chart { get; init; }
 
-    /// <summary>All rows as comma-separated text with a line of names, ended by a line feed.</summary>
+    /// <summary>Returns the rows as CSV with a header line, ending in a line feed.</summary>
     public string ToCsv()
     {
         var lines = Rows.Select(static row => string.Join(',', row.Select(Quote))).Prepend(string.Join(',', Columns));
@@ -43,90 +43,90 @@ public sealed record PaperReport
     private static string Quote(string cell) => cell.Contains(',') ? $"\"{cell}\"" : cell;
 }
 
-/// <summary>One figure of the paper's and ours.</summary>
-/// <param name="What">What was measured, with its unit.</param>
+/// <summary>A published figure and the corresponding measurement.</summary>
+/// <param name="What">The quantity, with its unit.</param>
 /// <param name="Published">The published figure; "-" when there is none.</param>
-/// <param name="Ours">Ours.</param>
+/// <param name="Ours">The figure measured here.</param>
 public sealed record PaperComparison(string What, string Published, string Ours);
 
-/// <summary>One of the paper's measurements, carried out on this system.</summary>
-/// <param name="Name">What it is called on the command line: fig3, table2 and so on.</param>
-/// <param name="Sentence">What it shows, one sentence.</param>
-/// <param name="Run">Carries it out; the same seed gives the same report.</param>
+/// <summary>One of the paper's experiments, reproduced on this system.</summary>
+/// <param name="Name">The name used on the command line, such as fig3 or table2.</param>
+/// <param name="Sentence">A one-line description.</param>
+/// <param name="Run">Runs the experiment. The same seed gives the same report.</param>
 /// <remarks>
 /// Source: DeCandia et al., Dynamo (SOSP 2007); "pbs" is Bailis et al., Probabilistically Bounded Staleness (VLDB 2012).
 /// </remarks>
 public sealed record PaperExperiment(string Name, string Sentence, Func<ulong, PaperReport> Run)
 {
-    /// <summary>All of them, in the paper's order.</summary>
+    /// <summary>All experiments, in the paper's order.</summary>
     public static IReadOnlyList<PaperExperiment> All { get; } =
     [
         new("fig3", "how the versions of one object evolve", static seed => new VersionEvolution { Seed = seed }.Run()),
-        new("fig5", "how much a buffer in front of each disk takes off the slowest writes",
+        new("fig5", "how much a write buffer reduces the tail latency of writes",
             static seed => new WriteBuffer { Seed = seed }.Run()),
         new("fig6", "how many nodes are out of balance in the course of a day",
             static seed => new LoadImbalance { Seed = seed }.Run()),
         new("fig8", "how evenly three ways of partitioning spread load, by the metadata they need",
             static seed => new PartitioningEfficiency { Seed = seed }.Run()),
-        new("table2", "coordination at the client's end against coordination by a random node",
+        new("table2", "client-driven coordination compared with coordination by a random node",
             static seed => new CoordinationCost { Seed = seed }.Run()),
         new("pbs", "how soon a read with R = W = 1 sees a write: predicted from latencies, and measured",
             static seed => new BoundedStaleness { Seed = seed }.Run()),
     ];
 
-    /// <summary>The experiment of a name; null when there is none.</summary>
+    /// <summary>Returns the experiment with this name, or null if there is none.</summary>
     public static PaperExperiment? Find(string name) => All.FirstOrDefault(experiment => experiment.Name == name);
 }
 
-/// <summary>What a report shows as a picture, without a word of how it is drawn.</summary>
-/// <param name="Title">One line above it.</param>
+/// <summary>The data of a report's chart, independent of how it is rendered.</summary>
+/// <param name="Title">The one-line title.</param>
 public abstract record PaperChart(string Title);
 
-/// <summary>Curves over one axis.</summary>
-/// <param name="Title">One line above it.</param>
-/// <param name="X">The axis below.</param>
-/// <param name="Y">The axis at the left.</param>
-/// <param name="Series">What is drawn, the last on top.</param>
+/// <summary>A line chart.</summary>
+/// <param name="Title">The one-line title.</param>
+/// <param name="X">The horizontal axis.</param>
+/// <param name="Y">The vertical axis.</param>
+/// <param name="Series">The series, in drawing order.</param>
 public sealed record CurveChart(string Title, ChartAxis X, ChartAxis Y, ImmutableArray<ChartSeries> Series) : PaperChart(Title);
 
-/// <summary>Groups of bars that begin at nothing.</summary>
-/// <param name="Title">One line above it.</param>
-/// <param name="Unit">What the bars are measured in.</param>
-/// <param name="Names">What the bars of each group are, in order.</param>
+/// <summary>A grouped bar chart whose axis starts at zero.</summary>
+/// <param name="Title">The one-line title.</param>
+/// <param name="Unit">The unit of the values.</param>
+/// <param name="Names">The labels of the bars in each group, in order.</param>
 /// <param name="Groups">The groups, each with one value for each name.</param>
 public sealed record BarChart(
     string Title, string Unit, ImmutableArray<string> Names, ImmutableArray<(string Name, ImmutableArray<double> Values)> Groups)
     : PaperChart(Title);
 
-/// <summary>Versions and which of them each came from.</summary>
-/// <param name="Title">One line above it.</param>
+/// <summary>A graph of versions and their ancestry.</summary>
+/// <param name="Title">The one-line title.</param>
 /// <param name="Versions">The versions, parents before children.</param>
 public sealed record VersionChart(string Title, ImmutableArray<ChartVersion> Versions) : PaperChart(Title);
 
-/// <summary>One axis.</summary>
-/// <param name="Label">What it shows, with its unit.</param>
-/// <param name="From">Where it begins.</param>
-/// <param name="To">Where it ends; above <paramref name="From"/>.</param>
-/// <param name="IsLogarithmic">Whether equal steps are equal factors; then both ends are above 0.</param>
+/// <summary>A chart axis.</summary>
+/// <param name="Label">The label, with its unit.</param>
+/// <param name="From">The minimum.</param>
+/// <param name="To">The maximum, greater than <paramref name="From"/>.</param>
+/// <param name="IsLogarithmic">Whether the scale is logarithmic, in which case both bounds are positive.</param>
 public sealed record ChartAxis(string Label, double From, double To, bool IsLogarithmic = false);
 
-/// <summary>One thing drawn.</summary>
-/// <param name="Name">What it is called in the legend.</param>
-/// <param name="Style">How it is drawn.</param>
-/// <param name="Colour">0..5: things of one colour belong together.</param>
-/// <param name="Points">Its points, by rising X.</param>
+/// <summary>A data series.</summary>
+/// <param name="Name">The name in the legend.</param>
+/// <param name="Style">The drawing style.</param>
+/// <param name="Colour">The palette index, 0..5. Related series share one.</param>
+/// <param name="Points">The points, in ascending order of X.</param>
 public sealed record ChartSeries(string Name, SeriesStyle Style, int Colour, ImmutableArray<(double X, double Y)> Points);
 
-/// <summary>How a series is drawn.</summary>
+/// <summary>The drawing style of a series.</summary>
 public enum SeriesStyle
 {
     /// <summary>A line through its points.</summary>
     Line,
 
-    /// <summary>A broken line: what was published, or promised.</summary>
+    /// <summary>A dashed line, for published or target values.</summary>
     Broken,
 
-    /// <summary>A ring at each point.</summary>
+    /// <summary>A hollow circle at each point.</summary>
     Rings,
 
     /// <summary>A pale area below its points.</summary>
@@ -134,34 +134,34 @@ public enum SeriesStyle
 }
 
 /// <summary>One version of an object.</summary>
-/// <param name="Name">What the paper calls it.</param>
-/// <param name="Clock">Its clock.</param>
-/// <param name="Note">Who wrote it.</param>
+/// <param name="Name">The name in the paper, such as D1.</param>
+/// <param name="Clock">Its vector clock.</param>
+/// <param name="Note">A caption that names its coordinator.</param>
 /// <param name="Column">0..2: left, middle, right.</param>
 /// <param name="Row">0 at the top.</param>
-/// <param name="Parents">The names of those it came from.</param>
+/// <param name="Parents">The names of its direct ancestors.</param>
 public sealed record ChartVersion(
     string Name, string Clock, string Note, int Column, int Row, ImmutableArray<string> Parents);
 
-/// <summary>Numbers that experiments draw besides those that <see cref="Prng"/> gives.</summary>
+/// <summary>Random distributions that <see cref="Prng"/> does not provide.</summary>
 internal static class Draws
 {
-    /// <summary>A number above 0, up to 1, all equally likely.</summary>
+    /// <summary>Returns a uniformly distributed number in (0, 1].</summary>
     public static double Unit(Prng random) => ((random.Next() >> 11) + 1) * (1.0 / (1UL << 53));
 
-    /// <summary>The time until something happens that happens every <paramref name="mean"/> on average, whatever has happened before.</summary>
+    /// <summary>Returns an exponentially distributed number with the given mean.</summary>
     public static double Exponential(Prng random, double mean) => -mean * Math.Log(Unit(random));
 }
 
-/// <summary>One-way latencies as Bailis et al. fitted them: mostly a Pareto distribution, and an exponential one for the rest.</summary>
+/// <summary>A one-way latency distribution as fitted by Bailis et al.: Pareto with an exponential tail.</summary>
 /// <remarks>Source: Bailis et al., Probabilistically Bounded Staleness for Practical Partial Quorums (VLDB 2012), table 3.</remarks>
-/// <param name="Body">The share of messages that the Pareto distribution stands for.</param>
-/// <param name="Scale">The least of it, in milliseconds.</param>
-/// <param name="Shape">Its exponent.</param>
+/// <param name="Body">The weight of the Pareto distribution, 0..1.</param>
+/// <param name="Scale">The Pareto minimum, in milliseconds.</param>
+/// <param name="Shape">The Pareto exponent.</param>
 /// <param name="Rate">The rate of the exponential distribution, per millisecond.</param>
 internal sealed record Latency(double Body, double Scale, double Shape, double Rate)
 {
-    /// <summary>Draws one, in microseconds.</summary>
+    /// <summary>Samples a latency, in microseconds.</summary>
     public long Draw(Prng random)
     {
         var isBody = random.Chance(Body);
@@ -169,17 +169,17 @@ internal sealed record Latency(double Body, double Scale, double Shape, double R
     }
 }
 
-/// <summary>Where reads and writes are raced: how long each of the four ways takes, and a sync.</summary>
-/// <param name="Name">What it is called.</param>
-/// <param name="Write">The record on its way to a replica (W).</param>
-/// <param name="Other">Acknowledgement, question and answer (A, R, S).</param>
-/// <param name="SyncMilliseconds">How long a sync takes on average; 0 where it is in <paramref name="Write"/> already.</param>
-/// <param name="Published">Milliseconds until a read is 99.9 % consistent as published; null where nothing is.</param>
+/// <summary>The latency distributions of one environment in the staleness experiment.</summary>
+/// <param name="Name">The name in the report.</param>
+/// <param name="Write">The latency of a write to a replica (W).</param>
+/// <param name="Other">The latency of an acknowledgment, a read request and a read response (A, R, S).</param>
+/// <param name="SyncMilliseconds">The mean sync time; 0 if <paramref name="Write"/> includes it.</param>
+/// <param name="Published">The published time to 99.9% consistency, in milliseconds; null if there is none.</param>
 internal sealed record StalenessScene(string Name, Latency Write, Latency Other, double SyncMilliseconds, double? Published)
 {
     private static readonly Latency Ssd = new(0.9122, 0.235, 10, 1.66);
 
-    /// <summary>The published environments, and one with syncs that are told apart from the way there.</summary>
+    /// <summary>The published environments, and one that models syncs separately from network latency.</summary>
     public static IReadOnlyList<StalenessScene> All { get; } =
     [
         new("LNKD-SSD", Ssd, Ssd, 0, 1.85),

@@ -3,18 +3,18 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>The real coordinators and replicas of every node under virtual time, in a world where nothing fails.</summary>
+/// <summary>A fault-free cluster of real coordinators and replicas under virtual time.</summary>
 /// <remarks>
 /// <code>
-///   client -- link --> Coordinator --+-- link --> Replica -- sync --> disk        of each node; what a node
-///   client at its own end: Send -----+            (one per partition)             says to itself takes no time
+///   client -- link --> Coordinator --+-- link --> Replica -- sync --> disk        of each node; a node's
+///   client at its own end: Send -----+            (one per partition)             messages to itself are instant
 /// </code>
-/// The <see cref="Simulator"/> drives whole nodes, with failure detection, gossip and upkeep, through faults. Measurements of
-/// latency want none of that, two hundred nodes, a time for each kind of message, and a client that may coordinate itself.
+/// Unlike <see cref="Simulator"/>, it has no failure detection, gossip or maintenance. Latency experiments instead need
+/// 200 nodes, a latency per message type, and client-driven coordination.
 /// </remarks>
 internal sealed class PaperWorld
 {
-    // True time 0, so that time stamps look like time stamps.
+    // The wall-clock time at virtual time 0, so that timestamps are realistic.
     private const long Epoch = 1_700_000_000_000_000;
 
     private readonly PriorityQueue<Action, (long At, long Order)> _events = new();
@@ -23,15 +23,12 @@ internal sealed class PaperWorld
     private readonly PaperTiming _timing;
     private readonly Effects _effects = new();
     private long _order;
-    private int _open;
+    private int _inFlight;
 
-    /// <summary>A cluster of nodes n1, n2, … whose replicas have run before and begun again, each with a durable lease.</summary>
-    /// <param name="nodes">How many.</param>
-    /// <param name="partitions">Q.</param>
-    /// <param name="timing">How long things take.</param>
-    /// <param name="seed">What the nodes draw from.</param>
-    /// <param name="settings">Times and limits of every node.</param>
-    /// <param name="buffer">The writes that each store takes into a buffer and answers for before they are durable; 0 for none.</param>
+    /// <summary>Creates a cluster of nodes n1, n2, … whose replicas start with a durable lease.</summary>
+    /// <remarks>
+    /// <paramref name="buffer"/> is the capacity of each store's write buffer, in writes; 0 for none.
+    /// </remarks>
     public PaperWorld(int nodes, int partitions, PaperTiming timing, ulong seed, NodeSettings settings, int buffer = 0)
     {
         _timing = timing;
@@ -60,58 +57,58 @@ internal sealed class PaperWorld
     /// <summary>Virtual microseconds since the start.</summary>
     public long Now { get; private set; }
 
-    /// <summary>The time as every clock shows it.</summary>
+    /// <summary>The wall-clock time, which is the same on all nodes.</summary>
     public Instant Time => new(Epoch + Now);
 
-    /// <summary>The cluster as somebody sees it who may be no member: everybody can be reached.</summary>
+    /// <summary>Returns the cluster view of a node or client, in which every member is reachable.</summary>
     public ClusterView ViewOf(NodeId self) =>
         new(self, Ring, static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty);
 
-    /// <summary>The nodes that own a key, N of them, in ring order.</summary>
+    /// <summary>Returns the N owners of a key, in ring order.</summary>
     public ImmutableArray<NodeId> OwnersOf(Key key) =>
         Ring.PreferenceList(Ring.PartitionOf(key), BucketProperties.Standard.NVal);
 
-    /// <summary>Somebody who is no node and takes messages: a client that coordinates at its own end.</summary>
-    public void Join(NodeId client, Action<NodeId, Message> hears) => _clients.Add(client, hears);
+    /// <summary>Registers a client that coordinates its own requests, so that it can receive messages.</summary>
+    public void Join(NodeId client, Action<NodeId, Message> receive) => _clients.Add(client, receive);
 
-    /// <summary>Plans something.</summary>
+    /// <summary>Schedules an action after a delay in virtual microseconds.</summary>
     public void After(long after, Action action)
     {
-        _open++;
-        Plan(Now + after, () =>
+        _inFlight++;
+        Schedule(Now + after, () =>
         {
-            _open--;
+            _inFlight--;
             action();
         });
     }
 
-    /// <summary>Lets time pass until nothing is under way any more.</summary>
+    /// <summary>Advances virtual time until nothing is in flight.</summary>
     public void Run()
     {
-        while (_open > 0 && _events.TryDequeue(out var action, out var when))
+        while (_inFlight > 0 && _events.TryDequeue(out var action, out var when))
         {
             Now = Math.Max(Now, when.At);
             action();
         }
 
-        Invariant.Holds(_open == 0, "Whatever is under way ends.");
+        Invariant.Holds(_inFlight == 0, "All in-flight work completes.");
     }
 
-    /// <summary>Sends a client's request to a node, and its answer back.</summary>
+    /// <summary>Sends a client's request to a node, and its response back.</summary>
     public void Request(NodeId to, ClientRequest request, Action<Outcome> done) =>
-        Reach(to, _timing.Link(null), node =>
+        Deliver(to, _timing.Link(null), node =>
         {
             var id = node.Coordinator.Request(request, Time, _effects);
             node.Waiting.Add(id, outcome => After(_timing.Link(null), () => done(outcome)));
-            CarryOut(node, null);
+            ApplyEffects(node, null);
         });
 
-    /// <summary>Sends a message from one end of a link to the other.</summary>
+    /// <summary>Sends a message over the simulated network.</summary>
     public void Send(NodeId from, NodeId to, Message message)
     {
         var time = _timing.Link(message);
-        if (_clients.TryGetValue(to, out var hears)) After(time, () => hears(from, message));
-        else Reach(to, time, node => Hear(node, from, message));
+        if (_clients.TryGetValue(to, out var receive)) After(time, () => receive(from, message));
+        else Deliver(to, time, node => Receive(node, from, message));
     }
 
     private void Begin()
@@ -124,16 +121,16 @@ internal sealed class PaperWorld
                 _nodes[owner].Disk.Begin([new StoreChange.PutLease(partition, new GenerationLease(1, 1))]);
                 var replica = _nodes[owner].ReplicaOf(partition);
                 replica.Start(_effects);
-                CarryOut(_nodes[owner], replica);
+                ApplyEffects(_nodes[owner], replica);
             }
         }
 
         Run();
     }
 
-    private void Plan(long at, Action action) => _events.Enqueue(action, (at, ++_order));
+    private void Schedule(long at, Action action) => _events.Enqueue(action, (at, ++_order));
 
-    private void Reach(NodeId to, long time, Action<PaperNode> input)
+    private void Deliver(NodeId to, long time, Action<PaperNode> input)
     {
         var node = _nodes[to];
         if (_timing.Work == 0) After(time, () => Step(node, input));
@@ -147,38 +144,38 @@ internal sealed class PaperWorld
     private void Step(PaperNode node, Action<PaperNode> input)
     {
         input(node);
-        while (node.ToItself.TryDequeue(out var own)) Hear(node, node.Name, own);
+        while (node.ToItself.TryDequeue(out var own)) Receive(node, node.Name, own);
         node.Coordinator.CheckInvariants();
         if (node.Coordinator.Deadline is var deadline && (deadline == Instant.Never || deadline >= node.WakeAt)) return;
         node.WakeAt = deadline;
-        // A deadline is nothing under way: most have become void by the time they come.
-        Plan(Now + (long)(deadline - Time).TotalMicroseconds, () =>
+        // Deadlines do not count as in-flight work, since most are obsolete by the time they fire.
+        Schedule(Now + (long)(deadline - Time).TotalMicroseconds, () =>
         {
             if (node.WakeAt == deadline) node.WakeAt = Instant.Never;
             Step(node, n =>
             {
                 n.Coordinator.OnTime(Time, _effects);
-                CarryOut(n, null);
+                ApplyEffects(n, null);
             });
         });
     }
 
-    private void Hear(PaperNode node, NodeId from, Message message)
+    private void Receive(PaperNode node, NodeId from, Message message)
     {
         if (message.RoomOf(out var partition) == MessageRoom.Replica)
         {
             var replica = node.ReplicaOf(partition);
             replica.OnMessage(from, message, Time, _effects);
-            CarryOut(node, replica);
+            ApplyEffects(node, replica);
         }
         else
         {
             node.Coordinator.OnMessage(from, message, Time, _effects);
-            CarryOut(node, null);
+            ApplyEffects(node, null);
         }
     }
 
-    private void CarryOut(PaperNode node, Replica? replica)
+    private void ApplyEffects(PaperNode node, Replica? replica)
     {
         foreach (var effect in _effects.List)
         {
@@ -216,7 +213,7 @@ internal sealed class PaperWorld
                 {
                     var (replica, id) = n.Writer(write.Id);
                     replica.OnWritten(id, result, _effects);
-                    CarryOut(n, replica);
+                    ApplyEffects(n, replica);
                 });
             }
         });
@@ -249,16 +246,16 @@ internal sealed class PaperNode
 
     public SimulatedDisk Disk { get; }
 
-    /// <summary>Who waits for the answer to a request.</summary>
+    /// <summary>The response callbacks of pending requests.</summary>
     public Dictionary<RequestId, Action<Outcome>> Waiting { get; } = [];
 
-    /// <summary>What the node says to itself and has not dealt with yet.</summary>
+    /// <summary>The unprocessed messages that the node sent to itself.</summary>
     public Queue<Message> ToItself { get; } = new();
 
-    /// <summary>When the next deadline is planned.</summary>
+    /// <summary>The time of the next scheduled wake-up.</summary>
     public Instant WakeAt { get; set; } = Instant.Never;
 
-    /// <summary>When the node will have worked through all that has arrived.</summary>
+    /// <summary>The time at which the node will have processed all messages received so far.</summary>
     public long FreeAt { get; set; }
 
     public Replica ReplicaOf(PartitionId partition)
@@ -270,7 +267,7 @@ internal sealed class PaperNode
         return replica;
     }
 
-    /// <summary>Hands a write to the disk under a number of the node's own.</summary>
+    /// <summary>Queues a replica's write on the disk under an id that is unique within the node.</summary>
     public void Write(Replica replica, Effect.Write write)
     {
         var id = new WriteId(++_nextWrite);
@@ -278,7 +275,7 @@ internal sealed class PaperNode
         Disk.Enqueue(id, write.Changes);
     }
 
-    /// <summary>Whose write that was, and what its writer calls it.</summary>
+    /// <summary>Removes and returns the replica that issued a write, and the replica's own id for it.</summary>
     public (Replica Replica, WriteId Id) Writer(WriteId id)
     {
         _writers.Remove(id, out var writer);
@@ -286,18 +283,18 @@ internal sealed class PaperNode
     }
 }
 
-/// <summary>A client that knows the ring and coordinates its gets itself, with the machine that nodes use.</summary>
+/// <summary>A ring-aware client that coordinates its own gets with the nodes' state machine.</summary>
 internal sealed class PaperClient
 {
     private readonly PaperWorld _world;
     private readonly ClusterView _view;
     private readonly NodeId _name;
     private readonly ReadQuorum _quorum;
-    private readonly Dictionary<RequestId, (GetCoordinator Get, long Began, List<long> Took)> _open = [];
+    private readonly Dictionary<RequestId, (GetCoordinator Get, long Began, List<long> Latencies)> _inFlight = [];
     private readonly Effects _effects = new();
     private ulong _nextId;
 
-    /// <summary>A client under a name that no node has.</summary>
+    /// <summary>Creates a client. Its name must differ from every node's.</summary>
     public PaperClient(PaperWorld world, NodeId name)
     {
         _world = world;
@@ -307,33 +304,33 @@ internal sealed class PaperClient
         world.Join(name, OnMessage);
     }
 
-    /// <summary>Reads a key; how long it took is added to <paramref name="took"/>, in microseconds.</summary>
-    public void Get(Key key, List<long> took)
+    /// <summary>Reads a key, and adds the latency in microseconds to <paramref name="latencies"/>.</summary>
+    public void Get(Key key, List<long> latencies)
     {
         var id = new RequestId(++_nextId);
         var settings = NodeSettings.Standard;
         var targets = ReplicaTargets.Choose(_view, _view.Ring.PartitionOf(key), _quorum.N);
         var get = new GetCoordinator(
             id, key, _quorum, lastWriteWins: false, targets, self: default, _world.Time, settings.RequestTimeout, settings.ReplicaTimeout);
-        _open.Add(id, (get, _world.Now, took));
+        _inFlight.Add(id, (get, _world.Now, latencies));
         get.Start(_effects);
-        CarryOut();
+        ApplyEffects();
     }
 
-    // Nothing is lost in this world, so no deadline has to be kept.
+    // No message is ever lost here, so timeouts are not needed.
     private void OnMessage(NodeId from, Message message)
     {
-        if (message is not ReplicaGetReply reply || !_open.TryGetValue(reply.Id, out var open)) return;
+        if (message is not ReplicaGetReply reply || !_inFlight.TryGetValue(reply.Id, out var open)) return;
         var wasAnswered = open.Get.Result is not null;
         open.Get.OnReply(from, reply, _effects);
-        CarryOut();
-        if (open.Get.IsFinished) _open.Remove(reply.Id);
+        ApplyEffects();
+        if (open.Get.IsFinished) _inFlight.Remove(reply.Id);
         if (wasAnswered || open.Get.Result is not { } result) return;
-        Invariant.Holds(result is { Failure: null, Merged.Siblings.Length: > 0 }, "What was written is found.");
-        open.Took.Add(_world.Now - open.Began);
+        Invariant.Holds(result is { Failure: null, Merged.Siblings.Length: > 0 }, "A written key is found.");
+        open.Latencies.Add(_world.Now - open.Began);
     }
 
-    private void CarryOut()
+    private void ApplyEffects()
     {
         foreach (var effect in _effects.List)
             if (effect is Effect.Send send) _world.Send(_name, send.To, send.Message);
@@ -341,15 +338,15 @@ internal sealed class PaperClient
     }
 }
 
-/// <summary>How long things take in a <see cref="PaperWorld"/>, in virtual microseconds.</summary>
+/// <summary>The latencies of a <see cref="PaperWorld"/>, in virtual microseconds.</summary>
 internal sealed record PaperTiming
 {
-    /// <summary>How long a message is under way; null stands for a client's request and for its answer.</summary>
+    /// <summary>The latency of a message; null stands for a client's request or response.</summary>
     public required Func<Message?, long> Link { get; init; }
 
-    /// <summary>How long a sync takes that carries so many rows; one carries all writes that wait for it.</summary>
+    /// <summary>The duration of a sync, given its number of rows. A sync includes all queued writes.</summary>
     public required Func<int, long> Sync { get; init; }
 
-    /// <summary>How long a node works on a message, one after the other.</summary>
+    /// <summary>The processing time per message. A node processes one message at a time.</summary>
     public long Work { get; init; }
 }

@@ -3,47 +3,46 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Figure 8: how evenly each of the three strategies spreads load, by the metadata that every node must hold for it.</summary>
+/// <summary>Figure 8: the load balance of the three partitioning strategies against metadata size per node.</summary>
 /// <remarks>
-/// Efficiency is mean load by the load of the hottest node; load is the part of the ring that a node serves as one of the N of its
-/// keys, so all keys are equally popular and nothing is sampled. Strategies 1 and 2 are drawn several times and averaged.
+/// Efficiency is the mean load divided by the maximum. A node's load is the share of the ring for which it is one of
+/// the N replicas, so all keys are equally popular. Strategies 1 and 2 are averaged over several random rings.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.2.
 /// </remarks>
 internal sealed class PartitioningEfficiency
 {
     private const int N = 3;
 
-    // A position of 128 bits and the number of a node; strategy 3 needs the numbers alone.
+    // A token is a 128-bit position and a node number. Strategy 3 needs only the node numbers.
     private const int TokenBytes = 16 + NodeBytes, NodeBytes = 2;
 
     public required ulong Seed { get; init; }
 
-    /// <summary>S, the nodes.</summary>
+    /// <summary>The number of nodes (S).</summary>
     public int Nodes { get; init; } = 30;
 
-    /// <summary>How often random tokens are drawn for each size.</summary>
+    /// <summary>The number of random rings for each token count.</summary>
     public int Draws { get; init; } = 20;
 
-    /// <summary>The sizes of strategies 1 and 2: tokens each node has.</summary>
+    /// <summary>The numbers of tokens per node to measure for strategies 1 and 2.</summary>
     public ImmutableArray<int> Tokens { get; init; } = [2, 4, 8, 15, 32, 64, 128, 256, 512, 1024];
 
-    /// <summary>The sizes of strategy 3: partitions of the ring.</summary>
+    /// <summary>The partition counts to measure for strategy 3.</summary>
     public ImmutableArray<int> Partitions { get; init; } = [128, 256, 512, 1024, 2048, 4096, 8192, 16384];
 
-    /// <summary>Q under strategy 2.</summary>
+    /// <summary>The number of partitions for strategy 2.</summary>
     public int Q { get; init; } = 1024;
 
-    /// <summary>Carries it out.</summary>
     public PaperReport Run()
     {
         ImmutableArray<Point> points = [.. ByTokens(), .. Partitions.Select(ByPlacement)];
         List<Point> Of(int strategy) => [.. points.Where(p => p.Strategy == strategy)];
         var (one, two, three) = (Of(1), Of(2), Of(3));
-        var asked = three.Find(static p => p.Parameter == 4096) ?? three[^1];
-        // What strategy 1 reaches with as much metadata as the partitions asked for need.
-        var rival = one.Last(p => p.Bytes <= asked.Bytes || p == one[0]);
-        var frugal = three.Find(p => p.Efficiency >= one[^1].Efficiency);
-        var holds = asked.Efficiency >= 0.99 && rival.Efficiency < asked.Efficiency;
+        var reference = three.Find(static p => p.Parameter == 4096) ?? three[^1];
+        // The best that strategy 1 achieves with no more metadata than the reference partition count needs.
+        var sameSize = one.Last(p => p.Bytes <= reference.Bytes || p == one[0]);
+        var smallestAsGood = three.Find(p => p.Efficiency >= one[^1].Efficiency);
+        var holds = reference.Efficiency >= 0.99 && sameSize.Efficiency < reference.Efficiency;
         var best = two.MaxBy(static p => p.Efficiency)!;
         return new PaperReport
         {
@@ -69,14 +68,14 @@ internal sealed class PartitioningEfficiency
                 new("strategy 2, least, best, most", "0.53 -> 0.88 -> 0.84",
                     $"{two[0].Efficiency:F2} -> {best.Efficiency:F2} -> {two[^1].Efficiency:F2}"),
                 new("strategy 3, least to most metadata", "0.86 -> 0.99", Ends(three)),
-                new($"strategy 3 with Q = {asked.Parameter}, {asked.Bytes} bytes", ">= 0.99 asked", $"{asked.Efficiency:F4}"),
-                new($"strategy 1 with T = {rival.Parameter}, {rival.Bytes} bytes", "-", $"{rival.Efficiency:F4}"),
+                new($"strategy 3 with Q = {reference.Parameter}, {reference.Bytes} bytes", ">= 0.99 asked", $"{reference.Efficiency:F4}"),
+                new($"strategy 1 with T = {sameSize.Parameter}, {sameSize.Bytes} bytes", "-", $"{sameSize.Efficiency:F4}"),
             ],
-            Sentence = $"Strategy 3 reaches {asked.Efficiency:F3} with {asked.Bytes} bytes of metadata, "
-                + $"where strategy 1 reaches {rival.Efficiency:F2}"
-                + (frugal is null
+            Sentence = $"Strategy 3 reaches {reference.Efficiency:F3} with {reference.Bytes} bytes of metadata, "
+                + $"where strategy 1 reaches {sameSize.Efficiency:F2}"
+                + (smallestAsGood is null
                     ? "."
-                    : $"; for the {one[^1].Efficiency:F2} that strategy 1 has with {one[^1].Bytes} bytes it needs {frugal.Bytes}."),
+                    : $"; for the {one[^1].Efficiency:F2} that strategy 1 has with {one[^1].Bytes} bytes it needs {smallestAsGood.Bytes}."),
             Holds = holds,
             Chart = Chart(one, two, three, best),
         };
@@ -103,7 +102,7 @@ internal sealed class PartitioningEfficiency
             ]);
     }
 
-    // Both strategies over the same tokens.
+    // Measures strategies 1 and 2 on the same tokens.
     private IEnumerable<Point> ByTokens()
     {
         var (one, two) = (new List<Point>(), new List<Point>());
@@ -132,15 +131,15 @@ internal sealed class PartitioningEfficiency
 
     private sealed record Point(int Strategy, int Parameter, int Bytes, double Efficiency, double Lowest, double Highest)
     {
-        public static Point Of(int strategy, int parameter, int bytes, IEnumerable<double> drawn)
+        public static Point Of(int strategy, int parameter, int bytes, IEnumerable<double> samples)
         {
-            double[] all = [.. drawn];
+            double[] all = [.. samples];
             return new Point(strategy, parameter, bytes, all.Average(), all.Min(), all.Max());
         }
     }
 }
 
-/// <summary>Strategy 1: every node has T random tokens, and the tokens cut the ring into ranges. An immutable snapshot.</summary>
+/// <summary>Strategy 1: an immutable ring divided into ranges by T random tokens per node.</summary>
 /// <remarks>
 /// <code>
 ///     t0 n2        t1 n1              t2 n2      t3 n3           A key belongs to the first token at or after it,
@@ -155,7 +154,7 @@ internal sealed class TokenRing
     private readonly Token[] _tokens;
     private readonly ushort[] _owners;
 
-    /// <summary>A ring of tokens.</summary>
+    /// <summary>Creates a ring from tokens.</summary>
     /// <param name="nodes">S; nodes are numbered 0..S-1.</param>
     /// <param name="tokens">Each token and the node it belongs to, in any order; 1 or more, all different.</param>
     public TokenRing(int nodes, IEnumerable<(Token Token, int Node)> tokens)
@@ -167,18 +166,18 @@ internal sealed class TokenRing
         _owners = [.. sorted.Select(static t => (ushort)t.Node)];
     }
 
-    /// <summary>S.</summary>
+    /// <summary>The number of nodes (S).</summary>
     public int Nodes { get; }
 
-    /// <summary>S times T.</summary>
+    /// <summary>The total number of tokens, S times T.</summary>
     public int Count => _tokens.Length;
 
-    /// <summary>A ring with <paramref name="each"/> random tokens for every node.</summary>
+    /// <summary>Generates a ring with <paramref name="each"/> random tokens per node.</summary>
     public static TokenRing Draw(int nodes, int each, Prng random) => new(
         nodes,
         Enumerable.Range(0, nodes * each).Select(i => (new Token(new UInt128(random.Next(), random.Next())), i % nodes)));
 
-    /// <summary>The place of the first token at or after a position, 0..<see cref="Count"/>-1.</summary>
+    /// <summary>Returns the index of the first token at or after a position, wrapping around.</summary>
     public int SuccessorOf(Token position)
     {
         var at = _tokens.AsSpan().BinarySearch(position);
@@ -186,11 +185,11 @@ internal sealed class TokenRing
         return at == _tokens.Length ? 0 : at;
     }
 
-    /// <summary>The first nodes clockwise from a position, distinct.</summary>
-    /// <returns>How many there are: <paramref name="into"/>'s length, or all nodes when they are fewer.</returns>
+    /// <summary>Writes the first distinct nodes clockwise from a position to <paramref name="into"/>.</summary>
+    /// <returns>The number of nodes written.</returns>
     public int PreferenceList(Token position, Span<int> into) => Walk(SuccessorOf(position), into);
 
-    /// <summary>How much of the ring each node serves as one of the first <paramref name="n"/>, 0..1 each; together n.</summary>
+    /// <summary>Returns each node's share of the ring, 0..1, with <paramref name="n"/> replicas per key.</summary>
     public double[] Served(int n)
     {
         var served = new double[Nodes];
@@ -199,14 +198,14 @@ internal sealed class TokenRing
         {
             var from = _tokens[i == 0 ? _tokens.Length - 1 : i - 1].Value;
             // Unsigned, so that the range across the wrap comes out right. A single token has all of the ring.
-            var share = _tokens.Length == 1 ? 1 : (double)unchecked(_tokens[i].Value - from) / Whole;
+            var share = _tokens.Length == 1 ? 1 : (double)unchecked(_tokens[i].Value - from) / RingSize;
             foreach (var node in list[..Walk(i, list)]) served[node] += share;
         }
 
         return served;
     }
 
-    private const double Whole = 4.0 * (1UL << 63) * (1UL << 63);
+    private const double RingSize = 4.0 * (1UL << 63) * (1UL << 63);
 
     private int Walk(int at, Span<int> into)
     {
@@ -222,20 +221,20 @@ internal sealed class TokenRing
     }
 }
 
-/// <summary>Strategy 2: the ring is cut into Q equal partitions, and tokens decide only who holds which.</summary>
+/// <summary>Strategy 2: the ring has Q equal partitions, and tokens determine only their placement.</summary>
 /// <remarks>
 /// A partition is held by the first N distinct nodes clockwise from its end.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.2, strategy 2.
 /// </remarks>
 /// <param name="Tokens">The tokens.</param>
-/// <param name="Q">How many partitions, a power of two, 8..65536.</param>
+/// <param name="Q">The number of partitions, a power of two, 8..65536.</param>
 internal sealed record TokenPartitions(TokenRing Tokens, int Q)
 {
-    /// <summary>The nodes that hold a partition.</summary>
+    /// <summary>Writes the owners of a partition to <paramref name="into"/>.</summary>
     /// <inheritdoc cref="TokenRing.PreferenceList"/>
     public int PreferenceList(PartitionId partition, Span<int> into)
     {
-        // Where the last partition ends the ring begins again.
+        // The end of the last partition wraps around to zero.
         var end = unchecked((UInt128.MaxValue / (UInt128)Q + 1) * (UInt128)(partition.Index + 1));
         return Tokens.PreferenceList(new Token(end), into);
     }

@@ -4,10 +4,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Figure 3: one object is written by Sx, Sx, Sy and Sz beside it, and reconciled by Sx.</summary>
+/// <summary>Figure 3: Sx writes an object twice, Sy and Sz write it concurrently, and Sx reconciles it.</summary>
 /// <remarks>
-/// Real puts and gets through the coordinators of three owners. A version's clock is what its put returned as context: the context it
-/// was given and its own dot. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
+/// Runs real puts and gets through three owners. A version's vector clock is the context that its put returned: the
+/// context sent plus its own dot. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
 /// </remarks>
 internal sealed class VersionEvolution
 {
@@ -16,18 +16,17 @@ internal sealed class VersionEvolution
 
     private static readonly string[] Coordinators = ["Sx", "Sx", "Sy", "Sz", "Sx"];
     private readonly Key _key = Key.Of("carts", "alice");
-    private readonly SortedDictionary<NodeId, string> _letters = [];
+    private readonly SortedDictionary<NodeId, string> _paperNames = [];
     private PaperWorld _world = null!;
 
     public required ulong Seed { get; init; }
 
-    /// <summary>Carries it out.</summary>
     public PaperReport Run()
     {
         _world = new PaperWorld(
             5, 64, new PaperTiming { Link = static _ => 100, Sync = static _ => 100 }, Seed, NodeSettings.Standard);
         var owners = _world.OwnersOf(_key);
-        foreach (var (owner, letter) in owners.Zip(["Sx", "Sy", "Sz"])) _letters.Add(owner, letter);
+        foreach (var (owner, letter) in owners.Zip(["Sx", "Sy", "Sz"])) _paperNames.Add(owner, letter);
 
         var d1 = Put(owners[0], "D1", default);
         var d2 = Put(owners[0], "D2", d1);
@@ -76,7 +75,7 @@ internal sealed class VersionEvolution
     {
         Outcome? outcome = null;
         var value = new Value { Body = Encoding.ASCII.GetBytes(text), ContentType = "text/plain" };
-        _world.Request(at, new PutRequest(_key, context, value, PutOptions.None), answer => outcome = answer);
+        _world.Request(at, new PutRequest(_key, context, value, PutOptions.None), response => outcome = response);
         _world.Run();
         return outcome is Stored stored ? stored.Context : throw Unexpected(outcome);
     }
@@ -84,24 +83,24 @@ internal sealed class VersionEvolution
     private Found Get()
     {
         Outcome? outcome = null;
-        _world.Request(_world.Nodes[0], new GetRequest(_key, GetOptions.None), answer => outcome = answer);
+        _world.Request(_world.Nodes[0], new GetRequest(_key, GetOptions.None), response => outcome = response);
         _world.Run();
         return outcome as Found ?? throw Unexpected(outcome);
     }
 
     private static InvalidOperationException Unexpected(Outcome? outcome) =>
-        new($"A request ended otherwise than it can here: {outcome?.Sentence ?? "not at all"}");
+        new($"A request had an unexpected outcome: {outcome?.Sentence ?? "no response"}");
 
     private VersionVector Read(ReadOnlyMemory<byte> token) => _world.Contexts.TryDecode(_key, token.Span, out var context, out var error)
         ? context.Vector
         : throw new InvalidOperationException(error);
 
-    // As the paper writes it: a pair is a node and its counter. A range of dots without a gap from 1 on is just that.
+    // Uses the paper's notation, (node, counter), which corresponds to a range of dots that starts at 1.
     private string ClockOf(ReadOnlyMemory<byte> token)
     {
         var pairs = new List<string>();
         foreach (var range in Read(token).Ranges)
-            pairs.Add(range.First == 1 ? $"({_letters[range.Replica.Node]},{range.Last})" : range.ToString());
+            pairs.Add(range.First == 1 ? $"({_paperNames[range.Replica.Node]},{range.Last})" : range.ToString());
         pairs.Sort(StringComparer.Ordinal);
         return $"[{string.Join(',', pairs)}]";
     }

@@ -3,41 +3,39 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Figure 5: the slowest writes in the course of a day, with an object buffer in front of each disk and without.</summary>
+/// <summary>Figure 5: the p99.9 write latency over a day, with and without a write buffer.</summary>
 /// <remarks>
-/// With a buffer a replica answers twice: applied, which W counts, and durable, which DW counts. The paper's coordinator asks one
-/// replica for a durable write and does not wait for it (DW = 0 here); with DW = 1 it is waited for. Here all three copies
-/// become durable, as fast as the disks take them. Nodes restart nowhere, so nothing of what is not durable is lost.
+/// With a buffer a replica responds twice: applied, which counts for W, and durable, which counts for DW. The paper's
+/// coordinator requests one durable write and does not wait for it (DW = 0 here); DW = 1 waits for it. Here all three
+/// copies become durable, and no node restarts, so no buffered write is lost.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.1.
 /// </remarks>
 internal sealed class WriteBuffer
 {
     private const int Hours = 24, Partitions = 64;
-    private const double LeastLoad = 1.0 / 8;
+    private const double MinLoad = 1.0 / 8;
 
-    // A disk of the paper's day, in microseconds: a sync, what every row adds, and now and then a stall.
-    private const int SyncLeast = 2_000, SyncSpread = 6_000, Row = 400, StallLeast = 20_000, StallSpread = 120_000;
-    private const double Stalls = 0.005;
+    // A disk of the paper's era, in microseconds: the sync time, the cost per row, and occasional stalls.
+    private const int MinSync = 2_000, SyncSpread = 6_000, RowCost = 400, MinStall = 20_000, StallSpread = 120_000;
+    private const double StallProbability = 0.005;
 
     // Unbuffered, buffered with dw = 1, and buffered with dw = 0.
     private static readonly Mode[] Modes = [new(0, 2), new(1_000, 1), new(1_000, 0)];
 
     public required ulong Seed { get; init; }
 
-    /// <summary>The nodes.</summary>
     public int Nodes { get; init; } = 12;
 
-    /// <summary>Writes a second at the peak.</summary>
+    /// <summary>The number of writes per second at peak load.</summary>
     public int PeakPerSecond { get; init; } = 1_500;
 
-    /// <summary>Writes measured in each hour.</summary>
+    /// <summary>The number of writes measured in each hour.</summary>
     public int Writes { get; init; } = 8_000;
 
-    /// <summary>Carries it out.</summary>
     public PaperReport Run()
     {
         double[][] tails = [.. Modes.Select(Day)];
-        // The four busiest hours; noon is the middle.
+        // The four busiest hours, centered on noon.
         double AtPeak(int mode) => tails[mode][10..14].Average();
         var (one, none) = (AtPeak(0) / AtPeak(1), AtPeak(0) / AtPeak(2));
         string Range(int mode) => $"{tails[mode].Min():F0} to {tails[mode].Max():F0}";
@@ -49,9 +47,9 @@ internal sealed class WriteBuffer
             [
                 $"{Nodes} nodes, (N, R, W) = (3, 2, 2), a buffer of 1,000 writes; {Writes} writes in each of 24 hours, "
                     + $"at 1/8 of {PeakPerSecond} a second at midnight and all of it at noon.",
-                $"A sync takes {SyncLeast / 1000} to {(SyncLeast + SyncSpread) / 1000} ms and {Row / 1000.0} ms for each row, "
-                    + $"and carries all that wait; {Stalls:P1} of them stall {StallLeast / 1000} to "
-                    + $"{(StallLeast + StallSpread) / 1000} ms longer: chosen for a disk whose p99.9 is near the paper's.",
+                $"A sync takes {MinSync / 1000} to {(MinSync + SyncSpread) / 1000} ms and {RowCost / 1000.0} ms for each row, "
+                    + $"and includes all queued writes; {StallProbability:P1} of them stall {MinStall / 1000} to "
+                    + $"{(MinStall + StallSpread) / 1000} ms longer: chosen for a disk whose p99.9 is near the paper's.",
                 "A link takes 0.1 to 0.3 ms, and a write goes through any node.",
                 "dw = 0 is nearest to the paper, which does not wait for its one durable write; dw = 1 waits for the first of the three.",
             ],
@@ -95,9 +93,9 @@ internal sealed class WriteBuffer
     }
 
     private static double Load(int hour) =>
-        LeastLoad + ((1 - LeastLoad) * (1 - Math.Cos(2 * Math.PI * (hour + 0.5) / Hours)) / 2);
+        MinLoad + ((1 - MinLoad) * (1 - Math.Cos(2 * Math.PI * (hour + 0.5) / Hours)) / 2);
 
-    // p99.9 of each hour in milliseconds. Between two hours the cluster comes to rest.
+    // Returns each hour's p99.9 in milliseconds. The cluster drains between hours.
     private double[] Day(Mode mode)
     {
         var random = new Prng(Seed);
@@ -105,7 +103,7 @@ internal sealed class WriteBuffer
         var world = new PaperWorld(
             Nodes, Partitions, new PaperTiming { Link = _ => 100 + times.Below(200), Sync = rows => Sync(rows, times) },
             random.Next(), NodeSettings.Standard, mode.Buffer);
-        // Every partition replica takes its first lease, without which a buffer may not answer.
+        // Warm up: every replica needs its first lease before its buffer may acknowledge writes.
         for (var i = 0; i < Partitions * 10; i++)
             foreach (var owner in world.OwnersOf(KeyOf($"first{i}"))) Put(world, owner, $"first{i}", mode.Durable, null);
         world.Run();
@@ -114,39 +112,39 @@ internal sealed class WriteBuffer
 
     private double Hour(PaperWorld world, Prng random, int hour, Mode mode)
     {
-        var took = new List<long>();
+        var latencies = new List<long>();
         var at = 0.0;
         for (var i = 0; i < Writes; i++)
         {
             at += Draws.Exponential(random, 1e6 / (PeakPerSecond * Load(hour)));
             var name = $"{hour}.{i}";
             var any = world.Nodes[random.Below(Nodes)];
-            world.After((long)at, () => Put(world, any, name, mode.Durable, took));
+            world.After((long)at, () => Put(world, any, name, mode.Durable, latencies));
         }
 
         world.Run();
-        took.Sort();
-        return took[(int)(took.Count * 0.999)] / 1000.0;
+        latencies.Sort();
+        return latencies[(int)(latencies.Count * 0.999)] / 1000.0;
     }
 
     private static Key KeyOf(string name) => Key.Of("carts", name);
 
-    private static void Put(PaperWorld world, NodeId at, string name, int durable, List<long>? took)
+    private static void Put(PaperWorld world, NodeId at, string name, int durable, List<long>? latencies)
     {
         var began = world.Now;
         var options = new PutOptions { W = QuorumSize.Of(2), DW = QuorumSize.Of(durable) };
         var request = new PutRequest(KeyOf(name), default, new Value { Body = new byte[100] }, options);
         world.Request(at, request, outcome =>
         {
-            Invariant.Holds(outcome is Stored, "Where nothing fails a put is stored.");
-            took?.Add(world.Now - began);
+            Invariant.Holds(outcome is Stored, "A put succeeds when there are no faults.");
+            latencies?.Add(world.Now - began);
         });
     }
 
     private static long Sync(int rows, Prng random)
     {
-        var time = SyncLeast + random.Below(SyncSpread) + (rows * Row);
-        return random.Chance(Stalls) ? time + StallLeast + random.Below(StallSpread) : time;
+        var time = MinSync + random.Below(SyncSpread) + (rows * RowCost);
+        return random.Chance(StallProbability) ? time + MinStall + random.Below(StallSpread) : time;
     }
 
     private sealed record Mode(int Buffer, int Durable);

@@ -2,20 +2,19 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that add to a few counters of their own, and read them now and then.</summary>
+/// <summary>Clients that increment a few counters and occasionally read them.</summary>
 /// <remarks>
-/// The increments of a key are 1, -8, 64, ... : each has a digit of its own to the base of eight, so that the value of a
-/// counter tells how often each of them has been counted (<see cref="CountersCountOnce"/>).
+/// Each increment has its own base-8 digit; see <see cref="Digits"/> and <see cref="CountersCountOnce"/>.
 /// </remarks>
 internal sealed class CounterWorkload
 {
-    private const int MostIncrements = 20;
+    private const int MaxIncrements = 20;
     private const int ClientsPerKey = 3;
     private readonly Simulator _simulator;
     private readonly Prng _random;
     private readonly List<Key> _keys = [];
     private readonly Dictionary<Key, int> _begun = [];
-    private int _open;
+    private int _inFlight;
 
     public CounterWorkload(Simulator simulator)
     {
@@ -30,13 +29,11 @@ internal sealed class CounterWorkload
         }
     }
 
-    /// <summary>Every counter.</summary>
     public IReadOnlyList<Key> Keys => _keys;
 
     /// <summary>Whether every increment has begun and ended.</summary>
-    public bool IsOver => _open == 0 && _keys.TrueForAll(key => _begun[key] >= MostIncrements);
+    public bool IsOver => _inFlight == 0 && _keys.TrueForAll(key => _begun[key] >= MaxIncrements);
 
-    /// <summary>Lets the clients begin.</summary>
     public void Start()
     {
         foreach (var key in _keys)
@@ -44,27 +41,27 @@ internal sealed class CounterWorkload
             for (var i = 0; i < ClientsPerKey; i++)
             {
                 var client = $"n{_keys.IndexOf(key)}c{i + 1}";
-                _simulator.After(Think(), () => Act(client, key));
+                _simulator.After(ThinkTime(), () => NextOperation(client, key));
             }
         }
     }
 
-    private void Act(string client, Key key)
+    private void NextOperation(string client, Key key)
     {
         var at = _begun[key];
-        if (at >= MostIncrements) return;
-        var askable = _simulator.Askable;
-        if (askable.Count == 0)
+        if (at >= MaxIncrements) return;
+        var candidates = _simulator.Askable;
+        if (candidates.Count == 0)
         {
-            _simulator.After(Think(), () => Act(client, key));
+            _simulator.After(ThinkTime(), () => NextOperation(client, key));
             return;
         }
 
-        var node = askable[_random.Below(askable.Count)];
+        var node = candidates[_random.Below(candidates.Count)];
         var reads = _random.Chance(0.3);
         if (!reads) _begun[key]++;
         var delta = reads ? 0 : Digits.Next(at, down: _random.Chance(0.3));
-        var options = reads ? PutOptions.None : DrawOptions();
+        var options = reads ? PutOptions.None : RandomOptions();
         var operation = new Operation
         {
             Id = _simulator.Recorder.History.Operations.Count + 1,
@@ -76,7 +73,7 @@ internal sealed class CounterWorkload
             Needed = reads ? 0 : Math.Min(options.W.Resolve(3), options.DW.Resolve(3)),
         };
         _simulator.Recorder.History.Add(operation);
-        _open++;
+        _inFlight++;
         if (_simulator.Trace.Tells)
             _simulator.Trace.Tell(
                 _simulator.Now, client, $"{operation.Id}: {(reads ? "get" : $"add {delta} to")} {key} at {node.Name}");
@@ -86,13 +83,13 @@ internal sealed class CounterWorkload
             if (operation.Ended is not null) return;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
             operation.Ended ??= _simulator.Now;
-            _open--;
+            _inFlight--;
             if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{operation.Id}: {Story.Of(outcome)}");
-            _simulator.After(Think(), () => Act(client, key));
+            _simulator.After(ThinkTime(), () => NextOperation(client, key));
         });
     }
 
-    private PutOptions DrawOptions()
+    private PutOptions RandomOptions()
     {
         var options = _random.Below(5) switch
         {
@@ -104,8 +101,8 @@ internal sealed class CounterWorkload
         return _random.Chance(0.2) ? options with { ReturnBody = true } : options;
     }
 
-    // Slower than the others, so that the few increments are spread over the whole run.
-    private long Think()
+    // Longer than in the other workloads, so that the few increments span the whole run.
+    private long ThinkTime()
     {
         var mean = 3 * (ulong)_simulator.Environment.Think.TotalMicroseconds;
         return 1 + (long)(_random.Next() % (2 * mean));

@@ -4,17 +4,17 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that change a few sets and maps, with good contexts, stale ones and none, and read them.</summary>
+/// <summary>Clients that read and update a few sets and maps, with fresh, stale and missing contexts.</summary>
 internal sealed class DataWorkload
 {
-    /// <summary>The type that half of the buckets are of.</summary>
+    /// <summary>The bucket type of about half of the buckets.</summary>
     public const string BucketType = "typed";
 
-    private const int ClientsPerKey = 3, MostUpdates = 30;
+    private const int ClientsPerKey = 3, MaxUpdates = 30;
     private readonly Simulator _simulator;
     private readonly Prng _random;
     private readonly List<(DataHistory History, UpdateDraw Updates)> _all = [];
-    private int _open;
+    private int _inFlight;
 
     public DataWorkload(Simulator simulator)
     {
@@ -30,14 +30,13 @@ internal sealed class DataWorkload
         }
     }
 
-    /// <summary>Every row that a node has ever held of them.</summary>
+    /// <summary>The key of every set or map row that any node has held.</summary>
     public IEnumerable<Key> Rows =>
         _simulator.Recorder.History.AllKeys.Select(static history => history.Key).Where(static key => key.IsData);
 
     /// <summary>Whether every update has begun and ended.</summary>
-    public bool IsOver => _open == 0 && _all.TrueForAll(static one => HasEnough(one.History));
+    public bool IsOver => _inFlight == 0 && _all.TrueForAll(static one => HasEnough(one.History));
 
-    /// <summary>Lets the clients begin.</summary>
     public void Start()
     {
         foreach (var (history, updates) in _all)
@@ -45,12 +44,12 @@ internal sealed class DataWorkload
             for (var i = 0; i < ClientsPerKey; i++)
             {
                 var client = $"{history.Key.UserName[1] - '0'}d{i + 1}";
-                _simulator.After(Think(), () => Act(client, history, updates, seen: null));
+                _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, seen: null));
             }
         }
     }
 
-    /// <summary>Reads each once, when all has healed.</summary>
+    /// <summary>Reads each set and map once. Call it after healing.</summary>
     public void ReadOnce(IReadOnlyList<SimulatedNode> nodes)
     {
         foreach (var (history, _) in _all)
@@ -58,26 +57,26 @@ internal sealed class DataWorkload
             var read = new DataOperation { Id = history.Operations.Count + 1, Client = "end", Began = _simulator.Now };
             history.Operations.Add(read);
             var request = new GetRequest(history.Key, GetOptions.None);
-            Ask(history, read, nodes[_random.Below(nodes.Count)], request, () => history.AtTheEnd = read.Returned);
+            Send(history, read, nodes[_random.Below(nodes.Count)], request, () => history.AtTheEnd = read.Returned);
         }
 
-        if (_open > 0) _simulator.Run(10_000_000, () => _open == 0);
+        if (_inFlight > 0) _simulator.Run(10_000_000, () => _inFlight == 0);
     }
 
     private static bool HasEnough(DataHistory history) =>
-        history.Operations.Count(static o => !o.Steps.IsEmpty) >= MostUpdates;
+        history.Operations.Count(static o => !o.Steps.IsEmpty) >= MaxUpdates;
 
-    private void Act(string client, DataHistory history, UpdateDraw updates, DataSeen? seen)
+    private void NextOperation(string client, DataHistory history, UpdateDraw updates, DataSeen? seen)
     {
         if (HasEnough(history)) return;
-        var askable = _simulator.Askable;
-        if (askable.Count == 0)
+        var candidates = _simulator.Askable;
+        if (candidates.Count == 0)
         {
-            _simulator.After(Think(), () => Act(client, history, updates, seen));
+            _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, seen));
             return;
         }
 
-        var node = askable[_random.Below(askable.Count)];
+        var node = candidates[_random.Below(candidates.Count)];
         var isRead = _random.Chance(0.3);
         var (update, steps) = isRead ? (null, []) : updates.Next();
         var given = isRead ? null : _random.Below(10) switch
@@ -86,7 +85,7 @@ internal sealed class DataWorkload
             6 => Stale(history),
             _ => null,
         };
-        var options = isRead ? PutOptions.None : DrawOptions();
+        var options = isRead ? PutOptions.None : RandomPutOptions();
         var operation = new DataOperation
         {
             Id = history.Operations.Count + 1,
@@ -98,16 +97,16 @@ internal sealed class DataWorkload
         };
         history.Operations.Add(operation);
         ClientRequest request = update is null
-            ? new GetRequest(history.Key, DrawGet())
+            ? new GetRequest(history.Key, RandomGetOptions())
             : update.ToRequest(history.Key, given?.Token ?? default, options);
-        Ask(history, operation, node, request, () =>
-            _simulator.After(Think(), () => Act(client, history, updates, operation.Returned ?? seen)));
+        Send(history, operation, node, request, () =>
+            _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, operation.Returned ?? seen)));
     }
 
-    private void Ask(
+    private void Send(
         DataHistory history, DataOperation operation, SimulatedNode node, ClientRequest request, Action ended)
     {
-        _open++;
+        _inFlight++;
         if (_simulator.Trace.Tells) Tell(history, operation, $"{Story.Of(operation)} at {node.Name}");
         _simulator.Request(node, request, outcome =>
         {
@@ -115,7 +114,7 @@ internal sealed class DataWorkload
             operation.Ended = _simulator.Now;
             operation.Outcome = outcome;
             operation.Returned = Read(history.Key, operation, outcome);
-            _open--;
+            _inFlight--;
             if (_simulator.Trace.Tells)
                 Tell(history, operation, operation.Returned is { } seen
                     ? $"is shown {Story.Of(seen)}" : Story.Of(outcome));
@@ -128,7 +127,7 @@ internal sealed class DataWorkload
         var token = WorkloadClient.TokenOf(outcome);
         if (token.IsEmpty) return null;
         var context = _simulator.Contexts.ReadData(key, token.Span, out var error)
-            ?? throw new InvalidOperationException($"A node handed out a context that it refuses itself: {error}");
+            ?? throw new InvalidOperationException($"A node returned a context that cannot be decoded: {error}");
         ImmutableArray<Sibling> shown = outcome switch
         {
             Found found => found.Siblings,
@@ -138,13 +137,13 @@ internal sealed class DataWorkload
         return new DataSeen(operation.Began, _simulator.Now, token, DataSeen.PlacesOf(DataValue.Of(shown)), context.Of);
     }
 
-    // What anybody was given, perhaps long ago.
+    // Returns the response to a random earlier operation of any client.
     private DataSeen? Stale(DataHistory history) =>
         history.Operations.Count == 0 ? null : history.Operations[_random.Below(history.Operations.Count)].Returned;
 
-    private GetOptions DrawGet() => _random.Chance(0.2) ? new GetOptions { R = QuorumSize.One } : GetOptions.None;
+    private GetOptions RandomGetOptions() => _random.Chance(0.2) ? new GetOptions { R = QuorumSize.One } : GetOptions.None;
 
-    private PutOptions DrawOptions()
+    private PutOptions RandomPutOptions()
     {
         var options = _random.Below(5) switch
         {
@@ -159,29 +158,27 @@ internal sealed class DataWorkload
     private void Tell(DataHistory history, DataOperation operation, string what) =>
         _simulator.Trace.Tell(_simulator.Now, operation.Client, $"{operation.Id} of {history.Key.ToPlain()}: {what}");
 
-    // Slower than the others, so that the few updates are spread over the whole run.
-    private long Think()
+    // Longer than in the other workloads, so that the few updates span the whole run.
+    private long ThinkTime()
     {
         var mean = 2 * (ulong)_simulator.Environment.Think.TotalMicroseconds;
         return 1 + (long)(_random.Next() % (2 * mean));
     }
 }
 
-/// <summary>
-/// Draws what clients do to one set or map: to what others change as well, and to elements of their own.
-/// </summary>
-/// <param name="random">What it is drawn from.</param>
-/// <param name="root">A set or a map.</param>
+/// <summary>Generates random updates for one set or map, some of which conflict with other clients'.</summary>
+/// <param name="random">The random number generator.</param>
+/// <param name="root">The data type: set or map.</param>
 /// <param name="isLarge">Whether some updates add hundreds of elements.</param>
 internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
 {
-    private const int MostIncrements = 20, DeepestMap = 2;
+    private const int MaxIncrements = 20, MaxMapDepth = 2;
     private readonly Dictionary<DataPath, int> _counted = [];
     private readonly ImmutableArray<DataStep>.Builder _steps = ImmutableArray.CreateBuilder<DataStep>();
     private DataUpdate _update = new(root);
     private int _elements, _texts;
 
-    /// <summary>The next update, and what it does.</summary>
+    /// <summary>Returns the next update and its steps.</summary>
     public (DataUpdate Update, ImmutableArray<DataStep> Steps) Next()
     {
         _update = new DataUpdate(root);
@@ -203,8 +200,8 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
     {
         if (random.Chance(depth == 0 ? 0.03 : 0.15))
         {
-            if (!IsFree(at)) return;
-            Note(_update.Remove(at), new DataStep(at, IsRemove: true));
+            if (!IsUntouched(at)) return;
+            AddStep(_update.Remove(at), new DataStep(at, IsRemove: true));
             if (random.Chance(0.2)) Refill(at);
             return;
         }
@@ -217,20 +214,20 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
             case DataKind.Map:
                 ChangeMap(at, depth);
                 break;
-            case DataKind.Counter when IsFree(at):
+            case DataKind.Counter when IsUntouched(at):
                 Count(at);
                 break;
-            case DataKind.Register when IsFree(at):
+            case DataKind.Register when IsUntouched(at):
                 Assign(at);
                 break;
-            case DataKind.Flag when IsFree(at):
+            case DataKind.Flag when IsUntouched(at):
                 var isOn = random.Chance(0.6);
-                Note(_update.Switch(at, isOn), new DataStep(at, !isOn, isOn ? DataSeen.On : ""));
+                AddStep(_update.Switch(at, isOn), new DataStep(at, !isOn, isOn ? DataSeen.On : ""));
                 break;
         }
     }
 
-    // What is removed and put there anew in one update is there.
+    // An entry that one update removes and writes again must be present afterwards.
     private void Refill(DataPath removed)
     {
         if (removed.Kind == DataKind.Counter) Count(removed);
@@ -242,21 +239,21 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
     private void Count(DataPath counter)
     {
         var before = _counted.GetValueOrDefault(counter);
-        if (before >= MostIncrements) return;
+        if (before >= MaxIncrements) return;
         _counted[counter] = before + 1;
         var delta = Digits.Next(before, down: random.Chance(0.3));
-        Note(_update.Increment(counter, delta), new DataStep(counter, IsRemove: false, Delta: delta));
+        AddStep(_update.Increment(counter, delta), new DataStep(counter, IsRemove: false, Delta: delta));
     }
 
     private void Assign(DataPath register)
     {
         var text = $"v{++_texts}";
-        Note(_update.Assign(register, Encoding.UTF8.GetBytes(text)), new DataStep(register, IsRemove: false, text));
+        AddStep(_update.Assign(register, Encoding.UTF8.GetBytes(text)), new DataStep(register, IsRemove: false, text));
     }
 
     private void ChangeMap(DataPath map, int depth)
     {
-        var field = random.Below(depth < DeepestMap ? 6 : 5) switch
+        var field = random.Below(depth < MaxMapDepth ? 6 : 5) switch
         {
             0 => map.Field(DataKind.Counter, "n"u8),
             1 => map.Field(DataKind.Flag, "f"u8),
@@ -268,7 +265,7 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
         Change(field, depth + 1);
     }
 
-    // Half are new, and nobody else adds them; of the others some are there already, and some were removed.
+    // Half of the changes add a new element. The rest add or remove an earlier one, which may or may not be present.
     private void ChangeSet(DataPath set)
     {
         if (_elements == 0 || random.Chance(0.5))
@@ -278,25 +275,25 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
         }
 
         var number = 1 + random.Below(_elements);
-        if (!IsFree(set.Of(Name(number), out _))) return;
+        if (!IsUntouched(set.Of(Name(number), out _))) return;
         if (random.Chance(0.4)) Add(set, number);
-        else Note(_update.Remove(set, Name(number)), new DataStep(set.Of(Name(number), out _), IsRemove: true));
+        else AddStep(_update.Remove(set, Name(number)), new DataStep(set.Of(Name(number), out _), IsRemove: true));
     }
 
     private void Add(DataPath set, int number) =>
-        Note(_update.Add(set, Name(number)), new DataStep(set.Of(Name(number), out _), IsRemove: false));
+        AddStep(_update.Add(set, Name(number)), new DataStep(set.Of(Name(number), out _), IsRemove: false));
 
     // One in sixteen is longer than a row's key may be.
     private static byte[] Name(int number) =>
         Encoding.UTF8.GetBytes($"e{number}".PadRight(number % 16 == 0 ? DataPath.MaxNameBytes + 9 : 0, '.'));
 
-    // In one update nothing is changed twice, nor removed with what it lies in.
-    private bool IsFree(DataPath path)
+    // An update must not touch an entry twice, or both an entry and its container.
+    private bool IsUntouched(DataPath path)
     {
         foreach (var step in _steps)
             if (step.Path.Bytes.StartsWith(path.Bytes) || path.Bytes.StartsWith(step.Path.Bytes)) return false;
         return true;
     }
 
-    private void Note(DataUpdate _, DataStep step) => _steps.Add(step);
+    private void AddStep(DataUpdate _, DataStep step) => _steps.Add(step);
 }

@@ -4,24 +4,21 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that put values with index fields, replace and delete them, and look for them by these fields.</summary>
-/// <remarks>
-/// A value has two fields: the number of its put, and one of a few colours. So what a search by number finds names the puts whose values
-/// are there.
-/// </remarks>
+/// <summary>Clients that put, replace and delete indexed values, and query the secondary indexes.</summary>
+/// <remarks>Each value is indexed by its put's id and by a color, so query results identify the puts.</remarks>
 internal sealed class IndexWorkload
 {
-    /// <summary>The field with the number of the put, and that with its colour.</summary>
+    /// <summary>The names of the index fields for the put's id and for its color.</summary>
     public const string Number = "put_int", Colour = "colour_bin";
 
     private const string Bucket = "orders", LatestBucket = "latest-orders";
-    private const int Clients = 4, OperationsPerKey = 6, MostPages = 1000;
+    private const int Clients = 4, OperationsPerKey = 6, MaxResults = 1000;
     private static readonly string[] Colours = ["blue", "green", "red"];
     private readonly Simulator _simulator;
     private readonly Prng _random;
     private readonly List<Key> _keys = [];
     private readonly Dictionary<Key, ReadOnlyMemory<byte>> _contexts = [];
-    private int _begun, _open;
+    private int _begun, _inFlight;
 
     public IndexWorkload(Simulator simulator)
     {
@@ -35,32 +32,30 @@ internal sealed class IndexWorkload
         }
     }
 
-    /// <summary>Every key.</summary>
     public IReadOnlyList<Key> Keys => _keys;
 
     /// <summary>Whether every operation has begun and ended.</summary>
-    public bool IsOver => _open == 0 && _begun >= _keys.Count * OperationsPerKey;
+    public bool IsOver => _inFlight == 0 && _begun >= _keys.Count * OperationsPerKey;
 
-    /// <summary>The colour that a put gives its value.</summary>
+    /// <summary>Returns the color that a put assigns to its value.</summary>
     public static string ColourOf(int put) => Colours[put % Colours.Length];
 
-    /// <summary>Sets the bucket up that resolves by time.</summary>
+    /// <summary>Configures the last-write-wins bucket.</summary>
     public void Prepare()
     {
         if (_keys.Count > 0) _simulator.SetProperties(_simulator.Nodes[0], LatestBucket, new BucketProperties { LastWriteWins = true });
     }
 
-    /// <summary>Lets the clients begin.</summary>
     public void Start()
     {
         for (var i = 0; i < Clients && _keys.Count > 0; i++)
         {
             var client = $"i{i + 1}";
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
         }
     }
 
-    /// <summary>Looks for everything, of every member, once all has healed.</summary>
+    /// <summary>Runs full-range queries on every member. Call it after healing.</summary>
     public void ReadOnce()
     {
         if (_keys.Count == 0) return;
@@ -76,29 +71,29 @@ internal sealed class IndexWorkload
         _simulator.Run(600_000_000, () => left == 0);
     }
 
-    private void Act(string client)
+    private void NextOperation(string client)
     {
         if (_begun >= _keys.Count * OperationsPerKey) return;
-        var askable = _simulator.Answering;
-        if (askable.Count == 0)
+        var candidates = _simulator.Answering;
+        if (candidates.Count == 0)
         {
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
             return;
         }
 
         _begun++;
-        _open++;
-        var node = askable[_random.Below(askable.Count)];
+        _inFlight++;
+        var node = candidates[_random.Below(candidates.Count)];
         var key = _keys[_random.Below(_keys.Count)];
-        var dice = _random.Below(100);
-        if (dice < 45) Write(client, node, key, isDelete: dice < 8, Ended);
-        else if (dice < 60) Get(client, node, key, Ended);
-        else Search(client, AnyNode, DrawQuery(), atTheEnd: false, Ended);
+        var roll = _random.Below(100);
+        if (roll < 45) Write(client, node, key, isDelete: roll < 8, Ended);
+        else if (roll < 60) Get(client, node, key, Ended);
+        else Search(client, AnyNode, RandomQuery(), atTheEnd: false, Ended);
 
         void Ended()
         {
-            _open--;
-            _simulator.After(Think(), () => Act(client));
+            _inFlight--;
+            _simulator.After(ThinkTime(), () => NextOperation(client));
         }
 
         SimulatedNode AnyNode() => _simulator.Answering is { Count: > 0 } all ? all[_random.Below(all.Count)] : node;
@@ -106,14 +101,14 @@ internal sealed class IndexWorkload
 
     private void Write(string client, SimulatedNode node, Key key, bool isDelete, Action ended)
     {
-        // One in five knows nothing of the others.
+        // One write in five is blind.
         var context = _random.Chance(0.2) ? default : _contexts.GetValueOrDefault(key);
         var owners = 2 + _random.Below(2);
         var size = QuorumSize.Of(owners);
-        // Some are content with nodes that stand in for owners.
+        // Half of the writes accept acknowledgments from fallbacks.
         var isStrict = _random.Chance(0.5);
         var options = new PutOptions { W = size, PW = isStrict ? size : QuorumSize.Default, DW = size };
-        // Where clocks differ by more than they may, nobody can say when a value ends.
+        // With clock faults, expiry times cannot be predicted.
         if (!isDelete && _random.Chance(0.15) && (_simulator.Environment.Troubles & Trouble.Clock) == 0) options = options with { Ttl = TimeSpan.FromMilliseconds(500 + _random.Below(20_000)) };
         isDelete &= !context.IsEmpty;
         var write = new Operation
@@ -132,7 +127,7 @@ internal sealed class IndexWorkload
             Owners = isStrict ? owners : 0,
         };
         var value = Operation.ValueOf(write.Id).WithIndex(Number, write.Id).WithIndex(Colour, ColourOf(write.Id));
-        Ask(client, node, write, isDelete ? new DeleteRequest(key, context, options, GetOptions.None) : new PutRequest(key, context, value, options), ended);
+        Send(client, node, write, isDelete ? new DeleteRequest(key, context, options, GetOptions.None) : new PutRequest(key, context, value, options), ended);
     }
 
     private void Get(string client, SimulatedNode node, Key key, Action ended)
@@ -147,10 +142,10 @@ internal sealed class IndexWorkload
             SlowestClock = _simulator.Clocks.Slowest,
             LastWriteWins = key.Bucket == LatestBucket,
         };
-        Ask(client, node, get, new GetRequest(key, GetOptions.None), ended);
+        Send(client, node, get, new GetRequest(key, GetOptions.None), ended);
     }
 
-    private void Ask(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
+    private void Send(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
     {
         _simulator.Recorder.History.Add(operation);
         if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{operation} at {node.Name}");
@@ -166,7 +161,7 @@ internal sealed class IndexWorkload
         });
     }
 
-    private Query DrawQuery()
+    private Query RandomQuery()
     {
         var bucket = _random.Chance(0.25) ? LatestBucket : Bucket;
         if (_random.Chance(0.5)) return new Query(bucket, Number, "0", "999999");
@@ -174,19 +169,19 @@ internal sealed class IndexWorkload
         return new Query(bucket, Colour, colour, _random.Chance(0.3) ? "z" : colour);
     }
 
-    // Page by page, each of another node.
+    // Each page may be requested from a different node.
     private void Search(string client, Func<SimulatedNode> nodes, Query query, bool atTheEnd, Action ended)
     {
         var found = new List<(string, string)>();
         var (began, slowest, pages, isUndisturbed) = (_simulator.Now, _simulator.Clocks.Slowest, 0, _simulator.IsUndisturbed);
         var limit = 1 + _random.Below(20);
-        Ask(null);
+        Send(null);
 
-        void Ask(IndexPlace? after)
+        void Send(IndexPlace? after)
         {
             var range = new IndexRange(query.Bucket, query.Field, TermOf(query.Field, query.From), TermOf(query.Field, query.To)) { After = after };
             var node = nodes();
-            if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"looks for {query} at {node.Name}, page {++pages}");
+            if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"queries {query} at {node.Name}, page {++pages}");
             _simulator.Request(node, new FindRequest(range, limit), outcome =>
             {
                 if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{query}: {Story.Of(outcome)}");
@@ -199,9 +194,9 @@ internal sealed class IndexWorkload
 
                 foreach (var place in page.Places)
                     found.Add((Encoding.UTF8.GetString(IndexField.Write(query.Field, place.Term.Span)), Encoding.UTF8.GetString(place.Name.Span)));
-                if (!page.Last && found.Count < MostPages)
+                if (!page.Last && found.Count < MaxResults)
                 {
-                    _simulator.After(1 + _random.Below(10_000), () => Ask(page.Places.Length > 0 ? page.Places[^1] : after));
+                    _simulator.After(1 + _random.Below(10_000), () => Send(page.Places.Length > 0 ? page.Places[^1] : after));
                     return;
                 }
 
@@ -223,7 +218,7 @@ internal sealed class IndexWorkload
     private static byte[] TermOf(string field, string text) =>
         IndexField.TryRead(field, Encoding.UTF8.GetBytes(text), out var term) ? term : throw new ArgumentException(text);
 
-    private long Think() => 1 + (long)(_random.Next() % (ulong)_simulator.Environment.Think.TotalMicroseconds);
+    private long ThinkTime() => 1 + (long)(_random.Next() % (ulong)_simulator.Environment.Think.TotalMicroseconds);
 
     private sealed record Query(string Bucket, string Field, string From, string To)
     {

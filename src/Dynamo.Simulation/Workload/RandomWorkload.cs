@@ -2,49 +2,48 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that get, put and delete a few shared keys, with good contexts, stale ones and none.</summary>
+/// <summary>Clients that get, put and delete a few shared keys, with fresh, stale and missing contexts.</summary>
 internal sealed class RandomWorkload
 {
-    /// <summary>The bucket that resolves by time.</summary>
+    /// <summary>The name of the last-write-wins bucket.</summary>
     public const string LastWriteWinsBucket = "latest";
 
     private readonly Simulator _simulator;
     private readonly Prng _random;
-    private readonly Prng _durable;
-    private readonly Prng _ttls;
+    private readonly Prng _dwRandom;
+    private readonly Prng _ttlRandom;
     private readonly int _bucketDw;
     private readonly List<Key> _keys = [];
-    private readonly Dictionary<Key, List<byte[]>> _handedOut = [];
-    private int _begun, _open;
+    private readonly Dictionary<Key, List<byte[]>> _issuedContexts = [];
+    private int _begun, _inFlight;
 
     public RandomWorkload(Simulator simulator)
     {
         _simulator = simulator;
         _random = new Prng(simulator.Environment.Seed ^ 0x3015);
-        _durable = new Prng(simulator.Environment.Seed ^ 0xD3);
-        _ttls = new Prng(simulator.Environment.Seed ^ 0x771);
-        // Not above the standard, since a node that has not heard of the bucket yet goes by that.
-        _bucketDw = _durable.Below(3);
+        _dwRandom = new Prng(simulator.Environment.Seed ^ 0xD3);
+        _ttlRandom = new Prng(simulator.Environment.Seed ^ 0x771);
+        // At most the default DW, which a node uses until it learns the bucket's properties.
+        _bucketDw = _dwRandom.Below(3);
         for (var i = 0; i < simulator.Environment.Keys; i++)
         {
-            // One key in five lives in the bucket that resolves by time.
+            // One key in five is in the last-write-wins bucket.
             var bucket = i % 5 == 4 ? LastWriteWinsBucket : "carts";
-            // Where there are bucket types, one in three lives in a bucket of one.
+            // In runs with bucket types, one key in three is in a typed bucket.
             var key = bucket != LastWriteWinsBucket && simulator.Environment.DataTypes > 0 && i % 3 == 1
                 ? Key.Of(DataWorkload.BucketType, bucket, $"k{i}") : Key.Of(bucket, $"k{i}");
             _keys.Add(key);
-            _handedOut.Add(key, []);
+            _issuedContexts.Add(key, []);
             simulator.Recorder.History.Of(key).LastWriteWins = bucket == LastWriteWinsBucket;
         }
     }
 
-    /// <summary>Every key.</summary>
     public IReadOnlyList<Key> Keys => _keys;
 
     /// <summary>Whether every operation has begun and ended.</summary>
-    public bool IsOver => _begun >= _simulator.Environment.Operations && _open == 0;
+    public bool IsOver => _begun >= _simulator.Environment.Operations && _inFlight == 0;
 
-    /// <summary>Sets the buckets up; give the cluster time to spread the word.</summary>
+    /// <summary>Configures the buckets. The properties need time to propagate.</summary>
     public void Prepare()
     {
         var latest = new BucketProperties { LastWriteWins = true };
@@ -57,17 +56,16 @@ internal sealed class RandomWorkload
         _simulator.SetProperties(_simulator.Nodes[0], LastWriteWinsBucket, latest);
     }
 
-    /// <summary>Lets the clients begin.</summary>
     public void Start()
     {
         for (var i = 0; i < _simulator.Environment.Clients; i++)
         {
             var client = new WorkloadClient($"c{i + 1}");
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
         }
     }
 
-    /// <summary>Gets a key from a node and hands the outcome on; used at the end, when all must be well.</summary>
+    /// <summary>Performs one of the final reads, after healing.</summary>
     public void Read(SimulatedNode node, Key key, GetOptions options, Action<Operation> ended)
     {
         var operation = Begin("end", OperationKind.Get, key, default, atTheEnd: true);
@@ -78,63 +76,63 @@ internal sealed class RandomWorkload
         });
     }
 
-    private void Act(WorkloadClient client)
+    private void NextOperation(WorkloadClient client)
     {
         if (_begun >= _simulator.Environment.Operations) return;
-        var askable = _simulator.Answering;
-        if (askable.Count == 0)
+        var candidates = _simulator.Answering;
+        if (candidates.Count == 0)
         {
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
             return;
         }
 
         _begun++;
         var key = _keys[_random.Below(_keys.Count)];
-        var node = askable[_random.Below(askable.Count)];
+        var node = candidates[_random.Below(candidates.Count)];
         var (operation, request) = Choose(client, key);
-        // Somebody sets buckets up all the while, one for each tenant.
+        // Change bucket properties throughout the run, as a multi-tenant application would.
         if (_begun % 20 == 0) _simulator.SetProperties(node, $"tenant{_begun / 20 % 7}", new BucketProperties { Ttl = TimeSpan.FromDays(_begun) });
-        operation.Coming = node.Machine?.Membership.State is { MayTransfer: true, Next: { } coming } ? coming : null;
-        _open++;
+        operation.Coming = node.Machine?.Membership.State is { MayTransfer: true, Next: { } pending } ? pending : null;
+        _inFlight++;
         if (_simulator.Trace.Tells) Tell(client.Name, node, operation, request);
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
             End(operation, node, outcome);
-            _open--;
+            _inFlight--;
             client.Learned(operation);
             Remember(operation);
             if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client.Name, $"{operation.Id}: {Story.Of(outcome)}");
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
         });
     }
 
     private (Operation Operation, ClientRequest Request) Choose(WorkloadClient client, Key key)
     {
-        var dice = _random.Below(100);
-        if (dice < 38)
-            return (Begin(client.Name, OperationKind.Get, key, default), new GetRequest(key, DrawGet()));
+        var roll = _random.Below(100);
+        if (roll < 38)
+            return (Begin(client.Name, OperationKind.Get, key, default), new GetRequest(key, RandomGetOptions()));
 
-        // Mostly what the client itself has read or written last, now and then something that anybody was given long ago.
-        var context = dice % 5 == 0 ? Stale(key) : client.ContextOf(key);
-        if (dice < 86)
+        // Usually the client's own latest context; sometimes an old one that any client received.
+        var context = roll % 5 == 0 ? Stale(key) : client.ContextOf(key);
+        if (roll < 86)
         {
-            if (dice >= 76) context = default;
-            var options = WithTtl(DrawPut());
-            var put = Begin(client.Name, OperationKind.Put, key, context, options.ReturnBody, needed: NeededBy(options), ttl: options.Ttl);
+            if (roll >= 76) context = default;
+            var options = WithTtl(RandomPutOptions());
+            var put = Begin(client.Name, OperationKind.Put, key, context, options.ReturnBody, needed: RequiredCopies(options), ttl: options.Ttl);
             return (put, new PutRequest(key, context, Operation.ValueOf(put.Id, _simulator.Environment.LongValues), options));
         }
 
-        if (dice >= 97) context = default;
+        if (roll >= 97) context = default;
         var kind = context.IsEmpty ? OperationKind.BlindDelete : OperationKind.Delete;
-        var write = DrawPut();
-        return (Begin(client.Name, kind, key, context, write.ReturnBody, needed: NeededBy(write)), new DeleteRequest(key, context, write, DrawGet()));
+        var write = RandomPutOptions();
+        return (Begin(client.Name, kind, key, context, write.ReturnBody, needed: RequiredCopies(write)), new DeleteRequest(key, context, write, RandomGetOptions()));
     }
 
     private bool IsBuffered => _simulator.Environment.Buffer > 0;
 
-    // Without a buffer whatever is applied is durable as well.
-    private int NeededBy(PutOptions options) => IsBuffered
+    // Without a write buffer, every applied write is also durable.
+    private int RequiredCopies(PutOptions options) => IsBuffered
         ? Math.Min(options.W.Resolve(3), options.DW.Or(QuorumSize.Of(_bucketDw)).Resolve(3))
         : options.W.Resolve(3);
 
@@ -164,15 +162,15 @@ internal sealed class RandomWorkload
 
     private void End(Operation operation, SimulatedNode node, Outcome? outcome)
     {
-        // Who has gone on to a ring beyond that one by now need not have written under it.
+        // A node that has since settled on that ring or a later one may not have written under it.
         if (node.Machine?.Membership.State.Settled.Number >= operation.Coming?.Number) operation.Coming = null;
         operation.FastestClock = _simulator.Clocks.Fastest;
         _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
-        // Nobody answered, and nobody will: what is known of the end is when the client gave up.
+        // Without a response, the end is the time at which the client gave up.
         operation.Ended ??= _simulator.Now;
     }
 
-    private GetOptions DrawGet() => _random.Below(4) switch
+    private GetOptions RandomGetOptions() => _random.Below(4) switch
     {
         0 => new GetOptions { R = QuorumSize.One },
         1 => new GetOptions { R = QuorumSize.All, NotFoundOk = _random.Chance(0.8) },
@@ -180,7 +178,7 @@ internal sealed class RandomWorkload
         _ => GetOptions.None,
     };
 
-    private PutOptions DrawPut()
+    private PutOptions RandomPutOptions()
     {
         var options = _random.Below(5) switch
         {
@@ -190,31 +188,31 @@ internal sealed class RandomWorkload
             3 when _random.Chance(0.5) => new PutOptions { DW = QuorumSize.Of(_random.Below(3)) },
             _ => PutOptions.None,
         };
-        if (IsBuffered && _durable.Chance(0.4)) options = options with { DW = QuorumSize.Of(_durable.Below(4)) };
+        if (IsBuffered && _dwRandom.Chance(0.4)) options = options with { DW = QuorumSize.Of(_dwRandom.Below(4)) };
         return _random.Chance(0.1) ? options with { ReturnBody = true } : options;
     }
 
-    // Most are short, so that many end while a run goes on.
+    // Most TTLs are short, so that many values expire during the run.
     private PutOptions WithTtl(PutOptions options)
     {
         var longest = _simulator.Environment.LongestTtl;
-        if (longest == TimeSpan.Zero || !_ttls.Chance(0.6)) return options;
-        return options with { Ttl = TimeSpan.FromMilliseconds(1 + _ttls.Below(1 + ((int)longest.TotalMilliseconds >> _ttls.Below(5)))) };
+        if (longest == TimeSpan.Zero || !_ttlRandom.Chance(0.6)) return options;
+        return options with { Ttl = TimeSpan.FromMilliseconds(1 + _ttlRandom.Below(1 + ((int)longest.TotalMilliseconds >> _ttlRandom.Below(5)))) };
     }
 
     private ReadOnlyMemory<byte> Stale(Key key)
     {
-        var all = _handedOut[key];
+        var all = _issuedContexts[key];
         return all.Count == 0 ? default : all[_random.Below(all.Count)];
     }
 
     private void Remember(Operation operation)
     {
         var token = WorkloadClient.TokenOf(operation.Outcome);
-        if (!token.IsEmpty) _handedOut[operation.Key].Add(token.ToArray());
+        if (!token.IsEmpty) _issuedContexts[operation.Key].Add(token.ToArray());
     }
 
-    private long Think()
+    private long ThinkTime()
     {
         var mean = (ulong)_simulator.Environment.Think.TotalMicroseconds;
         return 1 + (long)(_random.Next() % (2 * mean));
@@ -234,24 +232,24 @@ internal sealed class RandomWorkload
     }
 }
 
-/// <summary>One client: what it is called, and the last context it was given for each key.</summary>
+/// <summary>A simulated client, with the last context that it received for each key.</summary>
 internal sealed class WorkloadClient(string name)
 {
     private readonly Dictionary<Key, ReadOnlyMemory<byte>> _contexts = [];
 
     public string Name { get; } = name;
 
-    /// <summary>The context of the last answer about a key, of a get or of an own put; empty when there was none.</summary>
+    /// <summary>Returns the latest context received for a key; empty if there is none.</summary>
     public ReadOnlyMemory<byte> ContextOf(Key key) => _contexts.GetValueOrDefault(key);
 
-    /// <summary>Keeps what an answer brought.</summary>
+    /// <summary>Stores the context of an operation's response.</summary>
     public void Learned(Operation operation)
     {
         var token = TokenOf(operation.Outcome);
         if (!token.IsEmpty) _contexts[operation.Key] = token;
     }
 
-    /// <summary>The context of an answer; empty for none.</summary>
+    /// <summary>Returns the context of a response; empty if it has none.</summary>
     public static ReadOnlyMemory<byte> TokenOf(Outcome? outcome) => outcome switch
     {
         Found found => found.Context,

@@ -3,71 +3,70 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Clients that put keys, and elements into a set, once and for good, and ask for them: by lists, too.</summary>
+/// <summary>Clients that write keys and set elements once, never remove them, and get and list them.</summary>
 internal sealed class StayingWorkload
 {
     private const string Bucket = "shelf";
-    private const int Clients = 4, QuestionsPerThing = 3;
+    private const int Clients = 4, QueriesPerItem = 3;
     private static readonly DataPath Members = DataPath.Root(DataKind.Set);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(10);
     private readonly Simulator _simulator;
     private readonly Prng _random;
     private readonly DataHistory _set = new(Key.OfData(TypedBucket.Default, "shelves", "members"));
     private readonly List<Key> _keys = [];
-    private readonly int _most;
-    private int _elements, _questions, _open;
+    private readonly int _itemCount;
+    private int _elements, _queries, _inFlight;
 
     public StayingWorkload(Simulator simulator)
     {
         _simulator = simulator;
         _random = new Prng(simulator.Environment.Seed ^ 0x57A4);
-        _most = simulator.Environment.Staying;
-        if (_most > 0) simulator.Recorder.History.DataTypes.Add(_set);
+        _itemCount = simulator.Environment.Staying;
+        if (_itemCount > 0) simulator.Recorder.History.DataTypes.Add(_set);
     }
 
     /// <summary>Every key that was put.</summary>
     public IReadOnlyList<Key> Keys => _keys;
 
-    /// <summary>Whether everything was put and asked for.</summary>
-    public bool IsOver => _open == 0 && _questions >= _most * QuestionsPerThing;
+    /// <summary>Whether all writes and queries have completed.</summary>
+    public bool IsOver => _inFlight == 0 && _queries >= _itemCount * QueriesPerItem;
 
-    /// <summary>Lets the clients begin.</summary>
     public void Start()
     {
-        if (_most == 0) return;
+        if (_itemCount == 0) return;
         for (var i = 0; i < Clients; i++)
         {
             var client = $"s{i + 1}";
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
         }
     }
 
-    private void Act(string client)
+    private void NextOperation(string client)
     {
-        if (_questions >= _most * QuestionsPerThing) return;
-        var askable = _simulator.Answering;
-        if (askable.Count == 0)
+        if (_queries >= _itemCount * QueriesPerItem) return;
+        var candidates = _simulator.Answering;
+        if (candidates.Count == 0)
         {
-            _simulator.After(Think(), () => Act(client));
+            _simulator.After(ThinkTime(), () => NextOperation(client));
             return;
         }
 
-        var node = askable[_random.Below(askable.Count)];
-        _open++;
+        var node = candidates[_random.Below(candidates.Count)];
+        _inFlight++;
         void Ended()
         {
-            _open--;
-            _simulator.After(Think(), () => Act(client));
+            _inFlight--;
+            _simulator.After(ThinkTime(), () => NextOperation(client));
         }
 
-        if (_keys.Count + _elements < _most && (_questions > (_keys.Count + _elements) * QuestionsPerThing || _keys.Count == 0 || _elements == 0))
+        if (_keys.Count + _elements < _itemCount && (_queries > (_keys.Count + _elements) * QueriesPerItem || _keys.Count == 0 || _elements == 0))
         {
             if (_keys.Count <= _elements) Put(client, node, Ended);
             else Add(client, node, Ended);
             return;
         }
 
-        _questions++;
+        _queries++;
         switch (_random.Below(3))
         {
             case 0:
@@ -86,22 +85,22 @@ internal sealed class StayingWorkload
     {
         var key = Key.Of(Bucket, $"k{_keys.Count}");
         _keys.Add(key);
-        var options = DrawOptions(out var owners);
+        var options = RandomOptions(out var owners);
         var put = Begin(client, OperationKind.Put, key, owners: owners);
-        Ask(client, node, put, new PutRequest(key, default, Operation.ValueOf(put.Id), options), ended);
+        Send(client, node, put, new PutRequest(key, default, Operation.ValueOf(put.Id), options), ended);
     }
 
     private void Get(string client, SimulatedNode node, Action ended)
     {
         var (key, replicas) = (_keys[_random.Below(_keys.Count)], 1 + _random.Below(2));
         var get = Begin(client, OperationKind.Get, key, replicas: replicas);
-        Ask(client, node, get, new GetRequest(key, AnswersOf(replicas)), ended);
+        Send(client, node, get, new GetRequest(key, ReadOptions(replicas)), ended);
     }
 
     private void Add(string client, SimulatedNode node, Action ended)
     {
         var name = NameOf(++_elements);
-        var options = DrawOptions(out var owners);
+        var options = RandomOptions(out var owners);
         var add = new DataOperation
         {
             Id = _set.Operations.Count + 1,
@@ -113,7 +112,7 @@ internal sealed class StayingWorkload
         };
         _set.Operations.Add(add);
         var request = new DataUpdate(DataKind.Set).Add(Members, name).ToRequest(_set.Key, default, options);
-        Ask(client, node, $"add {add.Steps[0].Path} at {owners} owners", request, outcome =>
+        Send(client, node, $"add {add.Steps[0].Path} at {owners} owners", request, outcome =>
         {
             (add.Outcome, add.Ended) = (outcome, _simulator.Now);
             ended();
@@ -123,8 +122,8 @@ internal sealed class StayingWorkload
     private void Contains(string client, SimulatedNode node, Action ended)
     {
         var (path, replicas, began) = (Members.Of(NameOf(1 + _random.Below(_elements)), out _), 1 + _random.Below(2), _simulator.Now);
-        var request = new GetRequest(_set.Key.At(path), AnswersOf(replicas));
-        Ask(client, node, $"is {path} there? r={replicas}", request, outcome =>
+        var request = new GetRequest(_set.Key.At(path), ReadOptions(replicas));
+        Send(client, node, $"is {path} there? r={replicas}", request, outcome =>
         {
             _set.Asked.Add(new ElementAsked(path, replicas, began, _simulator.Now, outcome));
             ended();
@@ -134,7 +133,7 @@ internal sealed class StayingWorkload
     private void List(string client, SimulatedNode node, Action ended)
     {
         var (names, began) = (new SortedSet<string>(StringComparer.Ordinal), _simulator.Now);
-        Ask(client, node, $"list {Bucket}", new ListRequest(Bucket, ListTimeout), outcome =>
+        Send(client, node, $"list {Bucket}", new ListRequest(Bucket, ListTimeout), outcome =>
         {
             if (outcome is Listing page)
             {
@@ -165,8 +164,8 @@ internal sealed class StayingWorkload
         return operation;
     }
 
-    private void Ask(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended) =>
-        Ask(client, node, $"{operation.Id}: {operation.Kind} {operation.Key} with {operation.Owners + operation.Replicas}", request, outcome =>
+    private void Send(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended) =>
+        Send(client, node, $"{operation.Id}: {operation.Kind} {operation.Key} with {operation.Owners + operation.Replicas}", request, outcome =>
         {
             operation.FastestClock = _simulator.Clocks.Fastest;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
@@ -174,7 +173,7 @@ internal sealed class StayingWorkload
             ended();
         });
 
-    private void Ask(string client, SimulatedNode node, string what, ClientRequest request, Action<Outcome?> done)
+    private void Send(string client, SimulatedNode node, string what, ClientRequest request, Action<Outcome?> done)
     {
         if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{what} at {node.Name}");
         _simulator.Request(node, request, outcome =>
@@ -184,14 +183,15 @@ internal sealed class StayingWorkload
         });
     }
 
-    private PutOptions DrawOptions(out int owners)
+    private PutOptions RandomOptions(out int owners)
     {
         owners = 2 + _random.Below(2);
         return new PutOptions { W = QuorumSize.Of(owners), PW = QuorumSize.Of(owners), DW = QuorumSize.Of(owners) };
     }
 
-    // The second of two may be a fallback, which was never told; so two must be owners. One that is none says so.
-    private static GetOptions AnswersOf(int replicas) => new()
+    // With R = 2 the second reply may come from a fallback that lacks the key, so require two owners. With R = 1 the
+    // response itself reports whether an owner replied.
+    private static GetOptions ReadOptions(int replicas) => new()
     {
         R = QuorumSize.Of(replicas),
         PR = replicas > 1 ? QuorumSize.Of(replicas) : QuorumSize.Default,
@@ -199,5 +199,5 @@ internal sealed class StayingWorkload
 
     private static byte[] NameOf(int element) => Encoding.UTF8.GetBytes($"e{element}");
 
-    private long Think() => 1 + (long)(_random.Next() % (ulong)_simulator.Environment.Think.TotalMicroseconds);
+    private long ThinkTime() => 1 + (long)(_random.Next() % (ulong)_simulator.Environment.Think.TotalMicroseconds);
 }
