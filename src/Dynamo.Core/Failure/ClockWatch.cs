@@ -2,215 +2,213 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Compares this node's clock with those of the other members, and says whether it may be relied on.</summary>
+/// <summary>Monitors clock skew between this node and the members, and decides whether to trust its clock.</summary>
 /// <remarks>
 /// <code>
-///   asks at T1 ------> the member's clock shows T2 ------> hears it at T4        T2 - T4 &lt;= what it is ahead &lt;= T2 - T1
+///   query sent at T1 --> the member's clock reads T2 --> response at T4        T2 - T4 &lt;= offset &lt;= T2 - T1
 /// </code>
-/// It is taken to be ahead by the middle of the two, as in NTP, and to be off only when both ends are beyond what is allowed. Nobody knows the right
-/// time. So a clock is wrong when more than half of all members agree with each other and not with it. Where there is no such majority, as with two
-/// nodes, all that can be said is that clocks differ. An answer holds for long, since nodes follow their machines' clocks slowly: it also counts while
-/// its member is away.
-/// The answers also tell how far the members are (<see cref="Ways"/>).
+/// The offset is estimated as the midpoint, as in NTP, and counts as skewed only if both bounds exceed the limit. There
+/// is no reference clock, so a clock is wrong only if a majority of the members agree with each other and not with it.
+/// Without such a majority, as with two nodes, only the difference is reported. Nodes track their system clocks slowly,
+/// so a sample stays valid while its member is unreachable. Responses also give round-trip times (<see cref="Ways"/>).
 /// </remarks>
 public sealed class ClockWatch
 {
-    private const int Level = 3;
+    private const int RequiredLevel = 3;
 
-    // How many members are asked at a time, and after how many gossips one is asked again; one that has not answered sooner.
-    private const int Most = 8, Turns = 5;
+    // Members queried per gossip round, and rounds between two queries to one member (fewer if it has not responded).
+    private const int MaxQueriesPerRound = 8, RoundsBetweenQueries = 5;
 
-    // Clocks are not read more exactly than this where processes wait for their turn.
-    private static readonly TimeSpan Exactness = TimeSpan.FromSeconds(1);
+    // Scheduling delays make measurements no more precise than this.
+    private static readonly TimeSpan Precision = TimeSpan.FromSeconds(1);
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
-    private readonly TimeSpan _allowed;
+    private readonly TimeSpan _maxSkew;
     private readonly SortedDictionary<NodeId, Member> _members = [];
-    private List<NodeId> _off = [];
-    private long _turn;
+    private List<NodeId> _skewedNodes = [];
+    private long _round;
 
-    /// <summary>A watch that has heard of nobody's clock.</summary>
+    /// <summary>Creates a monitor that has no samples yet.</summary>
     public ClockWatch(NodeId self, NodeSettings settings)
     {
         (_self, _settings) = (self, settings);
-        _allowed = settings.MaxClockSkew > Exactness ? settings.MaxClockSkew : Exactness;
+        _maxSkew = settings.MaxClockSkew > Precision ? settings.MaxClockSkew : Precision;
     }
 
-    /// <summary>Answers what this node knows of the members: clocks are compared when all of them can (<see cref="FormatLevel"/>).</summary>
+    /// <summary>The source of the ring state; clocks are compared only from protocol level 3 onwards.</summary>
     public Func<RingState?> Rings { get; init; } = static () => null;
 
-    /// <summary>What is known; another object whenever that has changed.</summary>
+    /// <summary>The current verdict; a new instance whenever it changes.</summary>
     public ClockVerdict Verdict { get; private set; } = ClockVerdict.Trusted;
 
-    /// <summary>How far members are that are not near; another object whenever that has changed.</summary>
+    /// <summary>The round-trip times to distant members; a new instance whenever they change.</summary>
     public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get; private set; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     public Instant Deadline { get; private set; }
 
-    /// <summary>How far a member is; zero for one that is near.</summary>
+    /// <summary>Returns the round-trip time to a member, or zero if it is nearby.</summary>
     public TimeSpan WayTo(NodeId node) => Ways.GetValueOrDefault(node);
 
-    private bool IsSpoken => Rings()?.SpokenLevel >= Level;
+    private bool IsEnabled => Rings()?.SpokenLevel >= RequiredLevel;
 
-    /// <summary>Whose clocks count from now on, this node's aside.</summary>
+    /// <summary>Sets the peers whose clocks are compared with this node's.</summary>
     public void OnMembers(IEnumerable<NodeId> peers)
     {
         var watched = new SortedSet<NodeId>(peers);
-        foreach (var gone in _members.Keys.Where(node => !watched.Contains(node)).ToList())
+        foreach (var removed in _members.Keys.Where(node => !watched.Contains(node)).ToList())
         {
-            _members.Remove(gone);
-            Ways = Ways.Remove(gone);
+            _members.Remove(removed);
+            Ways = Ways.Remove(removed);
         }
 
         foreach (var node in watched) _members.TryAdd(node, new Member());
-        Judge();
+        UpdateVerdict();
     }
 
-    /// <summary>Takes a member's question or answer.</summary>
+    /// <summary>Handles a member's clock query or response.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         if (message is ClockAsk ask) effects.Send(from, new ClockIs(ask.At, now));
-        if (message is not ClockIs answer || answer.Asked > now || !_members.TryGetValue(from, out var member)) return;
-        var (underWay, ahead) = (now - answer.Asked, answer.Shown - now);
-        if (member.Way.OnAnswer(underWay))
-            Ways = member.Way.Length == TimeSpan.Zero ? Ways.Remove(from) : Ways.SetItem(from, member.Way.Length);
-        // Then it says little, and the member is asked again.
-        if (underWay > _allowed / 2) return;
-        var wasOff = member.IsOff;
-        member.Ahead = ahead + (underWay / 2);
-        member.IsOff = member.Ahead.Value.Duration() - (underWay / 2) > _allowed;
-        member.AskAt = _turn + Turns;
-        effects.Observe(new Observation.ClockCompared(from, member.Ahead.Value, member.IsOff) { IsNews = member.IsOff != wasOff });
-        Judge();
+        if (message is not ClockIs response || response.Asked > now || !_members.TryGetValue(from, out var member)) return;
+        var (roundTrip, ahead) = (now - response.Asked, response.Shown - now);
+        if (member.Distance.OnAnswer(roundTrip))
+            Ways = member.Distance.Length == TimeSpan.Zero ? Ways.Remove(from) : Ways.SetItem(from, member.Distance.Length);
+        // A slow response is too imprecise to use; the member will be queried again.
+        if (roundTrip > _maxSkew / 2) return;
+        var wasSkewed = member.IsOff;
+        member.Ahead = ahead + (roundTrip / 2);
+        member.IsOff = member.Ahead.Value.Duration() - (roundTrip / 2) > _maxSkew;
+        member.NextQueryRound = _round + RoundsBetweenQueries;
+        effects.Observe(new Observation.ClockCompared(from, member.Ahead.Value, member.IsOff) { IsNews = member.IsOff != wasSkewed });
+        UpdateVerdict();
     }
 
-    /// <summary>Tells the time: some members are asked for theirs.</summary>
+    /// <summary>Advances the time, and queries the members that are due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (now < Deadline) return;
         Deadline = now + _settings.GossipEvery;
-        _turn++;
-        if (!IsSpoken) return;
-        foreach (var (node, member) in _members.Where(m => m.Value.AskAt <= _turn).OrderBy(static m => m.Value.AskAt).Take(Most).ToList())
+        _round++;
+        if (!IsEnabled) return;
+        foreach (var (node, member) in _members.Where(m => m.Value.NextQueryRound <= _round).OrderBy(static m => m.Value.NextQueryRound).Take(MaxQueriesPerRound).ToList())
         {
-            member.AskAt = _turn + Math.Min(++member.Asked, Turns);
+            member.NextQueryRound = _round + Math.Min(++member.QueryCount, RoundsBetweenQueries);
             effects.Send(node, new ClockAsk(now));
         }
 
-        Judge();
+        UpdateVerdict();
     }
 
-    private void Judge()
+    private void UpdateVerdict()
     {
         var all = _members.Count + 1;
-        List<KeyValuePair<NodeId, Member>> off = [.. _members.Where(static m => m.Value.IsOff).OrderBy(static m => m.Value.Ahead)];
-        var near = _members.Values.Count(static member => member is { Ahead: not null, IsOff: false });
-        var isTrusted = !IsSpoken || (near + 1) * 2 > all;
-        var others = isTrusted ? [] : Agreeing(off);
+        List<KeyValuePair<NodeId, Member>> skewed = [.. _members.Where(static m => m.Value.IsOff).OrderBy(static m => m.Value.Ahead)];
+        var inSync = _members.Values.Count(static member => member is { Ahead: not null, IsOff: false });
+        var isTrusted = !IsEnabled || (inSync + 1) * 2 > all;
+        var others = isTrusted ? [] : LargestAgreeingGroup(skewed);
         var isWrong = others.Count * 2 > all;
-        // What it is off by differs a little with each answer.
-        if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong && off.Select(static m => m.Key).SequenceEqual(_off)) return;
-        _off = [.. off.Select(static m => m.Key)];
-        Verdict = new ClockVerdict(isTrusted, isWrong, isWrong ? Sentence(_self, -others[others.Count / 2].Value.Ahead!.Value)
-            : off.Count == 0 ? ""
-            : isTrusted ? string.Join(' ', off.Select(static m => Sentence(m.Key, m.Value.Ahead!.Value)))
-            : $"The clocks of {string.Join(" and ", _off.Append(_self).Order())} differ by {Text(off.Max(static m => m.Value.Ahead!.Value.Duration()))}.");
+        // Offsets jitter with every sample, so they alone do not cause a new verdict.
+        if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong && skewed.Select(static m => m.Key).SequenceEqual(_skewedNodes)) return;
+        _skewedNodes = [.. skewed.Select(static m => m.Key)];
+        Verdict = new ClockVerdict(isTrusted, isWrong, isWrong ? DescribeSkew(_self, -others[others.Count / 2].Value.Ahead!.Value)
+            : skewed.Count == 0 ? ""
+            : isTrusted ? string.Join(' ', skewed.Select(static m => DescribeSkew(m.Key, m.Value.Ahead!.Value)))
+            : $"The clocks of {string.Join(" and ", _skewedNodes.Append(_self).Order())} differ by {FormatDuration(skewed.Max(static m => m.Value.Ahead!.Value.Duration()))}.");
     }
 
-    // The largest group of clocks that agree with each other, of some in order.
-    private List<KeyValuePair<NodeId, Member>> Agreeing(List<KeyValuePair<NodeId, Member>> off)
+    // Returns the largest group of clocks that agree with each other; the input is sorted by offset.
+    private List<KeyValuePair<NodeId, Member>> LargestAgreeingGroup(List<KeyValuePair<NodeId, Member>> skewed)
     {
         List<KeyValuePair<NodeId, Member>> largest = [];
-        for (var i = 0; i < off.Count; i++)
+        for (var i = 0; i < skewed.Count; i++)
         {
-            var group = off.Skip(i).TakeWhile(m => m.Value.Ahead - off[i].Value.Ahead <= _allowed).ToList();
+            var group = skewed.Skip(i).TakeWhile(m => m.Value.Ahead - skewed[i].Value.Ahead <= _maxSkew).ToList();
             if (group.Count > largest.Count) largest = group;
         }
 
         return largest;
     }
 
-    private static string Sentence(NodeId node, TimeSpan ahead) =>
-        $"{node}'s clock is {Text(ahead.Duration())} {(ahead > TimeSpan.Zero ? "ahead of" : "behind")} most members'.";
+    private static string DescribeSkew(NodeId node, TimeSpan ahead) =>
+        $"{node}'s clock is {FormatDuration(ahead.Duration())} {(ahead > TimeSpan.Zero ? "ahead of" : "behind")} most members'.";
 
-    private static string Text(TimeSpan span) => span.TotalMinutes < 2 ? $"{span.TotalSeconds:0} s" : $"{span.TotalMinutes:0} min";
+    private static string FormatDuration(TimeSpan span) => span.TotalMinutes < 2 ? $"{span.TotalSeconds:0} s" : $"{span.TotalMinutes:0} min";
 
     private sealed class Member
     {
         public TimeSpan? Ahead { get; set; }
-        public Way Way { get; } = new();
+        public Way Distance { get; } = new();
         public bool IsOff { get; set; }
-        public int Asked { get; set; }
-        public long AskAt { get; set; }
+        public int QueryCount { get; set; }
+        public long NextQueryRound { get; set; }
     }
 }
 
-/// <summary>What a node knows of its own clock.</summary>
+/// <summary>The result of comparing a node's clock with those of the other members.</summary>
 /// <param name="IsTrusted">
-/// Whether more than half of all members agree with it, this one among them. Only then does the node let go of anything: of what a wrong clock takes for
-/// expired, others may still show the value.
+/// Whether a majority, counting this node, agrees with it. Only then does the node discard expired values, which other
+/// nodes might otherwise still return.
 /// </param>
-/// <param name="IsWrong">Whether more than half of them agree with each other and not with it: then the node takes no requests.</param>
-/// <param name="Doubt">Whose clocks are off, in sentences; "" when none is.</param>
+/// <param name="IsWrong">Whether a majority agrees on a different time, so that the node rejects requests.</param>
+/// <param name="Doubt">A message that describes the skewed clocks, or "" if there are none.</param>
 public sealed record ClockVerdict(bool IsTrusted, bool IsWrong, string Doubt)
 {
-    /// <summary>Nothing is known against it.</summary>
+    /// <summary>The verdict when no skew is known.</summary>
     public static readonly ClockVerdict Trusted = new(true, false, "");
 
-    /// <summary>Why the node takes no requests, one sentence; "" when its clock does not keep it from that.</summary>
+    /// <summary>The reason why the node rejects requests because of its clock, or "" if it does not.</summary>
     public string Absence => IsWrong ? Doubt : "";
 }
 
-/// <summary>How far another node is, by the times of its answers.</summary>
+/// <summary>An estimate of the network round-trip time to another node.</summary>
 /// <remarks>
-/// An answer takes the way there and back, and what either end was busy with besides. So the shortest of the last few counts. A length stays
-/// as it is while that changes little: a way that trembles does not move requests to and fro.
+/// A response time includes processing delays, so the estimate is the minimum of the recent samples. Small changes are
+/// ignored, so that jitter does not shift requests back and forth between nodes.
 /// </remarks>
 internal sealed class Way
 {
-    /// <summary>How much longer than a round trip somebody may be silent: a packet that was lost is sent again after one and more.</summary>
+    /// <summary>The number of round trips to add to a timeout; a retransmission takes more than one.</summary>
     public const int TimeoutFactor = 4;
 
-    // So many must have come, since the first ones find programs that are being compiled; and so many are remembered.
-    private const int Least = 3, Most = 10;
-    private const double Slack = 1.25, Alike = 1.5;
+    // The first samples are inflated by JIT compilation, so several are required.
+    private const int MinSamples = 3, MaxSamples = 10;
+    private const double Hysteresis = 1.25, EquivalenceFactor = 1.5;
 
-    // Whoever answers sooner than the first is in the same place, or as good as. No way on earth takes much longer than the second: who needs more
-    // has too much to do.
-    private static readonly TimeSpan Near = TimeSpan.FromMilliseconds(5), Farthest = TimeSpan.FromMilliseconds(500);
-    private readonly Queue<TimeSpan> _last = [];
+    // A node within Near counts as local. A time above MaxRoundTrip indicates overload rather than distance.
+    private static readonly TimeSpan Near = TimeSpan.FromMilliseconds(5), MaxRoundTrip = TimeSpan.FromMilliseconds(500);
+    private readonly Queue<TimeSpan> _samples = [];
 
-    /// <summary>The round trip; zero where the node is near, or has not answered often enough.</summary>
+    /// <summary>The round-trip time, or zero if the node is nearby or there are too few samples.</summary>
     public TimeSpan Length { get; private set; }
 
-    /// <summary>Whether enough answers have come.</summary>
-    public bool IsKnown => _last.Count >= Least;
+    /// <summary>Whether there are enough samples.</summary>
+    public bool IsKnown => _samples.Count >= MinSamples;
 
-    /// <summary>An answer came; true when that changes <see cref="Length"/>.</summary>
-    public bool OnAnswer(TimeSpan after)
+    /// <summary>Adds a sample; returns whether <see cref="Length"/> changed.</summary>
+    public bool OnAnswer(TimeSpan responseTime)
     {
-        _last.Enqueue(after);
-        if (_last.Count > Most) _last.Dequeue();
+        _samples.Enqueue(responseTime);
+        if (_samples.Count > MaxSamples) _samples.Dequeue();
         if (!IsKnown) return false;
-        var least = _last.Min() is var shortest && shortest < Farthest ? shortest : Farthest;
-        if (Length == TimeSpan.Zero ? least <= Near : least >= Length / Slack && least <= Length * Slack) return false;
-        Length = least <= Near ? TimeSpan.Zero : least;
+        var min = _samples.Min() is var shortest && shortest < MaxRoundTrip ? shortest : MaxRoundTrip;
+        if (Length == TimeSpan.Zero ? min <= Near : min >= Length / Hysteresis && min <= Length * Hysteresis) return false;
+        Length = min <= Near ? TimeSpan.Zero : min;
         return true;
     }
 
-    /// <summary>Up to which length others are as good as a node that is so far.</summary>
-    public static TimeSpan LimitOf(TimeSpan length) => (length * Alike) + Near;
+    /// <summary>Returns the longest round-trip time that counts as equivalent to the given one.</summary>
+    public static TimeSpan LimitOf(TimeSpan length) => (length * EquivalenceFactor) + Near;
 
-    /// <summary>Puts near ones first; those that are about equally far keep their order.</summary>
+    /// <summary>Sorts nodes nearest first; nodes at about the same distance keep their order.</summary>
     public static void Sort<T>(Span<T> nodes, Func<T, TimeSpan> lengthOf)
     {
         for (var done = 0; done < nodes.Length;)
         {
-            var least = TimeSpan.MaxValue;
+            var min = TimeSpan.MaxValue;
             foreach (var node in nodes[done..])
-                if (lengthOf(node) is var length && length < least) least = length;
-            var limit = LimitOf(least);
+                if (lengthOf(node) is var length && length < min) min = length;
+            var limit = LimitOf(min);
             for (var i = done; i < nodes.Length; i++)
             {
                 var node = nodes[i];

@@ -14,7 +14,7 @@ public sealed class FailureDetector
     public const int MaxPingsPerInterval = 32;
 
     // Consecutive missed probes to every peer after which this node rejects requests that need other nodes.
-    private const int MissesUntilCutOff = 2;
+    private const int MissesUntilIsolated = 2;
 
     // Whole intervals for which a message counts as just received.
     private const int RecentIntervals = 2;
@@ -57,9 +57,9 @@ public sealed class FailureDetector
     public void OnMembers(IEnumerable<NodeId> peers)
     {
         var watched = new SortedSet<NodeId>(peers);
-        foreach (var gone in _peers.Keys.Where(node => !watched.Contains(node)).ToList())
+        foreach (var removed in _peers.Keys.Where(node => !watched.Contains(node)).ToList())
         {
-            _peers.Remove(gone);
+            _peers.Remove(removed);
             Revision++;
         }
 
@@ -101,7 +101,7 @@ public sealed class FailureDetector
             if (at++ % rounds == _turn) EndInterval(node, peer, mayBeIsolated, now, effects);
         _turn = (_turn + 1) % rounds;
 
-        var misses = Math.Min(MissesUntilCutOff, _settings.SuspectAfter);
+        var misses = Math.Min(MissesUntilIsolated, _settings.SuspectAfter);
         if (IsCutOff || _peers.Count <= 1 || _peers.Values.Any(peer => peer.Missed < misses)) return;
         IsCutOff = true;
         Revision++;

@@ -1,15 +1,14 @@
 namespace Dynamo.Core;
 
-/// <summary>What a machine wants done, in the order in which it must be done.</summary>
+/// <summary>The ordered list of actions that a state machine requests in response to an input.</summary>
 /// <remarks>
-/// A machine never acts: it is handed this list with each input and appends to it; the shell carries the effects out,
-/// first to last, and reports back what it must know (a message that arrived, a write that became durable).
-/// What may only be said after a write is durable is emitted only in answer to <c>OnWritten</c>, so no order of
-/// carrying out can acknowledge too early.
+/// State machines do no I/O. They append to this list, and the host executes the effects in order and reports the
+/// results, such as a completed write. A message that depends on a write is emitted only from <c>OnWritten</c>, so the
+/// host cannot acknowledge too early.
 /// </remarks>
 public sealed class Effects
 {
-    // Told with every read and write of a replica.
+    // Cached, because every replica read and write emits one.
     private static readonly Effect.Observe Read = new(Observation.ReplicaRead.Instance), Written = new(Observation.ReplicaWritten.Instance);
 
     private readonly List<Effect> _list = [];
@@ -17,16 +16,16 @@ public sealed class Effects
     /// <summary>The effects so far, oldest first.</summary>
     public IReadOnlyList<Effect> List => _list;
 
-    /// <summary>Hands a message to a node, this one included. It may be lost, late or doubled.</summary>
+    /// <summary>Sends a message to a node, possibly this one. It may be lost, delayed or duplicated.</summary>
     public void Send(NodeId to, Message message) => _list.Add(new Effect.Send(to, message));
 
-    /// <summary>Answers a request of a client of this node.</summary>
+    /// <summary>Responds to a client request.</summary>
     public void Reply(RequestId request, Outcome outcome) => _list.Add(new Effect.Reply(request, outcome));
 
-    /// <summary>Applies changes to this node's store, all or none, and reports <c>OnWritten(id)</c> when durable.</summary>
+    /// <summary>Applies changes to the local store atomically; <c>OnWritten(id)</c> reports the result.</summary>
     public void Write(WriteId id, params IReadOnlyList<StoreChange> changes) => _list.Add(new Effect.Write(id, changes));
 
-    /// <summary>Tells the shell something it may count or log; nothing depends on it.</summary>
+    /// <summary>Reports an event for metrics and logs.</summary>
     public void Observe(Observation observation) => _list.Add(observation switch
     {
         Observation.ReplicaRead => Read,
@@ -34,80 +33,77 @@ public sealed class Effects
         _ => new Effect.Observe(observation),
     });
 
-    /// <summary>Ends this node, empties its store, puts <paramref name="first"/> into it and starts the node over it.</summary>
+    /// <summary>Stops this node, wipes its store, applies <paramref name="first"/> and restarts the node.</summary>
     public void StartOver(IReadOnlyList<StoreChange> first) => _list.Add(new Effect.StartOver(first));
 
-    /// <summary>Tells everybody here how the node sees its cluster.</summary>
+    /// <summary>Publishes a new cluster view to this node's state machines.</summary>
     internal void Publish(ClusterView view) => _list.Add(new Effect.Publish(view));
 
-    /// <summary>Takes over an effect as it is.</summary>
     internal void Add(Effect effect) => _list.Add(effect);
 
-    /// <summary>Forgets everything, for the next input.</summary>
+    /// <summary>Empties the list so that it can be reused for the next input.</summary>
     public void Clear() => _list.Clear();
 }
 
-/// <summary>One thing a machine wants done.</summary>
+/// <summary>An action that a state machine requests from its host.</summary>
 public abstract record Effect
 {
     private Effect()
     {
     }
 
-    /// <summary>Hand <paramref name="Message"/> to <paramref name="To"/>.</summary>
+    /// <summary>Sends <paramref name="Message"/> to the node <paramref name="To"/>.</summary>
     public sealed record Send(NodeId To, Message Message) : Effect;
 
-    /// <summary>Answer a client.</summary>
+    /// <summary>Responds to a client.</summary>
     public sealed record Reply(RequestId Request, Outcome Outcome) : Effect;
 
-    /// <summary>Change the store, all changes or none. An empty list asks only when all before it is durable.</summary>
+    /// <summary>Changes the store atomically. An empty list completes when all earlier writes are durable.</summary>
     public sealed record Write(WriteId Id, IReadOnlyList<StoreChange> Changes) : Effect;
 
-    /// <summary>
-    /// End the node, as a kill would, empty its store as if the disk were new, apply <paramref name="First"/> to it, and start the
-    /// node over it. It is asked for once in a run; an end that comes in between does no harm, for it is asked for again.
-    /// </summary>
+    /// <summary>Stops the node abruptly, wipes its store, applies <paramref name="First"/> and restarts it.</summary>
+    /// <remarks>Requested at most once per start. A crash midway is harmless, since it is requested again.</remarks>
     public sealed record StartOver(IReadOnlyList<StoreChange> First) : Effect;
 
-    /// <summary>Tell everybody here how the node sees its cluster, see <see cref="NodeMachines.Publish"/>.</summary>
+    /// <summary>Publishes a new cluster view; see <see cref="NodeMachines.Publish"/>.</summary>
     internal sealed record Publish(ClusterView View) : Effect;
 
-    /// <summary>Count or log.</summary>
+    /// <summary>Reports an event for metrics and logs.</summary>
     public sealed record Observe(Observation Observation) : Effect;
 }
 
-/// <summary>A client's request at the node that received it; drawn by that node, unique in one run of it.</summary>
+/// <summary>The id of a request, assigned by the node that received it and unique until it restarts.</summary>
 public readonly record struct RequestId(ulong Value)
 {
-    /// <summary>Set in the numbers that handoff uses, so that an answer finds its way to it and not to the coordinator.</summary>
+    /// <summary>The bit set in the ids of hinted handoff, so that responses are routed back to it.</summary>
     public const ulong HandoffBit = 1UL << 63;
 
-    /// <summary>Set in the numbers that exchanges use, so that an answer finds its way to them.</summary>
+    /// <summary>The bit set in the ids of anti-entropy exchanges, so that responses are routed back to them.</summary>
     public const ulong SyncBit = 1UL << 61;
 
-    /// <summary>No request: nobody waits for the answer.</summary>
+    /// <summary>The id of a message that needs no response.</summary>
     public static readonly RequestId None;
 
-    /// <summary>Whether the number was drawn by a <see cref="SyncWorker"/>.</summary>
+    /// <summary>Whether a <see cref="SyncWorker"/> assigned the id.</summary>
     public bool IsSync => (Value & (HandoffBit | SyncBit)) == SyncBit;
 
-    /// <summary>Whether the number was drawn by a <see cref="HandoffSender"/>.</summary>
+    /// <summary>Whether a <see cref="HandoffSender"/> assigned the id.</summary>
     public bool IsHandoff => (Value & HandoffBit) != 0;
 
     /// <inheritdoc/>
     public override string ToString() => $"#{Value}";
 }
 
-/// <summary>A write that a machine waits for; unique within the machine.</summary>
+/// <summary>The id of a pending store write, unique within its state machine.</summary>
 public readonly record struct WriteId(ulong Value);
 
-/// <summary>How a write ended.</summary>
-/// <param name="Error">null when it is durable; else one sentence, and nothing of it was applied.</param>
+/// <summary>The result of a store write.</summary>
+/// <param name="Error">Null if the write is durable; otherwise an error message, and nothing was applied.</param>
 public readonly record struct WriteResult(string? Error)
 {
-    /// <summary>It is durable, as the engine means it.</summary>
+    /// <summary>The result of a write that is durable, to the extent that the storage engine guarantees.</summary>
     public static readonly WriteResult Durable;
 
-    /// <summary>Whether it is durable.</summary>
+    /// <summary>Whether the write is durable.</summary>
     public bool Ok => Error is null;
 }

@@ -3,13 +3,13 @@ using System.Numerics;
 
 namespace Dynamo.Core;
 
-/// <summary>FNV-1a, 64 bits: a hash that is the same in every process, unlike <see cref="string.GetHashCode()"/>.</summary>
+/// <summary>64-bit FNV-1a, which is the same in every process, unlike <see cref="string.GetHashCode()"/>.</summary>
 public static class StableHash
 {
     private const ulong Offset = 14695981039346656037;
     private const ulong Prime = 1099511628211;
 
-    /// <summary>The hash of a text's UTF-16 code units.</summary>
+    /// <summary>Hashes the UTF-16 code units of a string.</summary>
     public static ulong Of(ReadOnlySpan<char> text)
     {
         var hash = Offset;
@@ -17,7 +17,7 @@ public static class StableHash
         return hash;
     }
 
-    /// <summary>The hash of bytes, continued from <paramref name="seed"/> when one is given.</summary>
+    /// <summary>Hashes bytes, continuing from the hash in <paramref name="seed"/> if one is given.</summary>
     public static ulong Of(ReadOnlySpan<byte> bytes, ulong seed = Offset)
     {
         var hash = seed;
@@ -28,19 +28,17 @@ public static class StableHash
 
 /// <summary>SipHash-2-4: a keyed checksum of 64 bits, made for short inputs.</summary>
 /// <remarks>
-/// Who does not have the key cannot tell what the checksum of an input is. It takes a few hundredths of a microsecond where an HMAC of the
-/// platform takes one or two microseconds, most of that for setting itself up.
+/// The checksum cannot be forged without the key. It takes tens of nanoseconds, whereas the platform's HMAC takes one
+/// or two microseconds, mostly for setup.
 /// Source: Aumasson and Bernstein, SipHash: a fast short-input PRF (INDOCRYPT 2012), sections 2.1 to 2.4.
 /// </remarks>
 internal readonly struct SipHash
 {
-    /// <summary>The bytes of a key.</summary>
     public const int KeyBytes = 16;
 
     private readonly ulong _k0, _k1;
 
-    /// <summary>The function under a key.</summary>
-    /// <param name="key"><see cref="KeyBytes"/> bytes.</param>
+    /// <summary>Creates the hash function for a key of <see cref="KeyBytes"/> bytes.</summary>
     public SipHash(ReadOnlySpan<byte> key)
     {
         if (key.Length != KeyBytes) throw new ArgumentException($"A key has {KeyBytes} bytes.", nameof(key));
@@ -48,15 +46,14 @@ internal readonly struct SipHash
         _k1 = BinaryPrimitives.ReadUInt64LittleEndian(key[8..]);
     }
 
-    /// <summary>The checksum of some bytes.</summary>
     public ulong Of(ReadOnlySpan<byte> input)
     {
         var state = new State(_k0, _k1);
         var last = (ulong)input.Length << 56;
-        for (; input.Length >= 8; input = input[8..]) state.Take(BinaryPrimitives.ReadUInt64LittleEndian(input));
+        for (; input.Length >= 8; input = input[8..]) state.Absorb(BinaryPrimitives.ReadUInt64LittleEndian(input));
         for (var i = 0; i < input.Length; i++) last |= (ulong)input[i] << (8 * i);
-        state.Take(last);
-        return state.End();
+        state.Absorb(last);
+        return state.Finish();
     }
 
     private ref struct State(ulong k0, ulong k1)
@@ -64,7 +61,7 @@ internal readonly struct SipHash
         private ulong _v0 = k0 ^ 0x736f6d6570736575, _v1 = k1 ^ 0x646f72616e646f6d;
         private ulong _v2 = k0 ^ 0x6c7967656e657261, _v3 = k1 ^ 0x7465646279746573;
 
-        public void Take(ulong word)
+        public void Absorb(ulong word)
         {
             _v3 ^= word;
             Round();
@@ -72,7 +69,7 @@ internal readonly struct SipHash
             _v0 ^= word;
         }
 
-        public ulong End()
+        public ulong Finish()
         {
             _v2 ^= 0xff;
             for (var i = 0; i < 4; i++) Round();
@@ -95,23 +92,21 @@ internal readonly struct SipHash
     }
 }
 
-/// <summary>A hash of a few bytes for tables of what was met lately: quick, and good enough where a clash costs one more miss.</summary>
+/// <summary>A fast, low-quality hash of short inputs, for caches in which a collision only costs a miss.</summary>
 internal static class QuickHash
 {
     private const ulong Multiplier = 0x9E3779B97F4A7C15;
 
-    /// <summary>The hash; its upper bits are the better ones.</summary>
-    /// <param name="bytes">What to hash.</param>
-    /// <param name="before">The hash of what goes before, 0 for nothing.</param>
-    public static ulong Of(ReadOnlySpan<byte> bytes, ulong before = 0)
+    /// <summary>Hashes bytes, continuing from an earlier hash if given. The upper bits are the best mixed.</summary>
+    public static ulong Of(ReadOnlySpan<byte> bytes, ulong seed = 0)
     {
-        var hash = before ^ (ulong)bytes.Length;
+        var hash = seed ^ (ulong)bytes.Length;
         for (; bytes.Length >= 8; bytes = bytes[8..])
             hash = Fold((hash ^ BinaryPrimitives.ReadUInt64LittleEndian(bytes)) * Multiplier);
         foreach (var b in bytes) hash = (hash << 8 | hash >> 56) ^ b;
         return hash * Multiplier;
     }
 
-    // What a multiplication leaves in the upper half comes to bear on the lower one.
+    // Mixes the upper half of a product into the lower half.
     private static ulong Fold(ulong product) => product ^ (product >> 32);
 }

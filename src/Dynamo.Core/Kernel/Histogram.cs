@@ -2,13 +2,10 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>How often a quantity fell between which bounds, as Prometheus and OpenTelemetry count it.</summary>
+/// <summary>A histogram with fixed bucket bounds, as used by Prometheus and OpenTelemetry.</summary>
 /// <remarks>
-/// <code>
-///   bounds        1      2      3             everything above
-///   counts    |&lt;= 1 | &lt;= 2 | &lt;= 3 |            rest       |      one more than bounds
-/// </code>
-/// Recording costs a search among the bounds and allocates nothing. Not thread-safe.
+/// There is one more bucket than there are bounds; the last one counts the values above all bounds. Recording is a
+/// binary search and allocates nothing. Not thread-safe.
 /// </remarks>
 public sealed class Histogram
 {
@@ -16,8 +13,8 @@ public sealed class Histogram
     private readonly long[] _counts;
     private double _sum;
 
-    /// <summary>An empty histogram.</summary>
-    /// <param name="bounds">Upper bounds of the buckets, each included in its bucket; rising.</param>
+    /// <summary>Creates an empty histogram.</summary>
+    /// <param name="bounds">The inclusive upper bounds of the buckets, strictly increasing.</param>
     public Histogram(ImmutableArray<double> bounds)
     {
         for (var i = 1; i < bounds.Length; i++)
@@ -26,21 +23,22 @@ public sealed class Histogram
         _counts = new long[bounds.Length + 1];
     }
 
-    /// <summary>Seconds from 100 microseconds to 30 s, log-linear: five bounds a decade, so a quantile read off them is within its bucket: a third, and at both ends up to threefold.</summary>
+    /// <summary>Log-linear bounds in seconds, from 100 microseconds to 30 s, with five bounds per decade.</summary>
+    /// <remarks>A quantile is accurate to its bucket: about a third, or a factor of three at the ends.</remarks>
     public static readonly ImmutableArray<double> Seconds =
     [
         0.0001, 0.0002, 0.0003, 0.0005, 0.0007, 0.001, 0.002, 0.003, 0.005, 0.007, 0.01, 0.02, 0.03, 0.05, 0.07,
         0.1, 0.2, 0.3, 0.5, 0.7, 1, 2, 3, 5, 10, 30,
     ];
 
-    /// <summary>Bytes from 64 to 16 MiB, each bound four times the one before.</summary>
+    /// <summary>Bounds in bytes from 64 to 16 MiB, each four times the previous one.</summary>
     public static readonly ImmutableArray<double> Bytes =
         [64, 256, 1024, 4096, 16384, 65536, 262144, 1048576, 4194304, 16777216];
 
-    /// <summary>Small numbers: siblings of a key, writes in a batch.</summary>
+    /// <summary>Bounds for small counts, such as the siblings of a key or the writes in a batch.</summary>
     public static readonly ImmutableArray<double> Numbers = [1, 2, 3, 5, 10, 20, 50, 100, 200, 500, 1000];
 
-    /// <summary>Counts one value, 0 or more.</summary>
+    /// <summary>Records a non-negative value.</summary>
     public void Record(double value)
     {
         var at = _bounds.AsSpan().BinarySearch(value);
@@ -48,17 +46,17 @@ public sealed class Histogram
         _sum += value;
     }
 
-    /// <summary>What was counted so far.</summary>
+    /// <summary>Returns a copy of the current counts.</summary>
     public HistogramSnapshot Snapshot() => new(_bounds, [.. _counts], _sum);
 }
 
-/// <summary>A histogram at one moment.</summary>
-/// <param name="Bounds">Upper bounds of the buckets, rising.</param>
-/// <param name="Counts">Values in each bucket, one more than bounds: the last counts what is above them all.</param>
-/// <param name="Sum">All values added up.</param>
+/// <summary>An immutable snapshot of a histogram.</summary>
+/// <param name="Bounds">The upper bounds of the buckets, increasing.</param>
+/// <param name="Counts">The count of each bucket, with an extra last one for values above all bounds.</param>
+/// <param name="Sum">The sum of all values.</param>
 public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableArray<long> Counts, double Sum)
 {
-    /// <summary>How many values there are.</summary>
+    /// <summary>The number of values.</summary>
     public long Count
     {
         get
@@ -69,17 +67,15 @@ public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableA
         }
     }
 
-    /// <summary>Their mean; 0 when there are none.</summary>
+    /// <summary>The mean of the values, or 0 if there are none.</summary>
     public double Mean => Count is > 0 and var count ? Sum / count : 0;
 
-    /// <summary>Nothing counted yet, between the same bounds.</summary>
+    /// <summary>Returns an empty snapshot with the given bounds.</summary>
     public static HistogramSnapshot Empty(ImmutableArray<double> bounds) => new(bounds, [.. new long[bounds.Length + 1]], 0);
 
-    /// <summary>
-    /// The value below which a share of all lies, read off the buckets as Prometheus does: in proportion inside its bucket, and the
-    /// highest bound when it lies above it; 0 when there is nothing.
-    /// </summary>
-    /// <param name="share">0..1; 1 gives the upper bound of the highest bucket that holds anything.</param>
+    /// <summary>Estimates a quantile by linear interpolation within its bucket, as Prometheus does.</summary>
+    /// <param name="share">The quantile, 0..1; 1 gives the upper bound of the highest non-empty bucket.</param>
+    /// <returns>The estimate, capped at the highest bound, or 0 if there are no values.</returns>
     public double Quantile(double share)
     {
         var rank = share * Count;
@@ -100,54 +96,54 @@ public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableA
         return 0;
     }
 
-    /// <summary>What was added since an earlier moment; all of it when that was of an earlier run, which had counted more.</summary>
+    /// <summary>Returns the values added since an earlier snapshot, or all of them if the counts were reset.</summary>
     public HistogramSnapshot Since(HistogramSnapshot? earlier)
     {
         if (earlier is null || earlier.Counts.Length != Counts.Length || earlier.Count > Count) return this;
         return new HistogramSnapshot(Bounds, [.. Counts.Zip(earlier.Counts, static (a, b) => Math.Max(0, a - b))], Math.Max(0, Sum - earlier.Sum));
     }
 
-    /// <summary>Both together; they must have the same bounds.</summary>
+    /// <summary>Returns the sum of two snapshots, which must have the same bounds.</summary>
     public HistogramSnapshot Plus(HistogramSnapshot other) =>
         new(Bounds, [.. Counts.Zip(other.Counts, static (a, b) => a + b)], Sum + other.Sum);
 }
 
-/// <summary>How long client requests took, by operation and outcome, and how large and manifold their values were.</summary>
-/// <remarks>A pair of operation and outcome appears once there was one, so that nothing is shown that never happens.</remarks>
+/// <summary>Histograms of client requests: latency by operation and outcome, value size and sibling count.</summary>
+/// <remarks>A combination of operation and outcome is reported only after it has occurred.</remarks>
 public sealed class RequestHistograms
 {
-    // A handful of each: a search by reference through strings of this program beats a table, and allocates nothing.
+    // With so few interned strings, a linear search is faster than a dictionary and allocates nothing.
     private static readonly string[] Operations = ["get", "put", "delete", "increment", "list", "find", "owner_get"];
-    private readonly Histogram?[,] _took = new Histogram?[Operations.Length, OutcomeNames.All.Length];
+    private readonly Histogram?[,] _latencies = new Histogram?[Operations.Length, OutcomeNames.All.Length];
     private readonly Histogram _siblings = new(Histogram.Numbers);
     private readonly Histogram _read = new(Histogram.Bytes);
     private readonly Histogram _written = new(Histogram.Bytes);
 
-    /// <summary>Live versions that each get with a value found.</summary>
+    /// <summary>The number of live siblings per get that found a value.</summary>
     public HistogramSnapshot Siblings => _siblings.Snapshot();
 
-    /// <summary>Bytes of all live versions together, of each get with a value.</summary>
+    /// <summary>The total size in bytes of the live siblings per get that found a value.</summary>
     public HistogramSnapshot BytesRead => _read.Snapshot();
 
-    /// <summary>Bytes of the value of each acknowledged put.</summary>
+    /// <summary>The value size in bytes per acknowledged put.</summary>
     public HistogramSnapshot BytesWritten => _written.Snapshot();
 
-    /// <summary>Seconds from a request's arrival to its outcome.</summary>
+    /// <summary>Returns the latencies, in seconds from a request's arrival to its outcome.</summary>
     public ImmutableArray<RequestTimes> Took()
     {
         var all = ImmutableArray.CreateBuilder<RequestTimes>();
         for (var i = 0; i < Operations.Length; i++)
             for (var j = 0; j < OutcomeNames.All.Length; j++)
-                if (_took[i, j] is { } histogram) all.Add(new RequestTimes(Operations[i], OutcomeNames.All[j], histogram.Snapshot()));
+                if (_latencies[i, j] is { } histogram) all.Add(new RequestTimes(Operations[i], OutcomeNames.All[j], histogram.Snapshot()));
         return all.ToImmutable();
     }
 
-    /// <summary>Counts a request that ended.</summary>
+    /// <summary>Records a completed request.</summary>
     public void Record(Observation.RequestEnded ended)
     {
         var operation = Array.IndexOf(Operations, ended.Operation);
         if (operation < 0) return;
-        var histogram = _took[operation, OutcomeNames.IndexOf(ended.Outcome)] ??= new Histogram(Histogram.Seconds);
+        var histogram = _latencies[operation, OutcomeNames.IndexOf(ended.Outcome)] ??= new Histogram(Histogram.Seconds);
         histogram.Record(Math.Max(0, ended.Took.TotalSeconds));
         if (ended is { Outcome: Found found, Operation: "get" })
         {
@@ -163,26 +159,26 @@ public sealed class RequestHistograms
     }
 }
 
-/// <summary>How long the requests of one kind took that ended in one way.</summary>
+/// <summary>The latency histogram for one operation and outcome.</summary>
 /// <param name="Operation">"get", "put", "delete", "increment", "list", "find" or "owner_get".</param>
 /// <param name="Outcome">One of <see cref="OutcomeNames.All"/>.</param>
-/// <param name="Seconds">The times.</param>
+/// <param name="Seconds">The latencies, in seconds.</param>
 public sealed record RequestTimes(string Operation, string Outcome, HistogramSnapshot Seconds);
 
-/// <summary>One word for each way in which a request may end, for labels and traces.</summary>
+/// <summary>The names of request outcomes, for metric labels and traces.</summary>
 public static class OutcomeNames
 {
-    /// <summary>Every word, in a fixed order.</summary>
+    /// <summary>All names, in a fixed order.</summary>
     public static readonly ImmutableArray<string> All =
     [
         "found", "not_found", "stored", "listed", "unavailable", "timed_out", "too_large", "bad_context", "bad_request",
         "overloaded", "not_ready", "other",
     ];
 
-    /// <summary>The word for an outcome.</summary>
+    /// <summary>Returns the name of an outcome.</summary>
     public static string Of(Outcome outcome) => All[IndexOf(outcome)];
 
-    /// <summary>Where its word stands in <see cref="All"/>.</summary>
+    /// <summary>Returns the index of an outcome's name in <see cref="All"/>.</summary>
     public static int IndexOf(Outcome outcome) => outcome switch
     {
         Found => 0,

@@ -2,14 +2,13 @@ namespace Dynamo.Core;
 
 /// <summary>A point on one node's clock, in microseconds since 1970-01-01T00:00:00Z.</summary>
 /// <remarks>
-/// The shell tells every machine the time; within one process it never runs backwards. Two nodes' instants are
-/// comparable only as far as their clocks agree, and only last-write-wins timestamps are ever compared across nodes.
-/// <c>default</c> is the epoch.
+/// The host passes the time to every state machine, and within one process it never runs backwards. Instants from
+/// different nodes are comparable only as far as their clocks agree. <c>default</c> is the Unix epoch.
 /// </remarks>
 /// <param name="Microseconds">Microseconds since the Unix epoch, 0 or more.</param>
 public readonly record struct Instant(long Microseconds) : IComparable<Instant>
 {
-    /// <summary>Later than every instant a clock can show: the deadline of a machine that waits for nothing.</summary>
+    /// <summary>An instant later than any real time: the deadline of a state machine with no pending timer.</summary>
     public static readonly Instant Never = new(long.MaxValue);
 
     public static Instant operator +(Instant instant, TimeSpan span) => instant == Never
@@ -27,7 +26,7 @@ public readonly record struct Instant(long Microseconds) : IComparable<Instant>
 
     public static bool operator >=(Instant a, Instant b) => a.Microseconds >= b.Microseconds;
 
-    /// <summary>The earlier of two instants.</summary>
+    /// <summary>Returns the earlier of two instants.</summary>
     public static Instant Min(Instant a, Instant b) => a < b ? a : b;
 
     /// <inheritdoc/>

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Dynamo.Core;
 
-/// <summary>Checks of what must be true whatever the outside does; a failure is a bug in this program.</summary>
+/// <summary>Assertions that must hold for any input; a failure is a bug in this program.</summary>
 public static class Invariant
 {
     /// <summary>Throws <see cref="InvariantException"/> when <paramref name="condition"/> is false.</summary>
@@ -12,5 +12,5 @@ public static class Invariant
     }
 }
 
-/// <summary>A machine found itself in a state that its rules exclude.</summary>
+/// <summary>The exception thrown when an internal invariant is violated.</summary>
 public sealed class InvariantException(string sentence) : Exception(sentence);

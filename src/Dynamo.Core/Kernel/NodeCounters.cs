@@ -3,19 +3,19 @@ using System.Runtime.CompilerServices;
 
 namespace Dynamo.Core;
 
-/// <summary>Counts what machines observe, under <see cref="CounterNames"/>, and how long, large and manifold it was.</summary>
+/// <summary>Counters and histograms (latency, size, sibling count) for protocol events.</summary>
 /// <remarks>
-/// The one source of every number that a node tells of its work: /metrics, /stats and the meter read from it. Counting allocates
-/// nothing. Not thread-safe: a runtime with several threads feeds and reads it under a lock.
+/// /metrics, /stats and the .NET meter all read from here, under the names in <see cref="CounterNames"/>. Counting
+/// allocates nothing. Not thread-safe: a multi-threaded host must hold a lock.
 /// </remarks>
 public sealed class NodeCounters
 {
     private readonly Dictionary<string, StrongBox<long>> _counts = new(StringComparer.Ordinal);
 
-    // Those that every request moves, several times: even looking a name up is work.
+    // Every request updates these several times, so they bypass the dictionary lookup.
     private readonly StrongBox<long> _gets, _puts, _replicaGets, _replicaPuts;
 
-    /// <summary>Counters at zero.</summary>
+    /// <summary>Creates the counters, all at zero.</summary>
     public NodeCounters()
     {
         foreach (var name in All) _counts[name] = new StrongBox<long>();
@@ -36,17 +36,17 @@ public sealed class NodeCounters
         CounterNames.RecordsMended, CounterNames.IndexMended,
     ];
 
-    /// <summary>Every counter and its value.</summary>
+    /// <summary>Returns the current value of every counter.</summary>
     public ImmutableSortedDictionary<string, long> Snapshot() =>
         _counts.ToImmutableSortedDictionary(static c => c.Key, static c => c.Value.Value, StringComparer.Ordinal);
 
-    /// <summary>How long client requests took and how large and manifold their values were.</summary>
+    /// <summary>The latency, size and sibling count histograms of client requests.</summary>
     public RequestHistograms Requests { get; } = new();
 
-    /// <summary>Exchanges that a change of the ring still asks for.</summary>
+    /// <summary>The number of partition transfers that a ring change still needs.</summary>
     public int TransfersLeft { get; private set; }
 
-    /// <summary>By how much each member's clock was ahead of this node's when they were last compared.</summary>
+    /// <summary>Each member's last measured clock offset; positive if it is ahead of this node.</summary>
     public ImmutableSortedDictionary<NodeId, TimeSpan> ClocksAhead { get; private set; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
     /// <summary>Counts one observation.</summary>
@@ -131,7 +131,7 @@ public sealed class NodeCounters
         }
     }
 
-    /// <summary>Counts so many answered reads and so many stored records of replicas, in the place of an observation each.</summary>
+    /// <summary>Counts replica reads and writes in bulk, instead of one observation at a time.</summary>
     public void CountReplicas(long reads, long writes)
     {
         _replicaGets.Value += reads;
@@ -161,11 +161,10 @@ public sealed class NodeCounters
     private void Add(string name, long count = 1) => _counts[name].Value += count;
 }
 
-/// <summary>The names that counters in <see cref="NodeCounters"/> have, Riak's where Riak counts the same.</summary>
+/// <summary>The names of the counters in <see cref="NodeCounters"/>, which match Riak's where it has one.</summary>
 /// <remarks>
-/// Every name ends in <c>_total</c> and counts since the process started. /stats shows it so and, as Riak does, the
-/// last minute's share under the name without <c>_total</c>; /metrics shows it as <c>dynamo_</c> + name. A name that is not
-/// listed here is shown as it is.
+/// Every name ends in <c>_total</c> and counts since the process started. Like Riak, /stats also reports the last
+/// minute's count under the name without <c>_total</c>. /metrics adds the prefix <c>dynamo_</c>.
 /// </remarks>
 public static class CounterNames
 {
@@ -184,34 +183,34 @@ public static class CounterNames
     /// <summary>Puts, deletes and increments that were not acknowledged.</summary>
     public const string PutErrors = "node_put_fsm_errors_total";
 
-    /// <summary>Requests refused because too many were under way.</summary>
+    /// <summary>Requests rejected because too many were in flight.</summary>
     public const string Rejected = "requests_rejected_total";
 
-    /// <summary>Requests refused at the door because requests waited too long in the node's queues; also counted as rejected.</summary>
+    /// <summary>Requests shed by admission control because of queueing delay; also counted as rejected.</summary>
     public const string ShedAtDoor = "requests_shed_at_door_total";
 
-    /// <summary>Requests that another node forwarded and that were refused for the same reason.</summary>
+    /// <summary>Requests forwarded by other nodes and shed because of queueing delay.</summary>
     public const string ShedForwarded = "requests_shed_forwarded_total";
 
-    /// <summary>Writes that replicas here refused because the store had fallen behind.</summary>
+    /// <summary>Replica writes shed because the store's backlog was too long.</summary>
     public const string ShedWrites = "replica_writes_shed_total";
 
-    /// <summary>Reads that partition replicas here answered.</summary>
+    /// <summary>Reads served by local partition replicas.</summary>
     public const string ReplicaGets = "vnode_gets_total";
 
-    /// <summary>Writes that partition replicas here stored.</summary>
+    /// <summary>Writes stored by local partition replicas.</summary>
     public const string ReplicaPuts = "vnode_puts_total";
 
-    /// <summary>Replicas sent a newer record after a get.</summary>
+    /// <summary>Read repairs: newer records sent to stale replicas after a get.</summary>
     public const string ReadRepairs = "read_repairs_total";
 
-    /// <summary>Exchanges of hash trees that came to their end here.</summary>
+    /// <summary>Anti-entropy exchanges completed by this node.</summary>
     public const string Exchanges = "exchanges_total";
 
-    /// <summary>Records sent to replicas because an exchange found that they lacked something.</summary>
+    /// <summary>Records sent to stale replicas by anti-entropy.</summary>
     public const string ExchangeRepairs = "exchange_repairs_total";
 
-    /// <summary>Keys whose tombstones this node has had removed, or clocks shortened, by all their owners.</summary>
+    /// <summary>Keys for which this node coordinated tombstone reaping or vector clock pruning.</summary>
     public const string Reaped = "keys_reaped_total";
 
     /// <summary>Hints stored here for other nodes.</summary>
@@ -220,52 +219,52 @@ public static class CounterNames
     /// <summary>Hints delivered to their owner.</summary>
     public const string HintsDelivered = "hints_delivered_total";
 
-    /// <summary>Hints refused because an owner's store was full.</summary>
+    /// <summary>Hints rejected because the limit for their owner was reached.</summary>
     public const string HintsRefused = "hints_refused_total";
 
     /// <summary>Records found corrupt on disk.</summary>
     public const string CorruptRecords = "corrupt_records_total";
 
-    /// <summary>Reads and writes the store refused.</summary>
+    /// <summary>Store reads and writes that failed.</summary>
     public const string StoreFailures = "store_failures_total";
 
-    /// <summary>Store generations begun because a store was empty or had lost something.</summary>
+    /// <summary>Store generations started because a store was empty or had lost data.</summary>
     public const string GenerationsBegun = "generations_begun_total";
 
-    /// <summary>Frames and batches from the network that were refused: of strangers, damaged, too large.</summary>
+    /// <summary>Network frames and batches rejected as corrupt, too large or from an unknown peer.</summary>
     public const string InputsRefused = "inputs_refused_total";
 
-    /// <summary>Writes handed to another node to coordinate, each handing over counted.</summary>
+    /// <summary>Writes forwarded to another coordinator, counting each attempt.</summary>
     public const string Redirects = "coord_redirs_total";
 
-    /// <summary>Requests that ended because too few replicas answered in time.</summary>
+    /// <summary>Requests that failed because too few replicas responded in time.</summary>
     public const string TimedOut = "requests_timed_out_total";
 
-    /// <summary>Requests that ended because too few replicas could be asked, or too many refused.</summary>
+    /// <summary>Requests that failed because too many replicas were unreachable or rejected them.</summary>
     public const string Unavailable = "requests_unavailable_total";
 
-    /// <summary>Exchanges that failed: a side stayed silent or could not read its store.</summary>
+    /// <summary>Anti-entropy exchanges that failed because of a timeout or a store error.</summary>
     public const string ExchangesFailed = "exchanges_failed_total";
 
-    /// <summary>Keys that differed in an exchange and on which both sides agreed afterwards.</summary>
+    /// <summary>Keys that differed in an anti-entropy exchange and were repaired.</summary>
     public const string KeysRepaired = "exchange_keys_repaired_total";
 
-    /// <summary>Records and forwarded writes refused because they had been under way for too long.</summary>
+    /// <summary>Records and forwarded writes rejected because they had been in flight for too long.</summary>
     public const string Fenced = "fenced_total";
 
-    /// <summary>Times that this node began to count another as unreachable.</summary>
+    /// <summary>Times that this node marked a peer as unreachable.</summary>
     public const string Suspicions = "suspicions_total";
 
     /// <summary>Writes that left a key with more siblings than dynamo.siblings.warn.</summary>
     public const string ManySiblings = "many_siblings_total";
 
-    /// <summary>Damaged records that a sound one has taken the place of.</summary>
+    /// <summary>Corrupt records that were replaced with an intact copy.</summary>
     public const string RecordsMended = "records_mended_total";
 
-    /// <summary>Keys whose index fields the index had wrong until it was compared with their records.</summary>
+    /// <summary>Keys whose secondary index entries did not match their records and were repaired.</summary>
     public const string IndexMended = "index_mended_total";
 
-    /// <summary>One sentence about a counter, for /metrics.</summary>
+    /// <summary>Returns the help text of a counter, for /metrics.</summary>
     public static string Describe(string name) => name switch
     {
         NodeGets => "Gets coordinated here.",

@@ -8,7 +8,7 @@ public sealed class Prng
 {
     private ulong _a, _b, _c, _d;
 
-    /// <summary>A generator for <paramref name="seed"/>; every seed, 0 included, is good.</summary>
+    /// <summary>Creates a generator. Any seed is valid, including 0.</summary>
     public Prng(ulong seed)
     {
         _a = SplitMix(ref seed);
@@ -17,7 +17,7 @@ public sealed class Prng
         _d = SplitMix(ref seed);
     }
 
-    /// <summary>The next 64 random bits.</summary>
+    /// <summary>Returns the next 64 random bits.</summary>
     public ulong Next()
     {
         var result = BitOperations.RotateLeft(_b * 5, 7) * 9;
@@ -31,14 +31,14 @@ public sealed class Prng
         return result;
     }
 
-    /// <summary>A number in 0..<paramref name="exclusiveMax"/>-1; the maximum must be positive.</summary>
+    /// <summary>Returns a number in 0..<paramref name="exclusiveMax"/>-1; the maximum must be positive.</summary>
     public int Below(int exclusiveMax)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(exclusiveMax);
         return (int)Math.BigMul(Next(), (ulong)exclusiveMax, out _);
     }
 
-    /// <summary>True with probability <paramref name="probability"/>, 0..1.</summary>
+    /// <summary>Returns true with the given probability, 0..1.</summary>
     public bool Chance(double probability) => (Next() >> 11) * (1.0 / (1UL << 53)) < probability;
 
     private static ulong SplitMix(ref ulong state)

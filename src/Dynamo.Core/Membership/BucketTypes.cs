@@ -2,27 +2,27 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>A type of buckets: what its buckets have unless they say otherwise.</summary>
-/// <param name="Name">The type, 1..64 bytes.</param>
-/// <param name="Properties">Its properties.</param>
-/// <param name="IsActive">Whether its buckets can be used; once they can, they always can.</param>
+/// <summary>A bucket type: a namespace of buckets, and the properties that they inherit.</summary>
+/// <param name="Name">The type's name, 1..64 bytes.</param>
+/// <param name="Properties">The default properties of its buckets.</param>
+/// <param name="IsActive">Whether its buckets can be used. Activation is permanent.</param>
 public sealed record BucketType(string Name, BucketProperties Properties, bool IsActive);
 
-/// <summary>What is decided about bucket types: who may create one, and who may use it.</summary>
+/// <summary>The rules for creating, changing and using bucket types.</summary>
 /// <remarks>
-/// Types travel and are kept as properties are, under the names of <see cref="TypedBucket"/>. That a type is active has an entry of its own, so that
-/// whoever changes the type at the same moment does not take it back.
+/// Types are gossiped and stored as bucket properties, under the names defined by <see cref="TypedBucket"/>.
+/// Activation is a separate entry, so that a concurrent change to the type's properties cannot undo it.
 /// </remarks>
 public static class BucketTypes
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on there can be types.</summary>
+    /// <summary>The protocol level (<see cref="FormatLevel"/>) that introduced bucket types.</summary>
     internal const int Level = 1;
 
-    /// <summary>No type but <see cref="TypedBucket.Default"/>.</summary>
+    /// <summary>The empty map of types, in which only <see cref="TypedBucket.Default"/> is usable.</summary>
     public static readonly ImmutableSortedDictionary<string, BucketType> None =
         ImmutableSortedDictionary.Create<string, BucketType>(StringComparer.Ordinal);
 
-    /// <summary>The types, by name, that follow from what was ever set; <see cref="TypedBucket.Default"/> is not among them.</summary>
+    /// <summary>Derives the types from the property entries, excluding <see cref="TypedBucket.Default"/>.</summary>
     internal static ImmutableSortedDictionary<string, BucketType> Of(ImmutableSortedDictionary<string, PropertyEntry> properties)
     {
         var types = None;
@@ -31,28 +31,28 @@ public static class BucketTypes
         return types;
     }
 
-    /// <summary>The types, after something was set for one of them.</summary>
+    /// <summary>Returns the types with one of them updated from the property entries.</summary>
     internal static ImmutableSortedDictionary<string, BucketType> With(
         ImmutableSortedDictionary<string, BucketType> types, ImmutableSortedDictionary<string, PropertyEntry> properties, string type) =>
         type == TypedBucket.Default || !properties.TryGetValue(TypedBucket.OfType(type), out var entry) ? types
             : types.SetItem(type, new BucketType(type, entry.Properties ?? BucketProperties.Standard, properties.ContainsKey(TypedBucket.ActivationOf(type))));
 
-    /// <summary>The type of the buckets that need none, given what a node says of buckets.</summary>
+    /// <summary>Returns the default type, whose properties are looked up with the given function.</summary>
     internal static BucketType Default(Func<string, BucketProperties> propertiesOf) =>
         new(TypedBucket.Default, propertiesOf(TypedBucket.OfType(TypedBucket.Default)), IsActive: true);
 
-    /// <summary>What is said of a type that does not exist or is not active.</summary>
+    /// <summary>Returns the error message for a type that does not exist or is not active.</summary>
     internal static string Unknown(string type) => $"Unknown bucket type: {type}";
 
-    /// <summary>Why a type cannot be created; "" when it can. One that is not active may be created anew, with other properties.</summary>
-    /// <param name="type">Its name, from outside.</param>
-    /// <param name="known">The types that there are.</param>
+    /// <summary>Returns why a type cannot be created, or "" if it can. An inactive type may be recreated.</summary>
+    /// <param name="type">The unvalidated name.</param>
+    /// <param name="known">The existing types.</param>
     public static string RefuseNew(string type, ImmutableSortedDictionary<string, BucketType> known) =>
-        TypedBucket.CheckType(type) is { Length: > 0 } wrong ? wrong
+        TypedBucket.CheckType(type) is { Length: > 0 } error ? error
         : type == TypedBucket.Default || known.GetValueOrDefault(type) is { IsActive: true } ? $"{type} is an active bucket type already."
         : "";
 
-    /// <summary>Why a request is refused that names a type; null when it is not, or names none.</summary>
+    /// <summary>Returns a rejection if the request names a type that is not active, or null otherwise.</summary>
     internal static Outcome? Refuse(ClientRequest request, ClusterView view)
     {
         var bucket = DataBucket.Bare(BucketOf(request));
@@ -61,7 +61,7 @@ public static class BucketTypes
             : null;
     }
 
-    /// <summary>The bucket that a request names, or the type; "" for none.</summary>
+    /// <summary>Returns the bucket or type that a request names, or "" if it names none.</summary>
     internal static string BucketOf(ClientRequest request) => request switch
     {
         GetRequest get => get.Key.Bucket,
@@ -77,11 +77,8 @@ public static class BucketTypes
         _ => "",
     };
 
-    /// <summary>Why a bucket's or a type's properties cannot be set; null when they can.</summary>
-    /// <param name="bucket">The bucket, the type or its activation.</param>
-    /// <param name="properties">The properties; null for a reset.</param>
-    /// <param name="rings">What the node knows of the members.</param>
-    /// <param name="known">What was ever set.</param>
+    /// <summary>Returns why the properties of a bucket, type or activation cannot be set, or null.</summary>
+    /// <remarks>Null <paramref name="properties"/> request a reset.</remarks>
     internal static string? Refuse(
         string bucket, BucketProperties? properties, RingState rings, ImmutableSortedDictionary<string, PropertyEntry> known)
     {

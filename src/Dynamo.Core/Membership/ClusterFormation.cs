@@ -1,57 +1,55 @@
 namespace Dynamo.Core;
 
-/// <summary>Decides how a node that is in no island of the runtime's own cluster gets into one.</summary>
+/// <summary>Decides how a node that is not yet in an Akka cluster joins or forms one.</summary>
 /// <remarks>
-/// An island is a set of processes that the runtime's membership (Akka.Cluster) counts as one cluster. Its gossip is what
-/// failure detection begins with. Requests do not depend on it, so nobody waits for it and no seed is special: whoever sees an
-/// island joins it, and where there is none the lowest name that is there founds one.
+/// An "island" in this API is one Akka cluster: a set of processes that Akka.Cluster counts as members of each other.
+/// Only failure detection uses it, so no request waits for it and no seed node is special. A node joins any island
+/// that it sees; if there is none, the reachable member with the lowest name forms one.
 /// </remarks>
 public static class ClusterFormation
 {
-    /// <summary>
-    /// How long a node waits for the others before it founds an island without them: two islands stay two, and being without one costs
-    /// next to nothing.
-    /// </summary>
+    /// <summary>The time a node waits for unreachable peers before it forms an Akka cluster without them.</summary>
+    /// <remarks>Waiting is cheap, whereas two disjoint Akka clusters never merge.</remarks>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>What to do.</summary>
+    /// <summary>The action that a node takes next.</summary>
     public enum Step
     {
-        /// <summary>Nothing yet.</summary>
+        /// <summary>Do nothing yet.</summary>
         Wait,
 
-        /// <summary>Found an island.</summary>
+        /// <summary>Form a new Akka cluster.</summary>
         Found,
 
-        /// <summary>Join the island of a peer.</summary>
+        /// <summary>Join a peer's Akka cluster.</summary>
         Join,
     }
 
-    /// <summary>A peer, as far as it matters here.</summary>
-    /// <param name="Node">Its name.</param>
-    /// <param name="Reachable">Whether this node hears it.</param>
-    /// <param name="Island">The island it says it is in; "" for none.</param>
+    /// <summary>The facts about a peer that cluster formation needs.</summary>
+    /// <param name="Node">The peer's name.</param>
+    /// <param name="Reachable">Whether it is reachable from this node.</param>
+    /// <param name="Island">The Akka cluster that it reports being in, or "" for none.</param>
     public readonly record struct Peer(NodeId Node, bool Reachable, string Island);
 
-    /// <summary>How a node stands to the ring.</summary>
+    /// <summary>A node's membership status in the ring.</summary>
     public enum Belonging
     {
-        /// <summary>It is no member, and founds no island: that of the members is where it belongs.</summary>
+        /// <summary>Not a member. The node may join the members' Akka cluster, but never forms its own.</summary>
         Stranger,
 
-        /// <summary>It is becoming a member: its records are on their way, and clients feel whatever else the nodes do meanwhile. An island can wait.</summary>
+        /// <summary>Joining. Akka membership is deferred, since the transfers already load the nodes.</summary>
         Newcomer,
 
-        /// <summary>It is a member.</summary>
+        /// <summary>A full member.</summary>
         Member,
     }
 
-    /// <summary>What a node that is in no island does.</summary>
-    /// <param name="self">The node.</param>
+    /// <summary>Returns the next action of a node that is in no Akka cluster.</summary>
+    /// <param name="self">This node.</param>
     /// <param name="peers">Every other member of the ring.</param>
-    /// <param name="waited">How long the node has been listening.</param>
-    /// <param name="belonging">How the node stands to the ring that it knows.</param>
-    /// <returns>The step, and for <see cref="Step.Join"/> the peer to turn to.</returns>
+    /// <param name="waited">The time since the node started listening.</param>
+    /// <param name="belonging">The node's status in the ring that it knows.</param>
+    /// <returns>The action and, for <see cref="Step.Join"/>, the peer to contact.</returns>
     public static (Step Step, NodeId Contact) Decide(NodeId self, IReadOnlyCollection<Peer> peers, TimeSpan waited, Belonging belonging)
     {
         if (belonging == Belonging.Newcomer) return (Step.Wait, default);
@@ -63,14 +61,13 @@ public static class ClusterFormation
         return (belonging == Belonging.Member && isLowest && mayBegin ? Step.Found : Step.Wait, default);
     }
 
-    /// <summary>
-    /// Whether it is a node's turn to leave its island for a larger one that it has met; of each island the lowest name goes first.
-    /// </summary>
+    /// <summary>Returns whether a node should now leave its Akka cluster for a larger one.</summary>
     /// <remarks>
-    /// Nodes of the first release do so, with a new actor system each. Later ones stay where they are, since detection does without.
+    /// The lowest name in each cluster moves first. Only nodes of the first release move, each with a new actor
+    /// system; later releases stay and detect failures with direct probes.
     /// </remarks>
-    /// <param name="self">The node.</param>
-    /// <param name="island">Its island.</param>
+    /// <param name="self">This node.</param>
+    /// <param name="island">Its Akka cluster.</param>
     /// <param name="peers">Every other member of the ring.</param>
     public static bool Yields(NodeId self, string island, IReadOnlyCollection<Peer> peers)
     {
@@ -79,10 +76,8 @@ public static class ClusterFormation
         return largest != island && reachable.All(p => p.Island != island || self.CompareTo(p.Node) < 0);
     }
 
-    /// <summary>
-    /// The island that goes on when several have met: the largest, the lowest name among equals; "" when there is none.
-    /// </summary>
-    /// <param name="islands">The island of each process known; "" for one that is in none.</param>
+    /// <summary>Returns the largest Akka cluster, breaking ties by lowest name, or "" if there is none.</summary>
+    /// <param name="islands">The Akka cluster of each known process, or "" for a process in none.</param>
     public static string Largest(IEnumerable<string> islands) => islands
         .Where(static island => island.Length > 0)
         .GroupBy(static island => island, StringComparer.Ordinal)

@@ -1,35 +1,34 @@
 namespace Dynamo.Core;
 
-/// <summary>What a node says of the formats that its program knows, and of those that its cluster has begun to use.</summary>
+/// <summary>A node's announcement of the protocol level that it supports and the level that is active.</summary>
 /// <remarks>
-/// A level is one number for everything that an older program could not read, on the wire and in the store: each release that adds
-/// such a thing has the next number. Level 0 is the first release, whose nodes say nothing; so who is silent knows level 0.
-/// It travels as a <see cref="MembershipDigest"/> of no cluster, which the first release reads and ignores:
+/// Each release that adds a wire or storage format that older releases cannot read takes the next level. The first
+/// release is level 0 and announces nothing, so a node without an announcement counts as level 0. The announcement
+/// is sent as a <see cref="MembershipDigest"/> with an empty cluster id, which the first release parses and ignores:
 /// <code>
-///   digest:  bits 0..15 known   16..31 begun   32 wants a reply   33..63 history
+///   digest:  bits 0..15 supported level   16..31 active level   32 wants a reply   33..63 history
 /// </code>
 /// </remarks>
-/// <param name="Known">The highest level that the sender's program knows.</param>
-/// <param name="Begun">The level that the sender may use, since every member has said that it knows it.</param>
-/// <param name="WantsReply">Whether the sender asks for the receiver's levels.</param>
-/// <param name="History">The sender's membership history: <see cref="MarkOf"/>. Who knows of other members speaks of another cluster.</param>
+/// <param name="Known">The highest level that the sender supports.</param>
+/// <param name="Begun">The active level: one that every member has announced support for.</param>
+/// <param name="WantsReply">Whether the sender requests the receiver's levels.</param>
+/// <param name="History">The <see cref="MarkOf"/> of the sender's history, which identifies its member set.</param>
 internal readonly record struct FormatLevel(int Known, int Begun, bool WantsReply, uint History)
 {
-    /// <summary>The highest level that this program knows.</summary>
+    /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 5;
 
-    /// <summary>31 bits of a membership history's digest.</summary>
+    /// <summary>Returns a 31-bit fingerprint of a membership history.</summary>
     public static uint MarkOf(MembershipHistory history) => (uint)(history.Digest >> 33);
 
-    /// <summary>The message that says it.</summary>
     public MembershipDigest ToMessage() =>
         new("", (uint)Known | ((ulong)Begun << 16) | (WantsReply ? 1UL << 32 : 0) | ((ulong)History << 33));
 
-    /// <summary>Reads it off a message; false when that is about something else.</summary>
-    public static bool TryRead(MembershipDigest message, out FormatLevel said)
+    /// <summary>Attempts to decode an announcement; returns false for an ordinary membership digest.</summary>
+    public static bool TryRead(MembershipDigest message, out FormatLevel announcement)
     {
         var bits = message.Digest;
-        said = new FormatLevel((ushort)bits, (ushort)(bits >> 16), ((bits >> 32) & 1) == 1, (uint)(bits >> 33));
+        announcement = new FormatLevel((ushort)bits, (ushort)(bits >> 16), ((bits >> 32) & 1) == 1, (uint)(bits >> 33));
         return message.ClusterId.Length == 0;
     }
 }

@@ -4,10 +4,10 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>The first entry of a cluster's membership history: what was fixed for good when it was created.</summary>
+/// <summary>A cluster's bootstrap configuration: the immutable first entry of its membership history.</summary>
 /// <remarks>
-/// Every first member computes it from its configuration, so equal configurations found the same cluster without
-/// asking anybody, and a node of another founding is told apart by its id.
+/// Every initial member derives it from its own configuration, so nodes with equal configurations form the same
+/// cluster without coordination, and a node with a different one is recognized by its cluster id.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.1.
 /// </remarks>
 public sealed record Founding
@@ -21,25 +21,25 @@ public sealed record Founding
         ClusterId = ComputeId();
     }
 
-    /// <summary>What the administrator calls the cluster, 1..64 characters.</summary>
+    /// <summary>The name chosen by the administrator, 1..64 characters.</summary>
     public string ClusterName { get; }
 
-    /// <summary>Q, a power of two, 8..65536; 256 by default.</summary>
+    /// <summary>The number of partitions (Q): a power of two, 8..65536; 256 by default.</summary>
     public int PartitionCount { get; }
 
-    /// <summary>The N for which placement keeps neighbours distinct, 1..16; 3 by default.</summary>
+    /// <summary>The number of consecutive partitions to place on distinct nodes, 1..16; 3 by default.</summary>
     public int TargetNVal { get; }
 
-    /// <summary>The first members, sorted by name; 1 or more.</summary>
+    /// <summary>The initial members, sorted by name; at least one.</summary>
     public ImmutableArray<RingMember> Members { get; }
 
-    /// <summary>32 hexadecimal digits that follow from everything above.</summary>
+    /// <summary>A hash of the other properties, as 32 hexadecimal digits.</summary>
     public string ClusterId { get; }
 
-    /// <summary>The N to spread for: placement spreads for no more than <see cref="Placement.MaxTargetN"/>.</summary>
+    /// <summary><see cref="TargetNVal"/>, capped at <see cref="Placement.MaxTargetN"/>.</summary>
     internal int Spread => Math.Min(TargetNVal, Placement.MaxTargetN);
 
-    /// <summary>Checks and makes a founding; <paramref name="error"/> is one sentence when it returns false.</summary>
+    /// <summary>Attempts to create a configuration; on failure, <paramref name="error"/> gives the reason.</summary>
     public static bool TryCreate(
         string clusterName, int partitionCount, int targetNVal, IEnumerable<RingMember> members,
         out Founding founding, out string error)
@@ -69,7 +69,7 @@ public sealed record Founding
         return true;
     }
 
-    /// <summary>The ring that every node computes from the founding.</summary>
+    /// <summary>Computes the initial ring, which is the same on every node.</summary>
     public Ring ToRing() => new(Members, Placement.Assign(Members, PartitionCount, Spread, []).Owners);
 
     /// <inheritdoc/>
@@ -94,7 +94,7 @@ public sealed record Founding
         }
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null when the bytes are not a founding.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static Founding? Read(ref WireReader from)
     {
         if (from.Byte() != 1) from.Fail("The founding has another format version.");
@@ -124,28 +124,26 @@ public sealed record Founding
     }
 }
 
-/// <summary>A ring that was placed, and what gave way.</summary>
+/// <summary>A computed ring and the placement goals that it violates.</summary>
 internal sealed record PlacedRing(Ring Ring, ImmutableArray<PlacementViolation> Violations);
 
-/// <summary>How a ring comes out of the one before it; carried out only when somebody needs the owners.</summary>
-/// <param name="Founding">The cluster.</param>
-/// <param name="Members">The members of the ring, 1 or more.</param>
-/// <param name="Replaced">Who took whose partitions over, in this order.</param>
-/// <param name="SharesChanged">
-/// Whether something changed that shares depend on; after replacements alone everybody keeps what he has.
-/// </param>
+/// <summary>The inputs for deriving a ring from its predecessor, kept so that placement can run lazily.</summary>
+/// <param name="Founding">The cluster's bootstrap configuration.</param>
+/// <param name="Members">The members of the ring; at least one.</param>
+/// <param name="Replaced">The replacements, in the order in which they apply.</param>
+/// <param name="SharesChanged">Whether shares must be recomputed; false if there were only replacements.</param>
 internal sealed record RingRecipe(
     Founding Founding, ImmutableSortedDictionary<NodeId, RingMember> Members,
     ImmutableArray<(NodeId Old, NodeId New)> Replaced, bool SharesChanged)
 {
-    /// <summary>The cluster that this one is linked with; null for none.</summary>
+    /// <summary>The linked remote cluster, or null.</summary>
     public ClusterLink? Link { get; init; }
 
-    /// <summary>The recipe of the first ring.</summary>
+    /// <summary>Returns the inputs for the initial ring.</summary>
     public static RingRecipe Of(Founding founding) =>
         new(founding, founding.Members.ToImmutableSortedDictionary(static m => m.Node, static m => m), [], SharesChanged: true);
 
-    /// <summary>Places the members on the owners that were there before; null for the first ring.</summary>
+    /// <summary>Computes the ring from its predecessor, which is null for the initial ring.</summary>
     public PlacedRing Place(Ring? before)
     {
         RingMember[] members = [.. Members.Values];
@@ -156,7 +154,7 @@ internal sealed record RingRecipe(
             return new PlacedRing(new Ring(members, placed.Owners), placed.Violations);
         }
 
-        // Placement would leave such a ring alone as far as anybody has seen; here it is promised.
+        // Skipping placement guarantees that a replacement moves no other partition.
         var kept = new PlacementProblem(members, Founding.PartitionCount, Founding.Spread, owners);
         return new PlacedRing(new Ring(members, [.. owners]), PlacementAudit.Violations(kept, kept.Previous));
     }
@@ -165,9 +163,9 @@ internal sealed record RingRecipe(
     {
         var owners = new NodeId[before.PartitionCount];
         for (var p = 0; p < owners.Length; p++) owners[p] = before.OwnerOf(new PartitionId(p));
-        foreach (var (old, by) in Replaced)
+        foreach (var (old, replacement) in Replaced)
             for (var p = 0; p < owners.Length; p++)
-                if (owners[p] == old) owners[p] = by;
+                if (owners[p] == old) owners[p] = replacement;
         return owners;
     }
 }

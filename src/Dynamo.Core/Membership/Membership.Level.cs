@@ -2,33 +2,31 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <content>Which formats may be used: a level begins when every member has said that it knows it (<see cref="FormatLevel"/>).</content>
-/// <remarks>
-/// Until then each node asks all others at every gossip. What counts is what was said lately, since a node that went back to an older
-/// program is silent again, and by who knows of the same members. What has begun is remembered for good, and told to whoever asks.
-/// From then on a node that is to join is let in only when it has said that it knows the level.
-/// Messages may be of a level as soon as it is known to have begun; what is stored waits until that is written down. A node
-/// that has lost its memory first asks for the level, as it asks for the ring.
-/// </remarks>
+// Negotiation of the protocol level (FormatLevel): a level becomes active once every member has announced support.
+//
+// Until then each node queries all others in every gossip round. Only recent announcements count, because a node may
+// have been downgraded, and only those from nodes with the same membership history. Activation is permanent, and a
+// joining node is then admitted only if it supports the level. Messages may use a level as soon as it is known to be
+// active, but stored data must wait until the level is durable. A node that has lost its state queries the level first.
 public sealed partial class Membership
 {
-    /// <summary>The name of the cell that the level is kept in.</summary>
+    /// <summary>The name of the metadata entry that holds the active protocol level.</summary>
     public const string LevelCell = "level";
 
-    // Gossips for which a word counts, and after which a node that is to join has been silent for long.
-    private const int Lately = 5;
-    private readonly SortedDictionary<NodeId, (FormatLevel Said, long Turn)> _levels = [];
+    // Gossip rounds for which an announcement is valid, and after which a missing one is reported.
+    private const int RecentRounds = 5;
+    private readonly SortedDictionary<NodeId, (FormatLevel Announcement, long Round)> _levels = [];
     private int _level;
-    private int _spoken;
+    private int _wireLevel;
     private bool _knowsLevel;
-    private (long Turn, int Count) _heardWithoutLevel;
+    private (long Round, int Count) _responsesWithoutLevel;
     private (WriteId Id, int Level) _levelWrite;
-    private ImmutableArray<NodeId> _unsaid = [];
-    private long _turn;
-    private long _waitsSince;
-    private bool _isBehind;
+    private ImmutableArray<NodeId> _blockingNodes = [];
+    private long _round;
+    private long _waitingSinceRound;
+    private bool _isSelfOutdated;
 
-    /// <summary>The bytes of <see cref="LevelCell"/>, for a store whose cluster is known to use a level.</summary>
+    /// <summary>Returns the store change that records an active level in <see cref="LevelCell"/>.</summary>
     public static StoreChange.PutCell Begun(int level)
     {
         var writer = new WireWriter();
@@ -36,110 +34,110 @@ public sealed partial class Membership
         return new StoreChange.PutCell(LevelCell, writer.ToArray());
     }
 
-    private void RecallLevel()
+    private void LoadLevel()
     {
         var reader = new WireReader(_store.Cell(LevelCell) is { } cell ? cell.Span : default);
         _level = reader.Count(ushort.MaxValue);
-        _isBehind = _level > _settings.FormatLevel;
-        _spoken = _level;
-        // Who lost its disk may have heard of the rings and died before anybody told it the level.
-        var beganEmpty = _isUnfilled && (_stay.IsNew || _store.Cell(UnfilledCell) is not null);
-        _knowsLevel = (_hasHeard && !beganEmpty) || _level > 0 || _settings.FormatLevel == 0;
+        _isSelfOutdated = _level > _settings.FormatLevel;
+        _wireLevel = _level;
+        // After a disk loss, the node may have stored the rings and crashed before it learned the level.
+        var beganEmpty = _isUnfilled && (_epoch.IsNew || _store.Cell(UnfilledCell) is not null);
+        _knowsLevel = (_knowsMembership && !beganEmpty) || _level > 0 || _settings.FormatLevel == 0;
     }
 
-    private bool OnLevel(NodeId from, FormatLevel said, Effects effects)
+    private bool OnLevel(NodeId from, FormatLevel announcement, Effects effects)
     {
-        if (!ListensTo(from) || _settings.FormatLevel == 0) return false;
-        var isNews = !_levels.TryGetValue(from, out var before) || before.Said.Known != said.Known;
-        _levels[from] = (said, _turn);
-        if (said.WantsReply) effects.Send(from, Levels(wantsReply: false));
-        _isBehind |= said.Begun > _settings.FormatLevel;
-        if (said.Begun > _level) Begin(said.Begun, effects);
-        // Another that has lost its disk knows of none either.
-        var isFirst = !_knowsLevel && said.Begun > 0;
+        if (!AcceptsFrom(from) || _settings.FormatLevel == 0) return false;
+        var isChanged = !_levels.TryGetValue(from, out var before) || before.Announcement.Known != announcement.Known;
+        _levels[from] = (announcement, _round);
+        if (announcement.WantsReply) effects.Send(from, LevelAnnouncement(wantsReply: false));
+        _isSelfOutdated |= announcement.Begun > _settings.FormatLevel;
+        if (announcement.Begun > _level) Activate(announcement.Begun, effects);
+        // Level 0 proves nothing, because the sender may have lost its disk too.
+        var isFirst = !_knowsLevel && announcement.Begun > 0;
         _knowsLevel |= isFirst;
-        return CheckLevels(effects) | ((isFirst || isNews || _isBehind || State.SpokenLevel < Speakable) && GoOn(effects));
+        return CheckLevels(effects) | ((isFirst || isChanged || _isSelfOutdated || State.SpokenLevel < WireLevel) && Advance(effects));
     }
 
-    // Members of the first release answer about the rings and say nothing of levels. Gossips that nobody answers say nothing either: members may
-    // be heard that do not hear this node.
-    private bool OnWordWithoutLevel(NodeId from)
+    // The first release responds about rings but not about levels, so enough such responses imply level 0. A lack of
+    // responses implies nothing: the connection may work in one direction only.
+    private bool OnResponseWithoutLevel(NodeId from)
     {
-        if (_knowsLevel || !ListensTo(from) || _heardWithoutLevel.Turn == _turn) return false;
-        _heardWithoutLevel = (_turn, _heardWithoutLevel.Count + 1);
-        return _knowsLevel = _heardWithoutLevel.Count > Lately;
+        if (_knowsLevel || !AcceptsFrom(from) || _responsesWithoutLevel.Round == _round) return false;
+        _responsesWithoutLevel = (_round, _responsesWithoutLevel.Count + 1);
+        return _knowsLevel = _responsesWithoutLevel.Count > RecentRounds;
     }
 
-    // A node that went back to an older program is silent again.
-    private ImmutableArray<NodeId> NamesVersions() => Speakable >= VersionAsk.Level || _settings.FormatLevel < VersionAsk.Level
-        ? [] : [.. _levels.Where(node => node.Value.Said.Known >= VersionAsk.Level && _turn - node.Value.Turn <= Lately).Select(static node => node.Key)];
+    // Only recent announcements count, because a node may have been downgraded.
+    private ImmutableArray<NodeId> PeersSupportingVersionAsk() => WireLevel >= VersionAsk.Level || _settings.FormatLevel < VersionAsk.Level
+        ? [] : [.. _levels.Where(node => node.Value.Announcement.Known >= VersionAsk.Level && _round - node.Value.Round <= RecentRounds).Select(static node => node.Key)];
 
-    private int Speakable => Math.Min(_spoken, _settings.FormatLevel);
+    private int WireLevel => Math.Min(_wireLevel, _settings.FormatLevel);
 
     private bool OnLevelWritten(WriteId id, WriteResult result)
     {
         if (id != _levelWrite.Id) return false;
         var level = _levelWrite.Level;
         _levelWrite = default;
-        // One that failed is asked for again at the next gossip.
+        // A failed write is retried in the next gossip round.
         if (!result.Ok || level <= _level) return false;
         _level = level;
         _knowsLevel = true;
-        State = State with { FormatLevel = Math.Min(level, _settings.FormatLevel), SpokenLevel = Speakable, KnowsLevel = true };
+        State = State with { FormatLevel = Math.Min(level, _settings.FormatLevel), SpokenLevel = WireLevel, KnowsLevel = true };
         return true;
     }
 
-    private void AskForLevels(Effects effects)
+    private void QueryLevels(Effects effects)
     {
-        _turn++;
-        foreach (var peer in _level < _settings.FormatLevel ? Peers : State.Newcomers.Where(node => !Knows(node, _level)))
-            effects.Send(peer, Levels(wantsReply: true));
+        _round++;
+        foreach (var peer in _level < _settings.FormatLevel ? Peers : State.Newcomers.Where(node => !Supports(node, _level)))
+            effects.Send(peer, LevelAnnouncement(wantsReply: true));
     }
 
-    // Whether all have said that they know the next level, and who has not. True when that has changed.
+    // Activates the level that all peers support and lists those that block it; returns whether that list changed.
     private bool CheckLevels(Effects effects)
     {
         var known = _settings.FormatLevel;
         if (known == 0) return false;
-        if (_level < known && !_isBehind)
+        if (_level < known && !_isSelfOutdated)
         {
             List<NodeId> peers = [.. Peers];
-            var common = peers.Aggregate(known, (least, node) => Math.Min(least, KnownLately(node)));
-            if (common > _level && State.TakesPart) Begin(common, effects);
-            return SetUnsaid([.. peers.Where(node => KnownLately(node) <= _level)]);
+            var common = peers.Aggregate(known, (min, node) => Math.Min(min, RecentLevelOf(node)));
+            if (common > _level && State.TakesPart) Activate(common, effects);
+            return SetBlockingNodes([.. peers.Where(node => RecentLevelOf(node) <= _level)]);
         }
 
-        ImmutableArray<NodeId> silent = [.. State.Newcomers.Where(node => !Knows(node, _level))];
-        if (silent.IsEmpty) _waitsSince = _turn;
-        return SetUnsaid(_turn - _waitsSince >= Lately ? silent : []);
+        ImmutableArray<NodeId> unannounced = [.. State.Newcomers.Where(node => !Supports(node, _level))];
+        if (unannounced.IsEmpty) _waitingSinceRound = _round;
+        return SetBlockingNodes(_round - _waitingSinceRound >= RecentRounds ? unannounced : []);
     }
 
-    private bool SetUnsaid(ImmutableArray<NodeId> nodes)
+    private bool SetBlockingNodes(ImmutableArray<NodeId> nodes)
     {
-        if (nodes.SequenceEqual(_unsaid)) return false;
-        _unsaid = nodes;
+        if (nodes.SequenceEqual(_blockingNodes)) return false;
+        _blockingNodes = nodes;
         State = State with { Unsaid = nodes };
         return true;
     }
 
-    private void Begin(int level, Effects effects)
+    private void Activate(int level, Effects effects)
     {
-        _spoken = Math.Max(_spoken, level);
+        _wireLevel = Math.Max(_wireLevel, level);
         if (_levelWrite.Level >= level) return;
         _levelWrite = (new WriteId(++_nextWrite), level);
         effects.Write(_levelWrite.Id, [Begun(level)]);
     }
 
-    // A node that is to join, silent about the level that is in use: an older program, which could not read what it would be given.
-    private bool IsOutdated(NodeId node) => State.Newcomers.Contains(node) && !Knows(node, _level);
+    // A joining node that has not announced the active level could not read the data that it would be sent.
+    private bool IsOutdated(NodeId node) => State.Newcomers.Contains(node) && !Supports(node, _level);
 
-    private bool Knows(NodeId node, int level) =>
-        level == 0 || (_levels.TryGetValue(node, out var heard) && heard.Said.Known >= level);
+    private bool Supports(NodeId node, int level) =>
+        level == 0 || (_levels.TryGetValue(node, out var latest) && latest.Announcement.Known >= level);
 
-    private int KnownLately(NodeId node) =>
-        _levels.TryGetValue(node, out var heard) && _turn - heard.Turn <= Lately && heard.Said.History == FormatLevel.MarkOf(History)
-            ? heard.Said.Known : 0;
+    private int RecentLevelOf(NodeId node) =>
+        _levels.TryGetValue(node, out var latest) && _round - latest.Round <= RecentRounds && latest.Announcement.History == FormatLevel.MarkOf(History)
+            ? latest.Announcement.Known : 0;
 
-    private MembershipDigest Levels(bool wantsReply) =>
+    private MembershipDigest LevelAnnouncement(bool wantsReply) =>
         new FormatLevel(_settings.FormatLevel, _level, wantsReply, FormatLevel.MarkOf(History)).ToMessage();
 }

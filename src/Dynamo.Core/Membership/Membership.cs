@@ -2,106 +2,101 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>A node's part in the membership: the history, how far everybody has come with it, and which rings follow for this node.</summary>
+/// <summary>A node's membership state machine: the history, each member's progress, and the rings to use.</summary>
 /// <remarks>
-/// Nothing here is decided by one node for others. Each looks at the history and at what all participants have said, and takes
-/// its next step when theirs allow it: hold the history, hold what it gains, read by the coming ring, write by it alone
-/// (<see cref="RingState"/>). A participant that is away holds the way up, never the requests.
+/// There is no leader. Each node advances when the history and the statuses published by all participants allow it:
+/// it writes to both rings, receives its new partitions, reads from the new ring, and finally writes only to that
+/// ring (<see cref="RingState"/>). An unreachable participant blocks the change, but never requests.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.1, 4.8.2 and 4.9.
-/// Differs: the paper does not say when a node may rely on another one's view; here a ring is read by only when all nodes
-/// write under it.
+/// Differs: the paper does not specify when a node may rely on another's view; here no node reads from a ring until
+/// all nodes write to it.
 /// </remarks>
 public sealed partial class Membership
 {
-    /// <summary>The name of the cell that it is kept in.</summary>
+    /// <summary>The name of the metadata entry that holds the history and the members' statuses.</summary>
     public const string Cell = "membership";
 
-    /// <summary>The name of the cell that says of which stay in the cluster a store is; it lies beside the rows.</summary>
+    /// <summary>The name of the metadata entry that holds the membership epoch of the store's rows.</summary>
     public const string StayCell = "stay";
 
-    private const ulong OfMembership = 1UL << 62;
-    private const int MostAsked = 3;
-    private static readonly TimeSpan AskLimit = TimeSpan.FromSeconds(30);
+    private const ulong WriteIdBit = 1UL << 62;
+    private const int MaxPeersQueried = 3;
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
     private readonly NodeId _self;
     private readonly INodeStore _store;
     private readonly NodeSettings _settings;
     private readonly Prng _random;
-    private readonly StoreStay _stay;
+    private readonly StoreStay _epoch;
     private readonly Dictionary<WriteId, Standing> _writing = [];
-    private ImmutableSortedDictionary<NodeId, Standing> _standings = ImmutableSortedDictionary<NodeId, Standing>.Empty;
-    private Standing _mine;
-    private Standing _durable;
+    private ImmutableSortedDictionary<NodeId, Standing> _statuses = ImmutableSortedDictionary<NodeId, Standing>.Empty;
+    private Standing _ownStatus;
+    private Standing _durableStatus;
     private ulong _requestsEnded;
-    private bool _hasHeard;
-    private bool _hasAskedInVain;
-    private Instant _asksUntil = Instant.Never;
+    private bool _knowsMembership;
+    private bool _queryTimedOut;
+    private Instant _queryDeadline = Instant.Never;
     private RingOwners? _snapshot;
-    private ulong _nextWrite = OfMembership;
-    private GainsHeld? _held;
-    private WriteId _stayWrite;
-    private bool _hasLostWrite, _hasLostStay;
-    private bool _startsOver;
+    private ulong _nextWrite = WriteIdBit;
+    private GainsHeld? _completedTransfers;
+    private WriteId _epochWrite;
+    private bool _stateWriteFailed, _epochWriteFailed;
+    private bool _isWiping;
 
-    /// <summary>A membership over what the node remembers.</summary>
-    /// <param name="self">The node; it need not be a member.</param>
-    /// <param name="founding">The cluster.</param>
-    /// <param name="kept">The bytes of its cell; null when there are none.</param>
+    /// <summary>Creates the state machine from the node's stored state.</summary>
+    /// <param name="self">This node, which need not be a member.</param>
+    /// <param name="founding">The cluster's bootstrap configuration.</param>
+    /// <param name="kept">The contents of the metadata entry <see cref="Cell"/>, or null.</param>
     /// <param name="store">The node's store.</param>
-    /// <param name="settings">How often to gossip.</param>
-    /// <param name="entropy">Random.</param>
+    /// <param name="settings">The settings, which give the gossip interval and the supported protocol level.</param>
+    /// <param name="entropy">The random seed.</param>
     public Membership(
         NodeId self, Founding founding, ReadOnlyMemory<byte>? kept, INodeStore store, NodeSettings settings, ulong entropy)
     {
         _self = self;
         _store = store;
-        _stay = new StoreStay(self, store);
+        _epoch = new StoreStay(self, store);
         _isUnfilled = IsUnfilled(store);
         _settings = settings;
         _random = new Prng(entropy);
         History = MembershipHistory.Of(founding);
-        _mine = new Standing(self, 0, 0, 0, 0, 0, 0, default);
-        _hasHeard = kept is { } bytes && Recall(bytes);
-        RecallLevel();
-        _durable = _mine;
-        // What an earlier run has begun ended with it.
-        _requestsEnded = _mine.Stamp;
-        _standings = _standings.SetItem(self, _mine);
+        _ownStatus = new Standing(self, 0, 0, 0, 0, 0, 0, default);
+        _knowsMembership = kept is { } bytes && Load(bytes);
+        LoadLevel();
+        _durableStatus = _ownStatus;
+        // No request survives a restart.
+        _requestsEnded = _ownStatus.Stamp;
+        _statuses = _statuses.SetItem(self, _ownStatus);
         State = ComputeState();
     }
 
-    /// <summary>Everything ever committed, as merged so far.</summary>
+    /// <summary>All commits known to this node.</summary>
     public MembershipHistory History { get; private set; }
 
-    /// <summary>Which rings this node works by.</summary>
+    /// <summary>The rings that this node reads from and writes to.</summary>
     public RingState State { get; private set; }
 
-    /// <summary>Answers which n_vals this node knows to be in use: replicas move for each of them. The standard one when nobody sets it.</summary>
+    /// <summary>The source of the n_vals in use, whose replicas must move. Defaults to the standard n_val.</summary>
     public Func<NValSet> NVals { get; init; } = static () => NValSet.Of(BucketProperties.Standard.NVal);
 
-    /// <summary>Changes that were asked for here and not committed yet.</summary>
+    /// <summary>The changes staged on this node and not yet committed.</summary>
     public StagedChanges Staged { get; } = new();
 
-    /// <summary>Answers how much this node's store has of each partition; null, as when nobody sets it, when it does not count.</summary>
+    /// <summary>The source of the local partition sizes; it returns null, the default, if they are unknown.</summary>
     public Func<ImmutableSortedDictionary<PartitionId, PartitionSize>?> StoreSizes { get; init; } = static () => null;
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     public Instant Deadline { get; private set; }
 
-    /// <summary>
-    /// Every other node that is listened to and that there is something to say to: members of the present ring and of all that are
-    /// coming, but for those that are removed as dead; and who has left and still hands over.
-    /// </summary>
-    public IEnumerable<NodeId> Peers => Parts.Where(node => node != _self);
+    /// <summary>The other participants: current, joining and leaving members that are not declared dead.</summary>
+    public IEnumerable<NodeId> Peers => Participants.Where(node => node != _self);
 
-    /// <summary>Nodes that are listened to no more, and are told so when they ask.</summary>
-    public IEnumerable<NodeId> Departed => MembersOf(History.Fold().Versions).Where(node => node != _self).Except(Parts);
+    /// <summary>Former members, whose messages are ignored except for membership queries.</summary>
+    public IEnumerable<NodeId> Departed => MembersOf(History.Fold().Versions).Where(node => node != _self).Except(Participants);
 
-    /// <summary>How far each node has come, as far as this one knows.</summary>
-    public IEnumerable<Standing> Standings => _standings.Values;
+    /// <summary>The last known status of each node.</summary>
+    public IEnumerable<Standing> Standings => _statuses.Values;
 
-    /// <summary>
-    /// Whether a node that was a member may be stopped for good: it is in no ring that is, or is coming, and has handed over what it held.
-    /// </summary>
+    /// <summary>Returns whether a former member has handed over its data and can be shut down permanently.</summary>
     public bool HasDeparted(NodeId node)
     {
         var versions = History.Fold().Versions;
@@ -109,23 +104,23 @@ public sealed partial class Membership
             && versions[State.Settled.Number..].All(version => !version.HasMember(node)) && !State.Leaving.Contains(node);
     }
 
-    /// <summary>Whether a write has one of this machine's numbers, which no other's are like.</summary>
-    internal static bool IsWriteOf(WriteId id) => (id.Value & OfMembership) != 0;
+    /// <summary>Returns whether a write id is in the range reserved for this state machine.</summary>
+    internal static bool IsWriteOf(WriteId id) => (id.Value & WriteIdBit) != 0;
 
-    /// <summary>Begins: goes on where an earlier run left off.</summary>
+    /// <summary>Starts the state machine, resuming any change that was in progress before a restart.</summary>
     public void Start(Effects effects)
     {
-        if (_isUnfilled) NoteFilling(effects);
-        AskAround(effects);
-        AskForLevels(effects);
-        GoOn(effects);
+        if (_isUnfilled) PersistFillState(effects);
+        QueryPeers(effects);
+        QueryLevels(effects);
+        Advance(effects);
         CheckLevels(effects);
     }
 
-    /// <summary>Stages a change; the sentence is "" when it is staged.</summary>
+    /// <summary>Stages a change; returns an error message, or "" on success.</summary>
     /// <param name="change">The change.</param>
-    /// <param name="view">The cluster as this node sees it; null when it does not yet.</param>
-    /// <param name="force">Whether a node that is removed or replaced counts as dead though it is reachable.</param>
+    /// <param name="view">This node's cluster view, or null if it has none yet.</param>
+    /// <param name="force">Whether to declare a removed or replaced node dead even if it is reachable.</param>
     public string Stage(MembershipChange change, ClusterView? view, bool force)
     {
         var reachable = false;
@@ -146,12 +141,12 @@ public sealed partial class Membership
         return Staged.TryStage(change, History, reachable, force, out var error) ? "" : error;
     }
 
-    /// <summary>What is staged, as it would be committed now.</summary>
-    /// <param name="view">The cluster as this node sees it; null when it does not yet.</param>
+    /// <summary>Returns the staged changes as they would be committed now.</summary>
+    /// <param name="view">This node's cluster view, or null if it has none yet.</param>
     public ImmutableArray<MembershipChange> StagedBy(ClusterView? view) => Staged.By(node => CanHandOver(node, view));
 
-    /// <summary>What committing the staged changes would do.</summary>
-    /// <param name="view">The cluster as this node sees it; null when it does not yet.</param>
+    /// <summary>Computes the effect of committing the staged changes.</summary>
+    /// <param name="view">This node's cluster view, or null if it has none yet.</param>
     public MembershipPlan Plan(ClusterView? view) => MembershipPlan.OfChanges(
         History, StagedBy(view), SizeEstimate.Of(StoreSizes(), State.Ring, _self, History.Founding.TargetNVal),
         node => view?.IsReachable(node) == true);
@@ -159,23 +154,23 @@ public sealed partial class Membership
     private bool CanHandOver(NodeId replaced, ClusterView? view) =>
         State.FormatLevel >= MembershipChange.Replace.HandoverLevel && view?.IsReachable(replaced) == true;
 
-    /// <summary>Commits what a plan shows; the sentence is "" when it is on its way.</summary>
+    /// <summary>Commits a plan; returns an error message, or "" if the commit was made.</summary>
     public string Commit(MembershipPlan plan, Effects effects)
     {
-        // Nobody would hear of it.
+        // No member would accept a commit from this node.
         if (State.Absence.Length > 0) return State.Absence;
         if (!History.Fold().Current.HasMember(_self)) return $"{_self} is leaving the cluster.";
-        // Who lost its memory may know the first members alone, all of whom may have gone: a ring of its own would part it from the rest.
-        if (!_hasHeard && Peers.Any()) return RingState.AskingSentence(_self);
+        // After a disk loss the node knows only the initial members, and a commit based on them could fork the ring.
+        if (!_knowsMembership && Peers.Any()) return RingState.AskingSentence(_self);
         if (!plan.TryCommit(History, History.Lamport + 1, _self, out var commit, out var error)) return error;
         History = History.Add(commit);
         Staged.Clear();
-        GoOn(effects);
+        Advance(effects);
         Persist(effects);
         return "";
     }
 
-    /// <summary>Takes gossip of a peer, or word from this node's own anti-entropy; true when the rings have changed.</summary>
+    /// <summary>Handles gossip or a local progress report; returns whether the ring state changed.</summary>
     public bool OnMessage(NodeId from, Message message, Effects effects)
     {
         switch (message)
@@ -183,105 +178,106 @@ public sealed partial class Membership
             case MembershipDigest digest when FormatLevel.TryRead(digest, out var levels):
                 return OnLevel(from, levels, effects);
             case MembershipDigest digest when digest.ClusterId == History.Founding.ClusterId:
-                // It may lack anything, a disk that it has lost included. Who is no member any more learns it here.
-                var heard = !_hasHeard && digest.Digest == Digest && ListensTo(from);
-                _hasHeard |= heard;
-                if (digest.Digest != Digest) effects.Send(from, Statement(wantsReply: true, withRing: true));
-                return heard && GoOn(effects);
+                // The sender may lack anything, even its whole state. A former member learns of its removal here.
+                var heard = !_knowsMembership && digest.Digest == Digest && AcceptsFrom(from);
+                _knowsMembership |= heard;
+                if (digest.Digest != Digest) effects.Send(from, StateMessage(wantsReply: true, withRing: true));
+                return heard && Advance(effects);
             case MembershipState when IsOutdated(from):
-                effects.Send(from, Levels(wantsReply: true));
+                effects.Send(from, LevelAnnouncement(wantsReply: true));
                 return false;
             case MembershipState state when state.History.Founding.Equals(History.Founding):
-                var isFirst = !_hasHeard && ListensTo(from);
-                _hasHeard |= isFirst;
-                // Only an answer to a digest asks for one: the member hears what this node asks.
-                if (state.WantsReply) isFirst |= OnWordWithoutLevel(from);
-                var changed = (ListensTo(from) || IsUnheard(state.History)) && Merge(state, effects);
-                if (isFirst) changed |= GoOn(effects);
+                var isFirst = !_knowsMembership && AcceptsFrom(from);
+                _knowsMembership |= isFirst;
+                // WantsReply marks a response to our digest, which proves that the sender receives our queries.
+                if (state.WantsReply) isFirst |= OnResponseWithoutLevel(from);
+                var changed = (AcceptsFrom(from) || ExtendsHistory(state.History)) && Merge(state, effects);
+                if (isFirst) changed |= Advance(effects);
                 if (state.WantsReply)
-                    effects.Send(from, Statement(wantsReply: false, withRing: state.History.Fold().Find(State.Settled.Digest) is null));
+                    effects.Send(from, StateMessage(wantsReply: false, withRing: state.History.Fold().Find(State.Settled.Digest) is null));
                 return changed;
             case GainsHeld held when from == _self:
-                _held = held;
-                // A node that joins has compared all that it will own.
-                return (!State.Settled.HasMember(_self) && OnFilled(effects)) | GoOn(effects);
+                _completedTransfers = held;
+                // A joining node has now synchronized every partition that it will own.
+                return (!State.Settled.HasMember(_self) && OnFilled(effects)) | Advance(effects);
             case StoreFilled when from == _self:
                 return OnFilled(effects);
             case RequestsEnded ended when from == _self:
                 _requestsEnded = Math.Max(_requestsEnded, ended.Stamp);
-                return Speak(effects);
+                return AnnounceStatus(effects);
             default:
                 return false;
         }
     }
 
-    /// <summary>A write is durable, or failed: what it says may be said only now. One that failed is tried again when it is time for gossip.</summary>
+    /// <summary>Handles a completed write; returns whether the ring state changed.</summary>
+    /// <remarks>A status is announced only once durable. A failed write is retried in the next gossip round.</remarks>
     public bool OnWritten(WriteId id, WriteResult result, Effects effects)
     {
-        // At once it would fail again, for as long as the disk is full, and fail what others write beside it.
-        _hasLostStay |= id == _stayWrite && !result.Ok;
-        _hasLostFilling |= id == _fillingWrite && !result.Ok;
+        // With a full disk, an immediate retry would fail again, along with other writes in the same batch.
+        _epochWriteFailed |= id == _epochWrite && !result.Ok;
+        _fillStateWriteDue |= id == _fillStateWrite && !result.Ok;
         if (OnLevelWritten(id, result))
         {
-            // Requests may have waited for it.
-            GoOn(effects);
+            // Requests may be waiting for the level.
+            Advance(effects);
             return true;
         }
 
         if (!_writing.Remove(id, out var written)) return false;
         if (!result.Ok)
         {
-            _hasLostWrite = true;
+            _stateWriteFailed = true;
             return false;
         }
 
-        if (written.Stamp > _durable.Stamp) _durable = written;
-        return Speak(effects);
+        if (written.Stamp > _durableStatus.Stamp) _durableStatus = written;
+        return AnnounceStatus(effects);
     }
 
-    // Says how far this node has come, once nothing is under way that has come less far.
-    private bool Speak(Effects effects)
+    // Announces this node's durable status, once all requests started under an earlier status have ended.
+    private bool AnnounceStatus(Effects effects)
     {
-        if (_durable.Stamp > _requestsEnded || _standings[_self].Stamp >= _durable.Stamp) return false;
-        _standings = _standings.SetItem(_self, _durable);
-        // A node that joins is believed only when it has said what it knows.
+        if (_durableStatus.Stamp > _requestsEnded || _statuses[_self].Stamp >= _durableStatus.Stamp) return false;
+        _statuses = _statuses.SetItem(_self, _durableStatus);
+        // Members ignore a joining node's status until it has announced its protocol level.
         if (_settings.FormatLevel > 0 && !State.Settled.HasMember(_self))
-            foreach (var peer in Peers) effects.Send(peer, Levels(wantsReply: false));
+            foreach (var peer in Peers) effects.Send(peer, LevelAnnouncement(wantsReply: false));
         foreach (var peer in Peers)
-            effects.Send(peer, Statement(wantsReply: false, _standings.GetValueOrDefault(peer)?.Settled != _durable.Settled));
-        return GoOn(effects);
+            effects.Send(peer, StateMessage(wantsReply: false, _statuses.GetValueOrDefault(peer)?.Settled != _durableStatus.Settled));
+        return Advance(effects);
     }
 
-    /// <summary>Tells the time: now and then a random peer is told the digest. True when the rings have changed.</summary>
+    /// <summary>Runs a gossip round if one is due; returns whether the ring state changed.</summary>
     public bool OnTime(Instant now, Effects effects)
     {
         if (now < Deadline) return false;
         Deadline = now + _settings.GossipEvery;
-        if (_asksUntil == Instant.Never) _asksUntil = now + AskLimit;
-        // Nobody is there, as when the first node of a new cluster is started alone.
-        _hasAskedInVain |= now >= _asksUntil;
-        if (_hasLostFilling && (_isUnfilled || _knowsLevel)) NoteFilling(effects);
-        if (_hasLostStay) Note(StoreStay.Change(_stay.Begun), effects);
-        if (_hasLostWrite) Persist(effects);
-        AskAround(effects);
-        AskForLevels(effects);
+        if (_queryDeadline == Instant.Never) _queryDeadline = now + QueryTimeout;
+        // No peer may be running, as when the first node of a new cluster is started alone.
+        _queryTimedOut |= now >= _queryDeadline;
+        if (_fillStateWriteDue && (_isUnfilled || _knowsLevel)) PersistFillState(effects);
+        if (_epochWriteFailed) PersistEpoch(StoreStay.Change(_epoch.Begun), effects);
+        if (_stateWriteFailed) Persist(effects);
+        QueryPeers(effects);
+        QueryLevels(effects);
         List<NodeId> peers = [.. Peers];
-        // A node that has gone for good asks until it knows how the change has ended that it went with.
+        // A departed node keeps gossiping until it learns that the change that removed it has finished.
         if (peers.Count > 0 && !(State is { HasDeparted: true, Next: null }))
-            // One that differs is answered by everybody.
+            // An inverted digest forces a response, even from the first release.
             effects.Send(peers[_random.Below(peers.Count)], new MembershipDigest(History.Founding.ClusterId, _knowsLevel ? Digest : ~Digest));
-        return CheckLevels(effects) | GoOn(effects);
+        return CheckLevels(effects) | Advance(effects);
     }
 
-    // A member whose disk was lost works by the founding's ring until it hears of a later one; so it does not wait for gossip.
-    private void AskAround(Effects effects)
+    // After a disk loss the node has only the initial ring, so it queries peers instead of waiting for gossip.
+    private void QueryPeers(Effects effects)
     {
-        if (_hasHeard || _hasAskedInVain) return;
+        if (_knowsMembership || _queryTimedOut) return;
         List<NodeId> peers = [.. Peers];
-        for (var i = 0; i < MostAsked && peers.Count > 0; i++)
+        for (var i = 0; i < MaxPeersQueried && peers.Count > 0; i++)
         {
             var at = _random.Below(peers.Count);
-            effects.Send(peers[at], Statement(wantsReply: true, withRing: false));
+            effects.Send(peers[at], StateMessage(wantsReply: true, withRing: false));
             peers.RemoveAt(at);
         }
     }
@@ -291,136 +287,133 @@ public sealed partial class Membership
         get
         {
             var digest = History.Digest;
-            foreach (var standing in _standings.Values)
-                digest = (digest * 31) ^ StableHash.Of(standing.Node.Name) ^ (standing.Stamp * 0x9E3779B97F4A7C15);
+            foreach (var status in _statuses.Values)
+                digest = (digest * 31) ^ StableHash.Of(status.Node.Name) ^ (status.Stamp * 0x9E3779B97F4A7C15);
             return digest;
         }
     }
 
-    // The ring it has settled on; null for the founding's, which everybody places himself.
+    // The settled ring, or null for the initial ring, which every node computes itself.
     private RingOwners? Snapshot =>
         State.Settled.Number == 0 ? null
         : _snapshot?.Digest == State.Settled.Digest ? _snapshot
         : _snapshot = RingOwners.Of(State.Settled);
 
-    private MembershipState Statement(bool wantsReply, bool withRing) =>
-        new(History, [.. _standings.Values], wantsReply, withRing ? Snapshot : null);
+    private MembershipState StateMessage(bool wantsReply, bool withRing) =>
+        new(History, [.. _statuses.Values], wantsReply, withRing ? Snapshot : null);
 
     private bool Merge(MembershipState state, Effects effects)
     {
-        var (history, known) = (History, _standings);
-        foreach (var standing in state.Standings)
-            if (standing.Node != _self && !(_standings.GetValueOrDefault(standing.Node)?.Stamp >= standing.Stamp))
-                _standings = _standings.SetItem(standing.Node, standing);
-        // A node whose memory of it is lost, with its disk, is bound by what it has said all the same: others rely on it.
-        foreach (var standing in state.Standings)
-            if (standing.Node == _self && standing.Stamp > _mine.Stamp)
+        var (history, known) = (History, _statuses);
+        foreach (var status in state.Standings)
+            if (status.Node != _self && !(_statuses.GetValueOrDefault(status.Node)?.Stamp >= status.Stamp))
+                _statuses = _statuses.SetItem(status.Node, status);
+        // After a disk loss, recover our own published status: other nodes rely on it.
+        foreach (var status in state.Standings)
+            if (status.Node == _self && status.Stamp > _ownStatus.Stamp)
             {
-                _mine = _durable = standing;
-                _standings = _standings.SetItem(_self, standing);
+                _ownStatus = _durableStatus = status;
+                _statuses = _statuses.SetItem(_self, status);
             }
 
-        History = WithoutOrphans(Together(state.History));
+        History = WithoutOrphans(MergeHistory(state.History));
         state.Settled?.AdoptInto(History);
-        if (ReferenceEquals(history, History) && ReferenceEquals(known, _standings)) return false;
-        var changed = GoOn(effects);
+        if (ReferenceEquals(history, History) && ReferenceEquals(known, _statuses)) return false;
+        var changed = Advance(effects);
         Persist(effects);
         return changed;
     }
 
-    // What a node remembers of the membership.
-
-    private void Note(StoreChange stay, Effects effects)
+    private void PersistEpoch(StoreChange epoch, Effects effects)
     {
-        _hasLostStay = false;
-        effects.Write(_stayWrite = new WriteId(++_nextWrite), [stay]);
+        _epochWriteFailed = false;
+        effects.Write(_epochWrite = new WriteId(++_nextWrite), [epoch]);
     }
 
     private void Persist(Effects effects)
     {
-        _hasLostWrite = false;
+        _stateWriteFailed = false;
         var id = new WriteId(++_nextWrite);
-        _writing.Add(id, _mine);
-        effects.Write(id, [new StoreChange.PutCell(Cell, Bytes())]);
+        _writing.Add(id, _ownStatus);
+        effects.Write(id, [new StoreChange.PutCell(Cell, Encode())]);
     }
 
-    private byte[] Bytes()
+    private byte[] Encode()
     {
         var writer = new WireWriter();
         History.Write(writer);
-        _mine.Write(writer);
-        List<Standing> others = [.. _standings.Values.Where(standing => standing.Node != _self)];
+        _ownStatus.Write(writer);
+        List<Standing> others = [.. _statuses.Values.Where(status => status.Node != _self)];
         writer.Count(others.Count);
-        foreach (var standing in others) standing.Write(writer);
+        foreach (var status in others) status.Write(writer);
         Snapshot?.Write(writer);
         return writer.ToArray();
     }
 
-    private bool Recall(ReadOnlyMemory<byte> kept)
+    private bool Load(ReadOnlyMemory<byte> kept)
     {
         var reader = new WireReader(kept.Span);
         var history = MembershipHistory.Read(ref reader);
         var mine = Standing.Read(ref reader);
-        var standings = _standings.ToBuilder();
+        var statuses = _statuses.ToBuilder();
         var count = reader.Count(PartitionId.MaxCount);
         for (var i = 0; i < count && !reader.Failed; i++)
         {
-            var standing = Standing.Read(ref reader);
-            standings[standing.Node] = standing;
+            var status = Standing.Read(ref reader);
+            statuses[status.Node] = status;
         }
 
-        // Without it nothing is lost but time, so a damaged one fails nothing else.
+        // The stored ring is only a cache, so damage to it must not fail the rest.
         var rest = reader;
         var settled = rest is { Failed: false, Remaining: > 0 } ? RingOwners.Read(ref rest) : null;
 
-        // What cannot be read, or is another cluster's, comes back from the first peer that gossips.
+        // State that is unreadable or belongs to another cluster is recovered by gossip.
         if (reader.Failed || history is null || !history.Founding.Equals(History.Founding) || mine.Node != _self) return false;
         History = history;
         settled?.AdoptInto(history);
-        _mine = mine;
-        _standings = standings.ToImmutable();
-        // What was written before anybody was heard is no memory of the others.
+        _ownStatus = mine;
+        _statuses = statuses.ToImmutable();
+        // State stored before any peer responded does not count as knowledge of the membership.
         return count > 0 || !history.Commits.IsEmpty;
     }
 
-    // Whether the store has been compared with the other owners since it began empty (RingState.IsUnfilled).
-    //
-    //   a new store     unfilled, written before anything else      an exchange with each other owner, or all gains held  ->  filled
+    // A store that starts empty is marked "unfilled" (RingState.IsUnfilled) before any other write. It is "filled"
+    // after an anti-entropy exchange with every other owner or, on a joining node, when all transfers are complete.
     //
     // A store without this entry counts as unfilled even if it has rows: an earlier release may have started it empty,
     // or it is a restored backup. It is compared once, and the result is recorded.
 
-    /// <summary>The name of the cell that says it.</summary>
+    /// <summary>The name of the metadata entry that records whether the store is unfilled.</summary>
     internal const string UnfilledCell = "unfilled";
 
     private static readonly byte[] Unfilled = [1];
-    private bool _isUnfilled, _hasLostFilling;
-    private WriteId _fillingWrite;
+    private bool _isUnfilled, _fillStateWriteDue;
+    private WriteId _fillStateWrite;
 
     /// <summary>Returns true unless the store records that it has been compared with the other owners.</summary>
     internal static bool IsUnfilled(INodeStore store) => store.Cell(UnfilledCell) is not { Length: 0 };
 
-    /// <summary>What the store of a new cluster's node may begin with where nobody can have anything yet: it lacks nothing.</summary>
-    public static StoreChange.PutCell Filled => Filling(isUnfilled: false);
+    /// <summary>The marker of a fully synchronized store, for a new cluster in which no node has data.</summary>
+    public static StoreChange.PutCell Filled => FillStateChange(isUnfilled: false);
 
-    private static StoreChange.PutCell Filling(bool isUnfilled) =>
+    private static StoreChange.PutCell FillStateChange(bool isUnfilled) =>
         new(UnfilledCell, isUnfilled ? Unfilled : ReadOnlyMemory<byte>.Empty);
 
-    private void NoteFilling(Effects effects)
+    private void PersistFillState(Effects effects)
     {
-        _hasLostFilling = false;
-        effects.Write(_fillingWrite = new WriteId(++_nextWrite), [Filling(_isUnfilled)]);
+        _fillStateWriteDue = false;
+        effects.Write(_fillStateWrite = new WriteId(++_nextWrite), [FillStateChange(_isUnfilled)]);
     }
 
-    // True when that changes what this node works by.
+    // Returns whether the ring state changed.
     private bool OnFilled(Effects effects)
     {
         if (!_isUnfilled) return false;
         _isUnfilled = false;
         State = State with { IsUnfilled = false };
-        // A store that is filled is taken for one whose node knows the level (RecallLevel), so that is said later.
-        if (_knowsLevel) NoteFilling(effects);
-        else _hasLostFilling = true;
+        // After a restart, a filled store implies that the level is known, so defer the write until it is.
+        if (_knowsLevel) PersistFillState(effects);
+        else _fillStateWriteDue = true;
         return true;
     }
 }

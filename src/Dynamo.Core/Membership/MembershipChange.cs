@@ -4,22 +4,22 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>One thing an administrator wants of the membership.</summary>
+/// <summary>A change to the cluster's membership, requested by an administrator.</summary>
 /// <remarks>
-/// Explicit, because a node that does not answer has usually not gone for good: nobody joins or leaves by failing.
+/// Changes are explicit because an unresponsive node usually comes back: a failure never changes the membership.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.1. The kinds are those of Riak's <c>riak-admin cluster</c>.
-/// Differs: the paper knows joins and leaves only.
+/// Differs: the paper has only joins and leaves.
 /// </remarks>
-/// <param name="Origin">Who asked, where and when.</param>
+/// <param name="Origin">The requester, node and time of the request.</param>
 public abstract record MembershipChange(ChangeOrigin Origin)
 {
-    // The fewest bytes of a change: kind, origin of a node with a one-letter name, node with a one-letter name.
+    // The smallest encoded size: the kind, an origin and a node, both with one-letter names.
     internal const int MinBytes = 7;
 
-    /// <summary>Every node the change names, 1 or 2; none for a link with another cluster.</summary>
+    /// <summary>The one or two nodes that the change affects; empty for a link with another cluster.</summary>
     public abstract ImmutableArray<NodeId> Names { get; }
 
-    /// <summary>The member that hands everything over and goes; <c>default</c> when none does.</summary>
+    /// <summary>The member that hands over its data and leaves, or <c>default</c>.</summary>
     internal NodeId Leaver => this switch
     {
         Leave leave => leave.Node,
@@ -27,7 +27,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         _ => default,
     };
 
-    /// <summary>The member that counts as dead from then on; <c>default</c> when none does.</summary>
+    /// <summary>The member that the change declares dead, or <c>default</c>.</summary>
     internal NodeId Dead => this switch
     {
         Remove remove => remove.Node,
@@ -35,81 +35,78 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         _ => default,
     };
 
-    /// <summary>A new node becomes a member and takes its share.</summary>
+    /// <summary>Adds a node, which takes over its share of the partitions.</summary>
     /// <param name="Member">The node, with weight 1..1024 and zone (0..256 bytes of UTF-8).</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Join(RingMember Member, ChangeOrigin Origin) : MembershipChange(Origin)
     {
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Member.Node];
     }
 
-    /// <summary>A member that is alive hands everything over and goes.</summary>
+    /// <summary>Decommissions a live member, which hands over its data first.</summary>
     /// <param name="Node">The member.</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Leave(NodeId Node, ChangeOrigin Origin) : MembershipChange(Origin)
     {
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Node];
     }
 
-    /// <summary>A member that is dead goes; its replicas come from the other nodes that hold them.</summary>
+    /// <summary>Removes a dead member; its replicas are restored from the other owners.</summary>
     /// <param name="Node">The member.</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Remove(NodeId Node, ChangeOrigin Origin) : MembershipChange(Origin)
     {
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Node];
     }
 
-    /// <summary>A new node takes exactly the partitions, the weight and the zone of a member, which goes.</summary>
+    /// <summary>Replaces a member with a new node that takes exactly its partitions, weight and zone.</summary>
     /// <param name="Old">The member, alive or dead.</param>
     /// <param name="New">The new node.</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Replace(NodeId Old, NodeId New, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <summary>The format level (<see cref="FormatLevel"/>) from which on a replaced member can hand over.</summary>
+        /// <summary>The protocol level (<see cref="FormatLevel"/>) that introduced <see cref="HandsOver"/>.</summary>
         internal const int HandoverLevel = 3;
 
-        /// <summary>
-        /// Whether the old node hands over what it holds, as one that leaves does; otherwise it counts as dead, and its replicas come
-        /// from the other nodes that hold them.
-        /// </summary>
+        /// <summary>Whether the old node hands over its data like a leaving node; if not, it counts as dead.</summary>
         public bool HandsOver { get; init; }
 
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Old, New];
     }
 
-    /// <summary>A member gets another weight, and with it another share.</summary>
+    /// <summary>Changes a member's weight, and so its share of the partitions.</summary>
     /// <param name="Node">The member.</param>
     /// <param name="Weight">The new weight, 1..1024.</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Weigh(NodeId Node, int Weight, ChangeOrigin Origin) : MembershipChange(Origin)
     {
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Node];
     }
 
-    /// <summary>The cluster is linked with another one, or the link with this number is paused or goes on.</summary>
-    /// <param name="With">The other cluster.</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <summary>Creates a replication link, or pauses or resumes the link with the same id.</summary>
+    /// <param name="With">The remote cluster.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Link(ClusterLink With, ChangeOrigin Origin) : MembershipChange(Origin)
     {
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [];
     }
 
-    /// <summary>The cluster is linked with the other one no more.</summary>
-    /// <param name="Name">What it is called here.</param>
-    /// <param name="Origin">Who asked.</param>
+    /// <summary>Removes the replication link with a remote cluster.</summary>
+    /// <param name="Name">The local name of the remote cluster.</param>
+    /// <param name="Origin">The origin of the request.</param>
     public sealed record Unlink(string Name, ChangeOrigin Origin) : MembershipChange(Origin)
     {
         /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [];
     }
 
-    /// <summary>What is wrong with the change whatever the membership, one sentence; empty when nothing is.</summary>
+    /// <summary>Validates the change without regard to the membership; returns an error, or "" if valid.</summary>
     public string Check()
     {
         foreach (var name in Names)
@@ -118,7 +115,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         var origin = Origin.Check();
         return origin.Length > 0 ? origin : this switch
         {
-            Join join when CheckWeight(join.Member.Node, join.Member.Weight) is { Length: > 0 } wrong => wrong,
+            Join join when CheckWeight(join.Member.Node, join.Member.Weight) is { Length: > 0 } error => error,
             Join join => ChangeOrigin.CheckText("zone", join.Member.Zone),
             Weigh weigh => CheckWeight(weigh.Node, weigh.Weight),
             Link link => link.With.Check(),
@@ -127,7 +124,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         };
     }
 
-    /// <summary>The change for an administrator, such as "node1 hands over to node4, which takes its place".</summary>
+    /// <summary>Describes the change, such as "node1 hands over to node4, which takes its place".</summary>
     public sealed override string ToString() => this switch
     {
         Join { Member: { Zone: "", Node: var node, Weight: var weight } } => $"{node} joins with weight {weight}",
@@ -178,12 +175,12 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         }
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null when the bytes are no sound change.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static MembershipChange? Read(ref WireReader from)
     {
         var kind = from.Byte();
         var origin = ChangeOrigin.Read(ref from);
-        // Those have no node.
+        // Link and Unlink name no node.
         var node = kind is 7 or 8 ? default : from.Node();
         MembershipChange? change = kind switch
         {
@@ -198,7 +195,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
             _ => null,
         };
         if (change is null) from.Fail($"No membership change has the kind {kind}.");
-        if (!from.Failed && change!.Check() is { Length: > 0 } wrong) from.Fail(wrong);
+        if (!from.Failed && change!.Check() is { Length: > 0 } error) from.Fail(error);
         return from.Failed ? null : change;
     }
 
@@ -207,18 +204,16 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         : $"The weight of {node} is {weight}; it must be 1 to {RingMember.MaxWeight}.";
 }
 
-/// <summary>Who asked for a membership change, where and when; nothing is decided by it.</summary>
-/// <param name="Node">The node at which it was staged.</param>
-/// <param name="By">
-/// Who asked, in the administrator's words; UTF-8, 0..256 bytes without control characters, for terminals show it.
-/// </param>
-/// <param name="At">That node's clock at the time, 0 or more. Clocks disagree: never order by it.</param>
+/// <summary>The audit information of a membership change; no decision depends on it.</summary>
+/// <param name="Node">The node on which the change was staged.</param>
+/// <param name="By">The requester: 0..256 bytes of UTF-8 without control characters, since terminals print it.</param>
+/// <param name="At">That node's time, 0 or more. Clocks disagree, so never order changes by it.</param>
 public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
 {
-    /// <summary>The most bytes of a text in a change, in UTF-8.</summary>
+    /// <summary>The maximum length of a string in a change, in UTF-8 bytes.</summary>
     public const int MaxTextBytes = 256;
 
-    /// <summary>What is wrong with it, one sentence; empty when nothing is.</summary>
+    /// <summary>Validates the origin; returns an error message, or "" if it is valid.</summary>
     public string Check()
     {
         if (!NodeId.TryParse(Node.Name, out _)) return "The node at which the change was staged has no proper name.";
@@ -234,18 +229,18 @@ public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
         to.Number((ulong)At.Microseconds);
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; whoever reads it asks <see cref="Check"/>.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>. The caller must call <see cref="Check"/>.</summary>
     public static ChangeOrigin Read(ref WireReader from) =>
         new(from.Node(), from.Text(MaxTextBytes), new Instant((long)from.Number()));
 
-    /// <summary>Whether a text can be kept: what is wrong, one sentence, or empty.</summary>
-    internal static string CheckText(string what, string? text)
+    /// <summary>Validates a string's length and characters; returns an error message, or "" if it is valid.</summary>
+    internal static string CheckText(string fieldName, string? text)
     {
         if (text is null || Encoding.UTF8.GetByteCount(text) > MaxTextBytes)
-            return $"The {what} must have at most {MaxTextBytes} bytes.";
-        // Half a surrogate pair enumerates as the replacement character; it would not come back from UTF-8 as it was.
+            return $"The {fieldName} must have at most {MaxTextBytes} bytes.";
+        // An unpaired surrogate enumerates as the replacement character, and would not round-trip through UTF-8.
         foreach (var rune in text.EnumerateRunes())
-            if (Rune.IsControl(rune) || rune == Rune.ReplacementChar) return $"The {what} has unreadable characters.";
+            if (Rune.IsControl(rune) || rune == Rune.ReplacementChar) return $"The {fieldName} has unreadable characters.";
         return "";
     }
 }

@@ -3,25 +3,22 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>
-/// All that was ever committed to a cluster's membership: its founding and a set of commits that only grows.
-/// </summary>
+/// <summary>A cluster's membership history: its bootstrap configuration and a grow-only set of commits.</summary>
 /// <remarks>
-/// Merging is the union, so it is associative, commutative and idempotent, and every order of exchanges ends in the
-/// same history; what the ring is then follows from it alone (<see cref="Fold"/>). Nobody decides, so administrators
-/// may commit on both sides of a partition. The value never changes; only the fold is remembered once it was asked
-/// for, and a history made by merging starts from the fold of the part it shares.
+/// Merging is set union, so it is associative, commutative and idempotent, and the rings follow from the history alone
+/// (<see cref="Fold"/>). There is no leader, so administrators may commit on both sides of a partition. Instances are
+/// immutable. The fold is cached, and a merged history reuses the fold of the shared prefix.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.1.
-/// Differs: the paper reconciles histories per node pair without saying in which order changes count.
+/// Differs: the paper reconciles histories pairwise without specifying the order in which changes apply.
 /// </remarks>
 public sealed class MembershipHistory : IEquatable<MembershipHistory>
 {
     private const byte Version = 1;
 
-    // Entry i is the digest of the founding and the first i commits.
+    // Entry i is the digest of the bootstrap configuration and the first i commits.
     private readonly ulong[] _digests;
 
-    // Of the first commits, maybe of none. One reference, so that two threads that fold at once do no harm.
+    // The cached fold of a prefix of the commits. It is a single reference, so concurrent folds are harmless.
     private MembershipFold? _fold;
 
     private MembershipHistory(
@@ -40,43 +37,40 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
         }
     }
 
-    /// <summary>The history of a cluster that was just created.</summary>
+    /// <summary>Returns the history of a new cluster, which has no commits.</summary>
     public static MembershipHistory Of(Founding founding) =>
         new(founding, [], [StableHash.Of(founding.ClusterId)], null);
 
-    /// <summary>What was fixed for good when the cluster was created.</summary>
+    /// <summary>The cluster's bootstrap configuration.</summary>
     public Founding Founding { get; }
 
-    /// <summary>Every commit, in the order they count.</summary>
+    /// <summary>All commits, in the order in which they apply.</summary>
     public ImmutableArray<MembershipCommit> Commits { get; }
 
-    /// <summary>A hash of the whole: equal on two nodes exactly when they agree, but for one chance in 2^64.</summary>
+    /// <summary>A 64-bit hash of the history, equal on nodes that have the same history.</summary>
     public ulong Digest => _digests[^1];
 
-    /// <summary>The highest Lamport time of a commit, 0 while there is none: the next one must be above.</summary>
+    /// <summary>The highest Lamport time of any commit, or 0 if there is none. A new commit must exceed it.</summary>
     public ulong Lamport => Commits.IsEmpty ? 0 : Commits[^1].Lamport;
 
-    /// <summary>This history with a commit more; itself when it has it already.</summary>
+    /// <summary>Returns the history with a commit added, or this instance if it already contains it.</summary>
     public MembershipHistory Add(MembershipCommit commit) => Union([commit]);
 
-    /// <summary>The union of two histories; this very value when the other one adds nothing.</summary>
-    /// <param name="other">A history of the same founding; the caller refuses strangers before.</param>
+    /// <summary>Returns the union of two histories, or this instance if the other adds nothing.</summary>
+    /// <param name="other">A history with the same bootstrap configuration, which the caller must check.</param>
     public MembershipHistory Merge(MembershipHistory other)
     {
         Invariant.Holds(Founding.Equals(other.Founding), "Only histories of one founding are merged.");
         var merged = Union(other.Commits.AsSpan());
         if (ReferenceEquals(merged, this)) return this;
         if (merged.Commits.Length == other.Commits.Length) merged = other;
-        merged.LearnFold(other);
-        merged.LearnFold(this);
+        merged.ReuseFold(other);
+        merged.ReuseFold(this);
         return merged;
     }
 
-    /// <summary>The members and every version of the ring that follow from the history.</summary>
-    /// <remarks>
-    /// The first call places each commit that no history before this one has: about one <see cref="Placement.Assign"/>
-    /// each, for a commit at the end just one. Later calls cost nothing.
-    /// </remarks>
+    /// <summary>Applies the commits in order, and returns the members and every version of the ring.</summary>
+    /// <remarks>The result is cached, and only commits after the already folded prefix are applied.</remarks>
     public MembershipFold Fold()
     {
         var fold = _fold;
@@ -84,7 +78,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
         return fold;
     }
 
-    /// <summary>The digest of the founding and the first commits alone.</summary>
+    /// <summary>Returns the digest of the history truncated to the given number of commits.</summary>
     internal ulong DigestOf(int commits) => _digests[commits];
 
     /// <inheritdoc/>
@@ -97,7 +91,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     /// <inheritdoc/>
     public override int GetHashCode() => (int)Digest;
 
-    /// <summary>Appends the binary form: version 1, founding, commits in their order.</summary>
+    /// <summary>Appends the binary form: version 1, bootstrap configuration, commits in order.</summary>
     public void Write(WireWriter to)
     {
         to.Byte(Version);
@@ -106,7 +100,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
         foreach (var commit in Commits) commit.Write(to);
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null when the bytes are not a history.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static MembershipHistory? Read(ref WireReader from)
     {
         if (from.Byte() != Version) from.Fail("The membership history has another format version.");
@@ -129,13 +123,13 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     private MembershipHistory Union(ReadOnlySpan<MembershipCommit> other)
     {
         var union = ImmutableArray.CreateBuilder<MembershipCommit>(Commits.Length + other.Length);
-        int mine = 0, theirs = 0, untouched = Commits.Length;
+        int mine = 0, theirs = 0, commonPrefix = Commits.Length;
         while (mine < Commits.Length || theirs < other.Length)
         {
             var order = mine == Commits.Length ? 1
                 : theirs == other.Length ? -1
                 : Commits[mine].CompareTo(other[theirs]);
-            if (order > 0) untouched = Math.Min(untouched, mine);
+            if (order > 0) commonPrefix = Math.Min(commonPrefix, mine);
             union.Add(order <= 0 ? Commits[mine] : other[theirs]);
             if (order <= 0) mine++;
             if (order >= 0) theirs++;
@@ -144,10 +138,10 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
         return union.Count == Commits.Length
             ? this
             : new MembershipHistory(
-                Founding, union.DrainToImmutable(), _digests.AsSpan(0, untouched + 1), _fold?.First(untouched));
+                Founding, union.DrainToImmutable(), _digests.AsSpan(0, commonPrefix + 1), _fold?.First(commonPrefix));
     }
 
-    private void LearnFold(MembershipHistory from)
+    private void ReuseFold(MembershipHistory from)
     {
         if (from._fold is not { } fold || _fold?.Steps.Length >= fold.Steps.Length) return;
         var shared = 0;
@@ -159,16 +153,16 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
 
 /// <summary>A batch of membership changes that an administrator committed: one entry of the history.</summary>
 /// <remarks>
-/// Commits are ordered by Lamport time, then by author, the same everywhere. Two commits with the same of both are
-/// never made by a sound node, but may be by one that was restored from a backup: then their bytes decide, and neither
-/// is lost. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.1.
+/// Commits are ordered by Lamport time, then by author. Only a node restored from a backup can reuse both; the encoded
+/// bytes then break the tie, so neither commit is lost.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.1.
 /// </remarks>
 public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable<MembershipCommit>
 {
-    /// <summary>The most changes in one commit.</summary>
+    /// <summary>The maximum number of changes in one commit.</summary>
     public const int MaxChanges = 1024;
 
-    /// <summary>The highest Lamport time; no honest clock gets there.</summary>
+    /// <summary>The highest valid Lamport time, which is never reached in practice.</summary>
     public const ulong MaxLamport = long.MaxValue;
 
     internal const int MinBytes = 13 + MembershipChange.MinBytes;
@@ -195,19 +189,17 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
     /// <summary>The node at which it was committed.</summary>
     public NodeId Author { get; }
 
-    /// <summary>
-    /// The digest of the history that the administrator's plan was made on. After administrators committed on both
-    /// sides of a partition, a commit may come to stand on another one: it counts all the same.
-    /// </summary>
+    /// <summary>The digest of the history on which the administrator's plan was based.</summary>
+    /// <remarks>A concurrent commit may sort before this one and so change its base. It still applies.</remarks>
     public ulong PlannedOn { get; }
 
     /// <summary>The changes in the order they take effect, 1..1024.</summary>
     public ImmutableArray<MembershipChange> Changes { get; }
 
-    /// <summary>A hash of all of it, the same in every process.</summary>
+    /// <summary>A hash of the encoded commit, the same in every process.</summary>
     internal ulong Hash { get; }
 
-    /// <summary>Checks and makes a commit; <paramref name="error"/> is one sentence when it returns false.</summary>
+    /// <summary>Attempts to create a commit; on failure, <paramref name="error"/> gives the reason.</summary>
     public static bool TryCreate(
         ulong lamport, NodeId author, ulong plannedOn, ImmutableArray<MembershipChange> changes,
         out MembershipCommit commit, out string error)
@@ -243,13 +235,13 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
     /// <inheritdoc/>
     public override int GetHashCode() => (int)Hash;
 
-    /// <summary>The commit for an administrator, such as "7 at node2: node4 joins with weight 1".</summary>
+    /// <summary>Describes the commit, such as "7 at node2: node4 joins with weight 1".</summary>
     public override string ToString() => $"{Lamport} at {Author}: {string.Join("; ", Changes)}";
 
     /// <summary>Appends the binary form: version 1, Lamport time, author, planned on, changes.</summary>
     public void Write(WireWriter to) => to.Raw(_bytes);
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null when the bytes are not a commit.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static MembershipCommit? Read(ref WireReader from)
     {
         if (from.Byte() != Version) from.Fail("The commit has another format version.");
@@ -279,21 +271,20 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
     }
 }
 
-/// <summary>What a membership history amounts to: who is a member, and every version of the ring.</summary>
+/// <summary>The result of applying a membership history: the members and every version of the ring.</summary>
 /// <remarks>
-/// The founding is placed, then one commit after the other in the order of the history, each on the owners that the
-/// one before left. So the same commits give the same ring on every node, in whatever order they arrived. Nothing that
-/// was committed can make it fail: a change that makes no sense at its place is ignored. Who is a member is known at
-/// once; a ring is placed when it is first asked for (<see cref="RingVersion"/>).
+/// Commits apply in history order, each to the ring left by the previous one, so every node computes the same rings
+/// whatever the order of arrival. Folding cannot fail: a change that is invalid at its position is ignored. Members
+/// are computed eagerly and partition owners lazily (<see cref="RingVersion"/>).
 /// <code>
-///   founding      commit 3 at a     commit 5 at a   commit 5 at b
+///   bootstrap     commit 3 at a     commit 5 at a   commit 5 at b
 ///   version 0 --> version 1 ------> (no effect) --> version 2
 /// </code>
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.1 and 6.2.
 /// </remarks>
 public sealed class MembershipFold
 {
-    // Made when first asked for; two threads that make it at once come to the same.
+    // Built lazily; threads that race build equal dictionaries.
     private Dictionary<ulong, RingVersion>? _byDigest;
 
     private MembershipFold(RingVersion founded, ImmutableArray<MembershipStep> steps)
@@ -302,31 +293,27 @@ public sealed class MembershipFold
         Steps = steps;
     }
 
-    /// <summary>
-    /// Nodes that were to hand over and go, and were neither removed nor taken in again since. Whether a leaving has come to its end does
-    /// not follow from the history; until then such a node may be removed, as any that is dead.
-    /// </summary>
+    /// <summary>The nodes whose latest change is a leave or a replacement with handover.</summary>
+    /// <remarks>The history does not record when a handover ends. Until it does, the node may be removed.</remarks>
     public IReadOnlyCollection<NodeId> Leavers => LeaversOf(Steps);
 
-    /// <summary>What each commit did, in the order of the history.</summary>
+    /// <summary>The effect of each commit, in history order.</summary>
     public ImmutableArray<MembershipStep> Steps { get; }
 
-    /// <summary>The ring of the founding.</summary>
+    /// <summary>The initial ring.</summary>
     public RingVersion Founded { get; }
 
     /// <summary>The ring after all commits.</summary>
     public RingVersion Current => Steps.IsEmpty ? Founded : Steps[^1].After;
 
-    /// <summary>The members after all commits, sorted by name; never none.</summary>
+    /// <summary>The members after all commits, sorted by name; never empty.</summary>
     public ImmutableArray<RingMember> Members => Current.Members;
 
-    /// <summary>
-    /// Every version of the ring: the entry at i has the number i, the first is the founding's. Listed anew each time.
-    /// </summary>
+    /// <summary>Every version of the ring, indexed by its number. Each access allocates a new array.</summary>
     public ImmutableArray<RingVersion> Versions =>
         [Founded, .. Steps.Where(static step => step.IsEffective).Select(static step => step.After)];
 
-    /// <summary>Folds a history; what <paramref name="known"/> has folded of its first commits is taken over.</summary>
+    /// <summary>Folds a history, continuing from <paramref name="known"/>, the fold of a prefix.</summary>
     internal static MembershipFold Of(MembershipHistory history, MembershipFold? known)
     {
         var founding = history.Founding;
@@ -334,25 +321,25 @@ public sealed class MembershipFold
         var steps = ImmutableArray.CreateBuilder<MembershipStep>(history.Commits.Length);
         if (known is not null) steps.AddRange(known.Steps);
         var before = known?.Current ?? founded;
-        var roll = new MembershipRoll(founding, before.Members, LeaversOf(steps)) { Link = before.Link };
+        var roster = new MembershipRoll(founding, before.Members, LeaversOf(steps)) { Link = before.Link };
         while (steps.Count < history.Commits.Length)
         {
             var at = steps.Count;
             var commit = history.Commits[at];
-            var ignored = roll.Apply(commit.Changes);
+            var ignored = roster.Apply(commit.Changes);
             if (ignored.Length < commit.Changes.Length)
-                before = new RingVersion(history.DigestOf(at + 1), before, roll.Recipe());
+                before = new RingVersion(history.DigestOf(at + 1), before, roster.Recipe());
             steps.Add(new MembershipStep(commit, before, ignored, commit.PlannedOn == history.DigestOf(at)));
         }
 
         return new MembershipFold(founded, steps.MoveToImmutable());
     }
 
-    /// <summary>The fold of the first commits alone.</summary>
+    /// <summary>Returns the fold truncated to the given number of commits.</summary>
     internal MembershipFold First(int commits) =>
         commits >= Steps.Length ? this : new MembershipFold(Founded, Steps[..commits]);
 
-    /// <summary>The latest change with an effect by which a node came or went; null when there is none.</summary>
+    /// <summary>Returns the latest effective change that added or removed a node, or null.</summary>
     public MembershipChange? LatestOf(NodeId node)
     {
         for (var i = Steps.Length - 1; i >= 0; i--)
@@ -361,20 +348,20 @@ public sealed class MembershipFold
         return null;
     }
 
-    /// <summary>When a node came and went, in order: the version it did with, and the hash of its commit, 0 for the founding.</summary>
-    internal IEnumerable<(int Version, bool Comes, ulong Commit)> MovesOf(NodeId node)
+    /// <summary>Lists a node's joins and departures, with the commit hash (0 for an initial member).</summary>
+    internal IEnumerable<(int Version, bool IsJoin, ulong Commit)> MovesOf(NodeId node)
     {
         if (Founded.HasMember(node)) yield return (0, true, 0);
         foreach (var step in Steps)
             foreach (var change in step.Commit.Changes)
                 if (change is not MembershipChange.Weigh && change.Names.Contains(node) && HasEffect(step, change))
-                    yield return (step.After.Number, Brings(change, node), step.Commit.Hash);
+                    yield return (step.After.Number, Adds(change, node), step.Commit.Hash);
     }
 
-    /// <summary>Whether a node is a member by any ring that ever was or is to come.</summary>
+    /// <summary>Returns whether a node is a member of any past, current or pending ring.</summary>
     public bool Knows(NodeId node) => Founded.HasMember(node) || LatestOf(node) is not null;
 
-    private static bool Brings(MembershipChange change, NodeId node) =>
+    private static bool Adds(MembershipChange change, NodeId node) =>
         change is MembershipChange.Join || (change is MembershipChange.Replace replace && replace.New == node);
 
     private static bool HasEffect(MembershipStep step, MembershipChange change) =>
@@ -397,7 +384,7 @@ public sealed class MembershipFold
         return leavers;
     }
 
-    /// <summary>The version of a digest; null when no version has it.</summary>
+    /// <summary>Returns the ring version with a digest, or null if there is none.</summary>
     internal RingVersion? Find(ulong digest)
     {
         var known = _byDigest;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Who must do what before a ring takes the place of the one before it; questions about a history and its standings.</summary>
+/// <summary>Queries over a history and the members' statuses, which decide when a ring change may advance.</summary>
 internal sealed class MembershipLedger
 {
     private readonly ImmutableSortedDictionary<NodeId, Standing> _standings;
@@ -20,30 +20,30 @@ internal sealed class MembershipLedger
 
     public ImmutableArray<RingVersion> Versions => _versions;
 
-    /// <summary>A ring's place among the versions; 0 for the founding's and for one that is not among them.</summary>
+    /// <summary>Returns a ring's version number, or 0 for the initial ring and for an unknown digest.</summary>
     public int IndexOf(ulong digest) => _fold.Find(digest)?.Number ?? 0;
 
-    /// <summary>Nodes that a version, or any after it, removes or replaces as dead: nothing can be asked of them.</summary>
-    /// <remarks>Of two that die, each would else wait for the other, and a node that dies while it joins for itself.</remarks>
+    /// <summary>Returns the nodes that this version or any later one declares dead.</summary>
+    /// <remarks>Later ones count too, or a dead node would block the changes before its own removal.</remarks>
     public ImmutableArray<NodeId> GoneWith(int version) =>
     [
         .. _steps[(version - 1)..].SelectMany(static step => step.Commit.Changes).Select(static change => change.Dead)
             .Where(static node => !node.IsNone).Distinct().Order(),
     ];
 
-    /// <summary>Every node that has a part in the way to a version: members before or after, but for those that are gone.</summary>
+    /// <summary>Returns the members of a version and of its predecessor, except those declared dead.</summary>
     public IEnumerable<NodeId> Participants(int version)
     {
-        var gone = GoneWith(version);
+        var dead = GoneWith(version);
         var before = _versions[version - 1].Members.Select(static m => m.Node);
-        return before.Union(_versions[version].Members.Select(static m => m.Node)).Where(node => !gone.Contains(node));
+        return before.Union(_versions[version].Members.Select(static m => m.Node)).Where(node => !dead.Contains(node));
     }
 
-    /// <summary>Whether all of a node's writes go to a version or a later one.</summary>
+    /// <summary>Returns whether all of a node's writes go to this version or a later one.</summary>
     public bool HasAcked(NodeId node, int version) =>
         _standings.TryGetValue(node, out var standing) && IndexOf(standing.Acked) >= version;
 
-    /// <summary>The first version after one of which a node is a member; there must be one.</summary>
+    /// <summary>Returns the next version in which a node is a member, which must exist.</summary>
     public int NextWith(NodeId node, int version)
     {
         do version++;
@@ -51,29 +51,29 @@ internal sealed class MembershipLedger
         return version;
     }
 
-    /// <summary>Whether a node holds all that it gains under a version, or has gone beyond it.</summary>
+    /// <summary>Returns whether a node has received its new partitions for a version, or has moved past it.</summary>
     public bool HasConfirmed(NodeId node, int version, NValSet nVals) =>
         _standings.TryGetValue(node, out var standing)
         && (IndexOf(standing.Switched) >= version || (IndexOf(standing.Confirmed) >= version && standing.NVals.Covers(nVals)));
 
-    /// <summary>Whether a node writes by a version, or a later one, alone.</summary>
+    /// <summary>Returns whether a node has stopped writing to all rings before this version.</summary>
     public bool HasSettled(NodeId node, int version) =>
         _standings.TryGetValue(node, out var standing) && IndexOf(standing.Settled) >= version;
 
-    /// <summary>The version that a node was first no member of since it last was one; 0 for a member and for one that never was.</summary>
+    /// <summary>Returns the version that last removed a node, or 0 if it is a member or never was one.</summary>
     public int LostAt(NodeId node, int version)
     {
         if (_versions[version].HasMember(node)) return 0;
-        var lost = version;
-        while (lost > 0 && !_versions[lost].HasMember(node)) lost--;
-        return _versions[lost].HasMember(node) ? lost + 1 : 0;
+        var leftAt = version;
+        while (leftAt > 0 && !_versions[leftAt].HasMember(node)) leftAt--;
+        return _versions[leftAt].HasMember(node) ? leftAt + 1 : 0;
     }
 
-    /// <summary>Whether a node, no member since a version, has handed over all that it held.</summary>
-    public bool HasDeparted(NodeId node, int lostAt) =>
-        _standings.TryGetValue(node, out var standing) && IndexOf(standing.Departed) >= lostAt;
+    /// <summary>Returns whether a node that left at a version has handed over all its data.</summary>
+    public bool HasDeparted(NodeId node, int leftAt) =>
+        _standings.TryGetValue(node, out var standing) && IndexOf(standing.Departed) >= leftAt;
 
-    /// <summary>Nodes that have left by a version, on their own feet, and still hold something.</summary>
+    /// <summary>Returns the nodes that have left gracefully up to a version and still hold data.</summary>
     public ImmutableArray<NodeId> LeavingAt(int version)
     {
         if (version == 0) return [];
@@ -81,47 +81,45 @@ internal sealed class MembershipLedger
         for (var v = 1; v <= version; v++)
             foreach (var change in _steps[v - 1].Commit.Changes)
                 if (change.Leaver is { IsNone: false } node && !_versions[version].HasMember(node)) left.Add(node);
-        return [.. left.Where(node => LostAt(node, version) is > 0 and var lost
-            && !HasDeparted(node, lost) && !GoneWith(lost).Contains(node))];
+        return [.. left.Where(node => LostAt(node, version) is > 0 and var leftAt
+            && !HasDeparted(node, leftAt) && !GoneWith(leftAt).Contains(node))];
     }
 
-    /// <summary>Whether a node reads by a version or a later one.</summary>
+    /// <summary>Returns whether a node reads from this version or a later one.</summary>
     public bool HasSwitched(NodeId node, int version) =>
         _standings.TryGetValue(node, out var standing) && IndexOf(standing.Switched) >= version;
 
-    /// <summary>The nodes that hold some partition under a version and did not under the one before it, but for those that are gone.</summary>
+    /// <summary>Returns the nodes that gain a replica in a version, except those declared dead.</summary>
     public IEnumerable<NodeId> Gainers(int version, NValSet nVals)
     {
-        var gainers = new SortedSet<NodeId>();
-        var gone = GoneWith(version);
+        var receivers = new SortedSet<NodeId>();
+        var dead = GoneWith(version);
         foreach (var n in nVals.Values)
         {
             var transition = new RingTransition(_versions[version - 1].Ring, _versions[version].Ring, n);
             foreach (var member in _versions[version].Ring.Members)
-                if (!gone.Contains(member.Node) && transition.Gains(member.Node).Count > 0) gainers.Add(member.Node);
+                if (!dead.Contains(member.Node) && transition.Gains(member.Node).Count > 0) receivers.Add(member.Node);
         }
 
-        return gainers;
+        return receivers;
     }
 }
 
-/// <summary>How far one node has come with the membership history; written by that node alone, spread by gossip.</summary>
+/// <summary>A member's status: its progress through ring changes, written only by that node and gossiped.</summary>
 /// <remarks>
-/// Each step is named by the digest of a ring (<see cref="RingVersion.Digest"/>), 0 for the founding's. A node says it only when
-/// it is durable there, so that a restart never takes it back, and when no request is under way that began before it.
+/// Each phase holds a ring's <see cref="RingVersion.Digest"/>, or 0 for the initial ring. A node announces a status
+/// only once it is durable, so that a restart cannot undo it, and once all requests started before it have ended.
 /// </remarks>
 /// <param name="Node">The node.</param>
-/// <param name="Stamp">Grows with each change; the higher one counts.</param>
-/// <param name="Acked">The latest ring that it writes by.</param>
-/// <param name="Confirmed">The latest ring for which it holds everything that it gains; 0 for none.</param>
-/// <param name="Switched">The latest ring that it reads by; 0 for the founding's.</param>
-/// <param name="Settled">The latest ring that it writes by alone; 0 for the founding's.</param>
-/// <param name="Departed">
-/// For a node that has left: the ring that it is no member of and for which it has handed over everything that it held. 0 before.
-/// </param>
+/// <param name="Stamp">A sequence number that increases with each change; the higher one wins.</param>
+/// <param name="Acked">The latest ring that the node writes to.</param>
+/// <param name="Confirmed">The latest ring for which it has received all its new partitions, or 0.</param>
+/// <param name="Switched">The latest ring that it reads from.</param>
+/// <param name="Settled">The latest ring that it writes to exclusively.</param>
+/// <param name="Departed">The ring in which it left, once it has handed over all its data; 0 until then.</param>
 /// <param name="NVals">
-/// Every n_val that it had heard of when it said so. Replicas of each move before a ring is read by: what is written with one that
-/// nobody knew when he acked goes to both rings from its first write on.
+/// The n_vals that it knew of, whose replicas must move before the new ring is read. An n_val introduced later needs
+/// no transfer, because its keys are written to both rings from the start.
 /// </param>
 public sealed record Standing(
     NodeId Node, ulong Stamp, ulong Acked, ulong Confirmed, ulong Switched, ulong Settled, ulong Departed,
@@ -140,7 +138,7 @@ public sealed record Standing(
         NVals.Write(to);
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>.</summary>
     public static Standing Read(ref WireReader from) =>
         new(
             from.Node(), from.Number(), from.Fixed64(), from.Fixed64(), from.Fixed64(), from.Fixed64(), from.Fixed64(),

@@ -3,11 +3,10 @@ using System.Diagnostics;
 
 namespace Dynamo.Core;
 
-/// <summary>What committing the staged changes would do, for an administrator to look at before he does.</summary>
+/// <summary>A preview of the effect of committing the staged changes, for an administrator to review.</summary>
 /// <remarks>
-/// It is computed by the same rules as the ring after the commit, so nothing else will happen, unless another
-/// administrator commits at the same time where this node cannot know of it.
-/// Source: Riak's <c>riak-admin cluster plan</c>. The paper (section 4.8.1) has a change take effect when it is issued.
+/// It uses the same rules as the commit, so it is exact unless another node commits concurrently.
+/// Source: Riak's <c>riak-admin cluster plan</c>. In the paper (section 4.8.1) a change takes effect immediately.
 /// </remarks>
 public sealed class MembershipPlan
 {
@@ -18,44 +17,44 @@ public sealed class MembershipPlan
         Transition = transition;
     }
 
-    /// <summary>The digest of the history it was made on; it can be committed on no other.</summary>
+    /// <summary>The digest of the history that the plan is based on; it cannot be committed to any other.</summary>
     public ulong BasedOn { get; }
 
-    /// <summary>The ring it changes.</summary>
+    /// <summary>The ring before the change.</summary>
     public RingVersion Before { get; }
 
-    /// <summary>The two rings, and who holds what under each, for target_n_val.</summary>
+    /// <summary>The old and new rings and their replica sets, for target_n_val.</summary>
     public RingTransition Transition { get; }
 
-    /// <summary>The changes that would have an effect: all that a commit carries.</summary>
+    /// <summary>The changes that would have an effect. Only these are committed.</summary>
     public ImmutableArray<MembershipChange> Changes { get; private init; }
 
-    /// <summary>Staged changes that make no sense any more, since the history went on after they were staged.</summary>
+    /// <summary>The staged changes that later commits have made invalid.</summary>
     public ImmutableArray<IgnoredChange> Ignored { get; private init; }
 
     /// <summary>Every node of the ring before and after, sorted by name.</summary>
     public ImmutableArray<PlannedNode> Nodes { get; private init; }
 
-    /// <summary>The partitions that get another owner, in ring order.</summary>
+    /// <summary>The partitions whose owner changes, in ring order.</summary>
     public ImmutableArray<OwnerMove> OwnerMoves { get; private init; }
 
     /// <summary>Every replica that has to be copied, in ring order.</summary>
     public ImmutableArray<ReplicaMove> ReplicaMoves { get; private init; }
 
-    /// <summary>How much is to be copied in all, as estimated; null when one of the estimates is unknown.</summary>
+    /// <summary>The estimated total size to copy, or null if any estimate is unknown.</summary>
     public PartitionSize? ToMove { get; private init; }
 
-    /// <summary>What gives way in the placement after the change, gravest first.</summary>
+    /// <summary>The placement goals that the new ring violates, most severe first.</summary>
     public ImmutableArray<PlacementViolation> Violations { get; private init; }
 
-    /// <summary>What the administrator should think about first, a sentence each.</summary>
+    /// <summary>Messages that the administrator should read before committing.</summary>
     public ImmutableArray<string> Warnings { get; private init; }
 
-    /// <summary>The plan of what is staged.</summary>
-    /// <param name="history">The membership as this node knows it.</param>
-    /// <param name="staged">What is staged; a plan of nothing changes nothing.</param>
-    /// <param name="sizeOf">Roughly how much one replica of a partition has; null when unknown.</param>
-    /// <param name="isReachable">Whether a node answers; asked of those that go. Nothing is said of that when it is null.</param>
+    /// <summary>Computes the plan for the staged changes.</summary>
+    /// <param name="history">This node's membership history.</param>
+    /// <param name="staged">The staged changes, which may be empty.</param>
+    /// <param name="sizeOf">Estimates the size of one replica of a partition, or returns null if unknown.</param>
+    /// <param name="isReachable">Tests whether a departing node is reachable; null omits those warnings.</param>
     public static MembershipPlan Of(
         MembershipHistory history, StagedChanges staged, Func<PartitionId, PartitionSize?> sizeOf,
         Func<NodeId, bool>? isReachable = null) => OfChanges(history, staged.Changes, sizeOf, isReachable);
@@ -67,12 +66,12 @@ public sealed class MembershipPlan
         var founding = history.Founding;
         var fold = history.Fold();
         var before = fold.Current;
-        var roll = new MembershipRoll(founding, before.Members, fold.Leavers) { Link = before.Link };
-        var ignored = roll.Apply(staged);
+        var roster = new MembershipRoll(founding, before.Members, fold.Leavers) { Link = before.Link };
+        var ignored = roster.Apply(staged);
         var changes = staged.RemoveAll(change => ignored.Any(i => ReferenceEquals(i.Change, change)));
         var (ring, violations) = changes.IsEmpty
             ? new PlacedRing(before.Ring, before.Violations)
-            : roll.Recipe().Place(before.Ring);
+            : roster.Recipe().Place(before.Ring);
         var transition = new RingTransition(before.Ring, ring, founding.TargetNVal);
         var nodes = PlanTable.Nodes(before.Ring, ring, changes);
         var replicas = PlanTable.ReplicaMoves(transition, changes, sizeOf);
@@ -89,12 +88,12 @@ public sealed class MembershipPlan
         };
     }
 
-    /// <summary>Makes the commit, or refuses: <paramref name="error"/> is one sentence when it returns false.</summary>
-    /// <param name="history">The membership as this node knows it now; it must still be the one planned on.</param>
+    /// <summary>Attempts to create the commit for this plan.</summary>
+    /// <param name="history">The current history, which must still be the one that the plan is based on.</param>
     /// <param name="lamport">A Lamport time above every commit of the history.</param>
     /// <param name="author">The node at which it is committed.</param>
     /// <param name="commit">The commit; <see cref="MembershipHistory.Add"/> puts it into the history.</param>
-    /// <param name="error">Why not; empty when it was made.</param>
+    /// <param name="error">The reason for a failure, or "" on success.</param>
     public bool TryCommit(
         MembershipHistory history, ulong lamport, NodeId author, out MembershipCommit commit, out string error)
     {
@@ -108,30 +107,24 @@ public sealed class MembershipPlan
                 : "None of the staged changes would have an effect any more.";
         else if (lamport <= history.Lamport)
             error = $"The Lamport time {lamport} is not above {history.Lamport}, the highest in the history.";
-        // Only what the plan showed to have an effect: in another order the rest might suddenly have one.
+        // Leave out the ignored changes: after a merge they could take effect although the plan did not show them.
         return error.Length == 0
             && MembershipCommit.TryCreate(lamport, author, BasedOn, Changes, out commit, out error);
     }
 }
 
-/// <summary>The members while changes are applied to them one by one: the only judge of what a change may do.</summary>
-/// <remarks>
-/// Folding a history, staging a change and planning a commit all ask it, so what is planned is what will be.
-/// </remarks>
+/// <summary>A mutable member list that validates and applies membership changes one at a time.</summary>
+/// <remarks>Staging, planning and folding a history all use it, so that they cannot disagree.</remarks>
 internal sealed class MembershipRoll
 {
     private readonly Founding _founding;
     private ImmutableSortedDictionary<NodeId, RingMember> _members;
     private readonly SortedSet<NodeId> _leavers;
 
-    // Since the last recipe.
+    // Accumulated since the last ring was derived.
     private ImmutableArray<(NodeId Old, NodeId New)> _replaced = [];
     private bool _sharesChanged;
 
-    /// <summary>Members to begin with.</summary>
-    /// <param name="founding">The cluster.</param>
-    /// <param name="members">The members of a ring.</param>
-    /// <param name="leavers">See <see cref="MembershipFold.Leavers"/>.</param>
     public MembershipRoll(Founding founding, IEnumerable<RingMember> members, IEnumerable<NodeId> leavers)
     {
         _founding = founding;
@@ -139,19 +132,19 @@ internal sealed class MembershipRoll
         _leavers = [.. leavers];
     }
 
-    /// <summary>The cluster that this one is linked with; null for none.</summary>
+    /// <summary>The linked remote cluster, or null.</summary>
     public ClusterLink? Link { get; set; }
 
-    /// <summary>Applies changes in their order; answers those that had no effect.</summary>
+    /// <summary>Applies changes in order, and returns those that had no effect.</summary>
     public ImmutableArray<IgnoredChange> Apply(ImmutableArray<MembershipChange> changes)
     {
         var ignored = ImmutableArray.CreateBuilder<IgnoredChange>();
         foreach (var change in changes)
-            if (Apply(change) is { Length: > 0 } why) ignored.Add(new IgnoredChange(change, why));
+            if (Apply(change) is { Length: > 0 } reason) ignored.Add(new IgnoredChange(change, reason));
         return ignored.ToImmutable();
     }
 
-    /// <summary>Applies a change, or answers in one sentence why it can have no effect; then nothing changed.</summary>
+    /// <summary>Applies a change and returns "", or changes nothing and returns the reason.</summary>
     public string Apply(MembershipChange change)
     {
         switch (change)
@@ -165,19 +158,19 @@ internal sealed class MembershipRoll
                 _sharesChanged = true;
                 return "";
             case MembershipChange.Leave { Node: var node }:
-                if (Drop(node, "leave") is { Length: > 0 } stays) return stays;
+                if (Drop(node, "leave") is { Length: > 0 } error) return error;
                 _leavers.Add(node);
                 return "";
             case MembershipChange.Remove { Node: var node }:
-                // The ring stays as it is; what changes is that nothing more is asked of a node that dies while it leaves.
+                // Removing a leaving node keeps the ring, but no node waits for its handover any longer.
                 return _leavers.Remove(node) ? "" : Drop(node, "be removed");
             case MembershipChange.Replace replace:
                 return Replace(replace);
             case MembershipChange.Weigh { Node: var node, Weight: var weight }:
-                if (!_members.TryGetValue(node, out var weighed))
+                if (!_members.TryGetValue(node, out var current))
                     return $"{node} is not a member, so it cannot get another weight.";
-                if (weighed.Weight == weight) return $"{node} has the weight {weight} already.";
-                _members = _members.SetItem(node, weighed with { Weight = weight });
+                if (current.Weight == weight) return $"{node} has the weight {weight} already.";
+                _members = _members.SetItem(node, current with { Weight = weight });
                 _sharesChanged = true;
                 return "";
             case MembershipChange.Link { With: var with }:
@@ -196,7 +189,7 @@ internal sealed class MembershipRoll
         }
     }
 
-    /// <summary>How the ring of the present members comes out of the one before the changes since the last call.</summary>
+    /// <summary>Returns the inputs for the next ring, which cover the changes since the last call.</summary>
     public RingRecipe Recipe()
     {
         var recipe = new RingRecipe(_founding, _members, _replaced, _sharesChanged) { Link = Link };
@@ -215,34 +208,34 @@ internal sealed class MembershipRoll
 
     private string Replace(MembershipChange.Replace change)
     {
-        var (old, by) = (change.Old, change.New);
+        var (old, replacement) = (change.Old, change.New);
         if (!_members.TryGetValue(old, out var member)) return $"{old} is not a member, so it cannot be replaced.";
-        if (_members.ContainsKey(by)) return $"{by} is a member already, so it cannot replace {old}.";
-        _members = _members.Remove(old).Add(by, member with { Node = by });
-        _replaced = _replaced.Add((old, by));
-        _leavers.Remove(by);
+        if (_members.ContainsKey(replacement)) return $"{replacement} is a member already, so it cannot replace {old}.";
+        _members = _members.Remove(old).Add(replacement, member with { Node = replacement });
+        _replaced = _replaced.Add((old, replacement));
+        _leavers.Remove(replacement);
         if (change.HandsOver) _leavers.Add(old);
         return "";
     }
 }
 
-/// <summary>The tables of a <see cref="MembershipPlan"/>, out of the rings before and after.</summary>
+/// <summary>Builds the tables and warnings of a <see cref="MembershipPlan"/> from the old and new rings.</summary>
 internal static class PlanTable
 {
     public static ImmutableArray<PlannedNode> Nodes(Ring before, Ring after, ImmutableArray<MembershipChange> changes)
     {
-        var goes = new SortedDictionary<NodeId, PlannedState>();
+        var departures = new SortedDictionary<NodeId, PlannedState>();
         foreach (var change in changes)
         {
-            if (change is MembershipChange.Leave leave) goes[leave.Node] = PlannedState.Leaving;
-            if (change is MembershipChange.Remove remove) goes[remove.Node] = PlannedState.Removed;
-            if (change is MembershipChange.Replace replace) goes[replace.Old] = PlannedState.Replaced;
+            if (change is MembershipChange.Leave leave) departures[leave.Node] = PlannedState.Leaving;
+            if (change is MembershipChange.Remove remove) departures[remove.Node] = PlannedState.Removed;
+            if (change is MembershipChange.Replace replace) departures[replace.Old] = PlannedState.Replaced;
         }
 
         var rows = new SortedDictionary<NodeId, PlannedNode>();
         foreach (var m in before.Members)
             rows[m.Node] = new PlannedNode(
-                m.Node, m.Zone, m.Weight, 0, goes.GetValueOrDefault(m.Node), before.Share(m.Node), 0);
+                m.Node, m.Zone, m.Weight, 0, departures.GetValueOrDefault(m.Node), before.Share(m.Node), 0);
         foreach (var m in after.Members)
         {
             var row = rows.GetValueOrDefault(m.Node)
@@ -279,17 +272,17 @@ internal static class PlanTable
         var moves = ImmutableArray.CreateBuilder<ReplicaMove>();
         foreach (var partition in transition.Changed)
         {
-            var gainers = transition.Gainers(partition);
-            if (gainers.IsEmpty) continue;
-            // Each from another loser, so that the work is spread; then from those that keep theirs.
-            var losers = transition.Losers(partition);
+            var receivers = transition.Gainers(partition);
+            if (receivers.IsEmpty) continue;
+            // Spread the load over the sources: first the nodes that lose the replica, then those that keep it.
+            var formerOwners = transition.Losers(partition);
             ImmutableArray<NodeId> sources =
-                [.. losers, .. transition.Before(partition).Where(node => !losers.Contains(node))];
+                [.. formerOwners, .. transition.Before(partition).Where(node => !formerOwners.Contains(node))];
             sources = sources.RemoveAll(dead.Contains);
             var size = sizeOf(partition);
-            for (var i = 0; i < gainers.Length; i++)
+            for (var i = 0; i < receivers.Length; i++)
                 moves.Add(new ReplicaMove(
-                    partition, sources.IsEmpty ? default : sources[i % sources.Length], gainers[i], size));
+                    partition, sources.IsEmpty ? default : sources[i % sources.Length], receivers[i], size));
         }
 
         return moves.ToImmutable();
@@ -306,7 +299,7 @@ internal static class PlanTable
         if (lost > 0)
             warnings.Add($"All replicas of {Count(lost, "partition")} are on nodes that count as dead: "
                 + "what only these have is lost.");
-        // It may have come back since it was staged; and force may have been meant for another day.
+        // Reachability may have changed since the change was staged, even if it was forced.
         foreach (var change in changes)
         {
             if (isReachable is null) break;
@@ -327,7 +320,7 @@ internal static class PlanTable
         if (zones > 1 && members.Count(static m => m.Zone.Length == 0) is > 0 and var without)
             warnings.Add($"No zone is set for {Count(without, "node")} of {members.Length}; "
                 + "all without one count as one zone.");
-        if (zones > 1 && Uneven(nodes) is { Length: > 0 } uneven) warnings.Add(uneven);
+        if (zones > 1 && UnevenZonesWarning(nodes) is { Length: > 0 } uneven) warnings.Add(uneven);
         if (nodes.Count(static row => row.WeightAfter > 0 && row.After == 0) is > 0 and var idle)
             warnings.Add($"{Count(idle, "node")} will own no partition.");
         foreach (var remove in changes.OfType<MembershipChange.Remove>())
@@ -338,37 +331,37 @@ internal static class PlanTable
         return warnings.ToImmutable();
     }
 
-    // Zones hold equally many replicas, however many nodes they have.
-    private static string Uneven(ImmutableArray<PlannedNode> nodes)
+    // Each zone holds the same number of replicas, so nodes in a small zone own more partitions.
+    private static string UnevenZonesWarning(ImmutableArray<PlannedNode> nodes)
     {
-        var stay = nodes.Where(static row => row.WeightAfter > 0).OrderBy(static row => (double)row.After / row.WeightAfter).ToList();
-        var (least, most) = (stay[0], stay[^1]);
+        var remaining = nodes.Where(static row => row.WeightAfter > 0).OrderBy(static row => (double)row.After / row.WeightAfter).ToList();
+        var (least, most) = (remaining[0], remaining[^1]);
         if (least.Zone == most.Zone || (long)most.After * least.WeightAfter * 2 < (long)least.After * most.WeightAfter * 3) return "";
         var (few, many) = (InZone(most), InZone(least));
         return few >= many ? "" : $"Zone {most.Zone} has {Count(few, "node")} and zone {least.Zone} has {many}: {most.Node} will own {Count(most.After, "partition")}, "
             + $"and {least.Node} {least.After}. With equal zones each node owns its share.";
 
-        int InZone(PlannedNode node) => stay.Count(row => row.Zone == node.Zone);
+        int InZone(PlannedNode node) => remaining.Count(row => row.Zone == node.Zone);
     }
 
     private static SortedSet<NodeId> Dead(ImmutableArray<MembershipChange> changes) => [.. changes.Select(static change => change.Dead)];
 
-    private static string Count(int count, string what) => count == 1 ? $"1 {what}" : $"{count} {what}s";
+    private static string Count(int count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 }
 
-/// <summary>What a plan makes of a node.</summary>
+/// <summary>A node's role in a plan.</summary>
 public enum PlannedState
 {
-    /// <summary>It is a member and stays one.</summary>
+    /// <summary>The node remains a member.</summary>
     Staying,
 
-    /// <summary>It becomes a member, by joining or by replacing another.</summary>
+    /// <summary>The node joins, or replaces another.</summary>
     Joining,
 
-    /// <summary>It hands over and goes.</summary>
+    /// <summary>The node hands over its data and leaves.</summary>
     Leaving,
 
-    /// <summary>It is dead and goes.</summary>
+    /// <summary>The node is removed as dead.</summary>
     Removed,
 
     /// <summary>Another node takes its place.</summary>
@@ -379,30 +372,27 @@ public enum PlannedState
 /// <param name="Node">The node.</param>
 /// <param name="Zone">Its zone; empty when zones are not used.</param>
 /// <param name="WeightBefore">Its weight now; 0 when it joins.</param>
-/// <param name="WeightAfter">Its weight after; 0 when it goes.</param>
-/// <param name="State">What becomes of it.</param>
+/// <param name="WeightAfter">Its weight after the change; 0 if it departs.</param>
+/// <param name="State">Its role in the change.</param>
 /// <param name="Before">Partitions it owns now.</param>
 /// <param name="After">Partitions it will own.</param>
 public sealed record PlannedNode(
     NodeId Node, string Zone, int WeightBefore, int WeightAfter, PlannedState State, int Before, int After);
 
-/// <summary>A partition that gets another owner.</summary>
+/// <summary>A partition whose owner changes.</summary>
 /// <param name="Partition">The partition.</param>
 /// <param name="From">Its owner now.</param>
 /// <param name="To">Its owner after.</param>
 public sealed record OwnerMove(PartitionId Partition, NodeId From, NodeId To);
 
-/// <summary>A replica of a partition that a node does not have now and will have.</summary>
+/// <summary>The transfer of one partition replica to a node.</summary>
 /// <param name="Partition">The partition.</param>
-/// <param name="From">
-/// The node to take it from: one that loses it, else one that keeps it. <c>default</c> when every node that has it is
-/// removed.
-/// </param>
-/// <param name="To">The node that gets it.</param>
-/// <param name="Size">How much that is, as estimated; null when unknown.</param>
+/// <param name="From">The source, preferably a node that loses it; <c>default</c> if all holders are dead.</param>
+/// <param name="To">The receiving node.</param>
+/// <param name="Size">The estimated size, or null if unknown.</param>
 public sealed record ReplicaMove(PartitionId Partition, NodeId From, NodeId To, PartitionSize? Size)
 {
-    /// <summary>How much some moves come to; null when one of them is unknown.</summary>
+    /// <summary>Returns the total size of the transfers, or null if any size is unknown.</summary>
     public static PartitionSize? SizeOf(IEnumerable<ReplicaMove> moves)
     {
         PartitionSize? sum = default(PartitionSize);
@@ -411,18 +401,13 @@ public sealed record ReplicaMove(PartitionId Partition, NodeId From, NodeId To, 
     }
 }
 
-/// <summary>How much a replica of a partition has, as far as one node can tell without asking another.</summary>
+/// <summary>Estimates partition sizes from local data alone, for display in a plan.</summary>
 /// <remarks>
-/// Of what it holds itself it knows the size. Keys are spread evenly over partitions, so for the others the average of its own
-/// is near enough to think about a plan by, unless few keys make most of the bytes. Nobody depends on it.
+/// Keys are spread evenly, so the average local partition stands in for the others. A few very large keys can skew it.
 /// </remarks>
 internal static class SizeEstimate
 {
-    /// <summary>The estimate of one partition; null when the node holds none, or its store does not count.</summary>
-    /// <param name="sizes">What the node's store has; null when it does not count.</param>
-    /// <param name="ring">The ring that the node reads by.</param>
-    /// <param name="self">The node.</param>
-    /// <param name="nVal">How many nodes hold a partition.</param>
+    /// <summary>Returns the estimator, which yields null if the node has no replicas or no size statistics.</summary>
     public static Func<PartitionId, PartitionSize?> Of(
         ImmutableSortedDictionary<PartitionId, PartitionSize>? sizes, Ring ring, NodeId self, int nVal)
     {

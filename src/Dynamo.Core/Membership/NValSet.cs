@@ -2,13 +2,13 @@ using System.Numerics;
 
 namespace Dynamo.Core;
 
-/// <summary>A set of n_vals, 1 to <see cref="BucketProperties.MaxNVal"/> each: those that keys may have been written with.</summary>
+/// <summary>A set of replication factors (n_val), each 1 to <see cref="BucketProperties.MaxNVal"/>.</summary>
 /// <param name="Bits">Bit n - 1 stands for the n_val n. The default is the empty set.</param>
 public readonly record struct NValSet(uint Bits)
 {
     private const uint All = (1u << BucketProperties.MaxNVal) - 1;
 
-    /// <summary>Every n_val in use when buckets have these properties: the standard one, and those that they name.</summary>
+    /// <summary>Returns the default n_val together with every n_val that these buckets specify.</summary>
     public static NValSet Of(IReadOnlyDictionary<string, PropertyEntry> properties)
     {
         var set = Of(BucketProperties.Standard.NVal);
@@ -17,7 +17,7 @@ public readonly record struct NValSet(uint Bits)
         return set;
     }
 
-    /// <summary>The set of one n_val.</summary>
+    /// <summary>Returns the set that contains one n_val.</summary>
     public static NValSet Of(int nVal) => new((1u << (nVal - 1)) & All);
 
     /// <summary>The n_vals, lowest first.</summary>
@@ -32,16 +32,16 @@ public readonly record struct NValSet(uint Bits)
     /// <summary>The highest n_val; 0 for none.</summary>
     public int Max => 32 - BitOperations.LeadingZeroCount(Bits);
 
-    /// <summary>Whether every n_val of another set is in this one.</summary>
+    /// <summary>Returns whether this set is a superset of another.</summary>
     public bool Covers(NValSet other) => (other.Bits & ~Bits) == 0;
 
-    /// <summary>The union.</summary>
+    /// <summary>Returns the union of two sets.</summary>
     public static NValSet operator |(NValSet left, NValSet right) => new(left.Bits | right.Bits);
 
     /// <summary>Appends the binary form.</summary>
     public void Write(WireWriter to) => to.Number(Bits);
 
-    /// <summary>Reads what <see cref="Write"/> wrote; a number beyond the highest n_val fails the reader.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>; an n_val above the maximum fails the reader.</summary>
     public static NValSet Read(ref WireReader from)
     {
         var bits = from.Number();

@@ -2,26 +2,26 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Every bucket whose properties were ever set, and what follows from all of them together.</summary>
-/// <remarks>Immutable. A change makes a new table and costs what it changes, however many buckets there are: there may be one for each tenant.</remarks>
+/// <summary>An immutable table of all bucket properties that have been set, and the data derived from them.</summary>
+/// <remarks>Updates are incremental, because an application may have a bucket per tenant.</remarks>
 internal sealed class PropertyTable
 {
-    private readonly BucketProperties _standard;
+    private readonly BucketProperties _defaults;
 
-    // How many buckets name each n_val.
-    private readonly int[] _named;
-    private bool? _hasHome;
-    private Moves _moves = new(new object(), [], 0);
+    // The number of buckets with each n_val.
+    private readonly int[] _bucketsPerNVal;
+    private bool? _hasUnreplicated;
+    private TreeChangeLog _treeChanges = new(new object(), [], 0);
 
     private PropertyTable(
-        ImmutableSortedDictionary<string, PropertyEntry> entries, ImmutableSortedDictionary<string, BucketType> types, int[] named)
+        ImmutableSortedDictionary<string, PropertyEntry> entries, ImmutableSortedDictionary<string, BucketType> types, int[] bucketsPerNVal)
     {
-        (Entries, Types, _named) = (entries, types, named);
-        // Buckets without a type follow one too, where it was ever changed.
-        _standard = entries.GetValueOrDefault(TypedBucket.OfType(TypedBucket.Default))?.Properties ?? BucketProperties.Standard;
+        (Entries, Types, _bucketsPerNVal) = (entries, types, bucketsPerNVal);
+        // Untyped buckets inherit from the default type, if that has been changed.
+        _defaults = entries.GetValueOrDefault(TypedBucket.OfType(TypedBucket.Default))?.Properties ?? BucketProperties.Standard;
         NVals = NValSet.Of(BucketProperties.Standard.NVal);
-        for (var n = 1; n < named.Length; n++)
-            if (named[n] > 0) NVals |= NValSet.Of(n);
+        for (var n = 1; n < bucketsPerNVal.Length; n++)
+            if (bucketsPerNVal[n] > 0) NVals |= NValSet.Of(n);
     }
 
     /// <summary>The entries, by bucket.</summary>
@@ -30,85 +30,79 @@ internal sealed class PropertyTable
     /// <summary>Every bucket type but the default one, active or not, by name.</summary>
     public ImmutableSortedDictionary<string, BucketType> Types { get; }
 
-    /// <summary>Every n_val in use: the standard one, and those that buckets name.</summary>
+    /// <summary>The default n_val and every n_val that a bucket specifies.</summary>
     public NValSet NVals { get; }
 
-    /// <summary>Whether some bucket stays in this cluster when it is linked.</summary>
-    public bool HasHome => _hasHome ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
+    /// <summary>Whether any bucket is excluded from cross-cluster replication.</summary>
+    public bool HasHome => _hasUnreplicated ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
 
-    /// <summary>The table of some entries.</summary>
     public static PropertyTable Of(ImmutableSortedDictionary<string, PropertyEntry> entries)
     {
         entries = entries.WithComparers(StringComparer.Ordinal);
-        var named = new int[BucketProperties.MaxNVal + 1];
-        foreach (var entry in entries.Values) named[entry.Properties?.NVal ?? 0]++;
-        return new PropertyTable(entries, BucketTypes.Of(entries), named);
+        var bucketsPerNVal = new int[BucketProperties.MaxNVal + 1];
+        foreach (var entry in entries.Values) bucketsPerNVal[entry.Properties?.NVal ?? 0]++;
+        return new PropertyTable(entries, BucketTypes.Of(entries), bucketsPerNVal);
     }
 
-    /// <summary>The table with another entry for a bucket.</summary>
+    /// <summary>Returns a table in which a bucket's entry is added or replaced.</summary>
     public PropertyTable With(string bucket, PropertyEntry entry)
     {
         var entries = Entries.SetItem(bucket, entry);
         var types = TypedBucket.IsType(bucket) || TypedBucket.IsActivation(bucket) ? BucketTypes.With(Types, entries, TypedBucket.TypeOf(bucket)) : Types;
-        int[] named = [.. _named];
-        if (Entries.TryGetValue(bucket, out var before)) named[before.Properties?.NVal ?? 0]--;
-        named[entry.Properties?.NVal ?? 0]++;
-        var table = new PropertyTable(entries, types, named) { _moves = _moves };
-        if (IsInOtherTree(table.PropertiesOf(bucket), PropertiesOf(bucket))) table._moves = _moves.With(bucket);
+        int[] bucketsPerNVal = [.. _bucketsPerNVal];
+        if (Entries.TryGetValue(bucket, out var before)) bucketsPerNVal[before.Properties?.NVal ?? 0]--;
+        bucketsPerNVal[entry.Properties?.NVal ?? 0]++;
+        var table = new PropertyTable(entries, types, bucketsPerNVal) { _treeChanges = _treeChanges };
+        if (ChangesMerkleTree(table.PropertiesOf(bucket), PropertiesOf(bucket))) table._treeChanges = _treeChanges.With(bucket);
         return table;
     }
 
-    private static bool IsInOtherTree(BucketProperties after, BucketProperties before) => after.NVal != before.NVal || after.Replicate != before.Replicate;
+    private static bool ChangesMerkleTree(BucketProperties after, BucketProperties before) => after.NVal != before.NVal || after.Replicate != before.Replicate;
 
-    /// <summary>The properties in force for a bucket.</summary>
+    /// <summary>Returns a bucket's effective properties, including inherited ones.</summary>
     public BucketProperties PropertiesOf(string bucket) =>
         Entries.TryGetValue(bucket, out var entry) && entry.Properties is { } set
             ? entry.Own == OwnProperties.All ? set : Inheritance.Of(entry, OfType(bucket))
         : DataBucket.Is(bucket) ? PropertiesOf(DataBucket.Bare(bucket))
         : OfType(bucket);
 
-    /// <summary>
-    /// The buckets whose n_val, and so the owners of their keys, may be others than in an earlier table; null when they cannot be named.
-    /// </summary>
-    public ImmutableArray<string>? MovedSince(PropertyTable earlier) => _moves.Since(earlier._moves);
+    /// <summary>Returns the buckets whose n_val or replicate flag changed since a table; null if unknown.</summary>
+    public ImmutableArray<string>? MovedSince(PropertyTable earlier) => _treeChanges.Since(earlier._treeChanges);
 
-    /// <summary>What a bucket has until somebody sets it.</summary>
+    /// <summary>Returns the properties that a bucket inherits from its type.</summary>
     public BucketProperties OfType(string bucket) =>
-        !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _standard
+        !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _defaults
         : Entries.GetValueOrDefault(TypedBucket.TypePart(bucket).ToString())?.Properties ?? BucketProperties.Standard;
 
-    // Changes of an n_val since the first table of a line, of which all others were made: how many, and the last of them.
-    private sealed record Moves(object Line, ImmutableArray<string> Last, long Ever)
+    // The most recent buckets whose Merkle tree changed. Tables derived from the same original share a Lineage.
+    private sealed record TreeChangeLog(object Lineage, ImmutableArray<string> Recent, long Total)
     {
-        private const int Most = 64;
+        private const int MaxRecent = 64;
 
-        public Moves With(string bucket) => new(Line, (Last.Length < Most ? Last : Last.RemoveAt(0)).Add(bucket), Ever + 1);
+        public TreeChangeLog With(string bucket) => new(Lineage, (Recent.Length < MaxRecent ? Recent : Recent.RemoveAt(0)).Add(bucket), Total + 1);
 
-        public ImmutableArray<string>? Since(Moves earlier)
+        public ImmutableArray<string>? Since(TreeChangeLog earlier)
         {
-            var count = Ever - earlier.Ever;
-            if (!ReferenceEquals(Line, earlier.Line) || count < 0 || count > Last.Length) return null;
-            var moved = Last[^(int)count..];
-            // The buckets of a type follow it.
+            var count = Total - earlier.Total;
+            if (!ReferenceEquals(Lineage, earlier.Lineage) || count < 0 || count > Recent.Length) return null;
+            var moved = Recent[^(int)count..];
+            // A change to a type affects all of its buckets.
             return moved.Any(TypedBucket.IsType) ? null : moved;
         }
     }
 }
 
-/// <summary>One bucket's properties as the cluster agrees on them: the entry with the highest stamp wins.</summary>
+/// <summary>One bucket's properties as a last-write-wins register.</summary>
 /// <param name="Lamport">A Lamport time, above every entry its writer had seen.</param>
-/// <param name="Author">The node where it was set; decides between equal times.</param>
-/// <param name="Properties">The properties; null when the bucket was reset to the standard ones.</param>
+/// <param name="Author">The node on which it was set, which breaks ties.</param>
+/// <param name="Properties">The properties, or null if the bucket was reset to the defaults.</param>
 public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketProperties? Properties) : IComparable<PropertyEntry>
 {
-    /// <summary>Which of the properties were set for the bucket itself; the others follow its type's. All, for a bucket of the type default.</summary>
+    /// <summary>The properties that override those of the type; all of them for an untyped bucket.</summary>
     internal OwnProperties Own { get; init; } = OwnProperties.All;
 
     /// <inheritdoc/>
-    /// <remarks>
-    /// A node may have died when it had told others of an entry and its store had not kept it, and then have given the stamp away a second time.
-    /// Of the two everybody takes the same.
-    /// </remarks>
+    /// <remarks>The digest breaks ties: a node that crashes before storing an entry reuses its timestamp.</remarks>
     public int CompareTo(PropertyEntry? other)
     {
         if (other is null) return 1;
@@ -119,28 +113,24 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
     }
 }
 
-/// <summary>Whether a bucket's properties can be set while members are there whose programs are older.</summary>
+/// <summary>Checks a change of bucket properties against the protocol level and the cluster's state.</summary>
 internal static class PropertyChange
 {
     private const string RemoveLinkFirst = "Remove the link first.";
 
-    // Since this format level rw can be told.
+    // The protocol level that introduced the rw property.
     private const int LevelOfRw = 1;
 
-    /// <summary>One sentence when they cannot be set yet; null when they can.</summary>
-    /// <param name="bucket">The bucket.</param>
-    /// <param name="properties">The properties; null for a reset.</param>
-    /// <param name="rings">What the node knows of the members.</param>
-    /// <param name="known">What was ever set.</param>
+    /// <summary>Returns why the properties (null for a reset) cannot be set, or null if they can.</summary>
     public static string? Refuse(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
-        Expiry.Refuse(properties, rings) ?? RefuseReplicate(bucket, properties, rings, known) ?? ClusterSettings.Refuse(bucket, rings)
-            ?? RefuseRw(properties, rings) ?? BucketTypes.Refuse(bucket, properties, rings, known.Entries);
+        Expiry.Refuse(properties, rings) ?? CheckReplicate(bucket, properties, rings, known) ?? ClusterSettings.Refuse(bucket, rings)
+            ?? CheckRw(properties, rings) ?? BucketTypes.Refuse(bucket, properties, rings, known.Entries);
 
-    /// <summary>Whether it is no use to try again later what was refused with a sentence.</summary>
-    public static bool IsFinal(string refusal) => refusal.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
+    /// <summary>Returns whether a rejection is permanent, so that a retry cannot succeed.</summary>
+    public static bool IsFinal(string error) => error.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
 
-    // The other cluster may have values that were deleted here while the bucket stayed at home.
-    private static string? RefuseReplicate(string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
+    // The remote cluster may hold values that were deleted here while the bucket was not replicated.
+    private static string? CheckReplicate(string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
     {
         if (properties is { Replicate: false } && rings.FormatLevel < ClusterLink.Level)
             return $"replicate can be set when every member runs a version that knows of it{rings.UnsaidSuffix}";
@@ -150,19 +140,15 @@ internal static class PropertyChange
             ? $"While {link.Name} is linked, replicate stays false: keys that were deleted here could return. {RemoveLinkFirst}" : null;
     }
 
-    private static string? RefuseRw(BucketProperties? properties, RingState rings) =>
+    private static string? CheckRw(BucketProperties? properties, RingState rings) =>
         properties is null or { RW.IsDefault: true } || rings.FormatLevel >= LevelOfRw ? null
             : $"rw can be set when every member runs a version that keeps it{rings.UnsaidSuffix}";
 }
 
-/// <summary>The buckets with properties in 256 parts, by the hash of their names: who compares or stores properties deals with the parts that differ.</summary>
-/// <remarks>
-/// A part's digest is the sum of its entries' (bitwise, so that a change takes one away and adds another), and that of all is the sum of the
-/// parts'. Two nodes have the same digest exactly when they have the same entries, but for one chance in 2^64.
-/// </remarks>
+/// <summary>The property map split into 256 parts by bucket hash, so that only changed parts are exchanged.</summary>
+/// <remarks>A digest is the XOR of its entries' digests, so it can be updated incrementally.</remarks>
 internal sealed class PropertyParts
 {
-    /// <summary>The number of parts.</summary>
     public const int Count = 256;
 
     private readonly ulong[] _digests = new ulong[Count];
@@ -171,7 +157,7 @@ internal sealed class PropertyParts
     /// <summary>The digest of each part.</summary>
     public ReadOnlySpan<ulong> Digests => _digests;
 
-    /// <summary>The digest of all.</summary>
+    /// <summary>The digest of the whole map.</summary>
     public ulong Digest
     {
         get
@@ -182,13 +168,9 @@ internal sealed class PropertyParts
         }
     }
 
-    /// <summary>The buckets of a part.</summary>
     public IReadOnlyList<string> BucketsOf(int part) => _buckets[part] ?? [];
 
-    /// <summary>A bucket has another entry; returns its part.</summary>
-    /// <param name="bucket">The bucket.</param>
-    /// <param name="before">Its entry before the change; null when it had none.</param>
-    /// <param name="after">Its entry from now on.</param>
+    /// <summary>Replaces a bucket's entry (null if it had none), and returns the index of its part.</summary>
     public int Change(string bucket, PropertyEntry? before, PropertyEntry after)
     {
         var name = VersionsHash.Mix(StableHash.Of(bucket));
@@ -203,7 +185,7 @@ internal sealed class PropertyParts
         VersionsHash.Mix(name ^ VersionsHash.Mix(WireCodec.DigestOf(entry) ^ VersionsHash.Mix(entry.Lamport ^ StableHash.Of(entry.Author.Name))));
 }
 
-/// <summary>Which properties a bucket of a type has of its own; it takes the others from the type, also when those change.</summary>
+/// <summary>The properties that a typed bucket overrides. It inherits the others, including later changes.</summary>
 [Flags]
 internal enum OwnProperties : ushort
 {
@@ -225,10 +207,10 @@ internal enum OwnProperties : ushort
     All = (1 << 14) - 1,
 }
 
-/// <summary>How a bucket's own properties and its type's become those in force.</summary>
+/// <summary>Combines a bucket's overrides with the properties of its type.</summary>
 internal static class Inheritance
 {
-    /// <summary>The properties in which two differ.</summary>
+    /// <summary>Returns the properties whose values differ.</summary>
     public static OwnProperties Differing(BucketProperties x, BucketProperties y) =>
         (x.NVal != y.NVal ? OwnProperties.NVal : 0) | (x.R != y.R ? OwnProperties.R : 0) | (x.W != y.W ? OwnProperties.W : 0)
         | (x.PR != y.PR ? OwnProperties.PR : 0) | (x.PW != y.PW ? OwnProperties.PW : 0) | (x.DW != y.DW ? OwnProperties.DW : 0)
@@ -237,9 +219,7 @@ internal static class Inheritance
         | (x.Ttl != y.Ttl ? OwnProperties.Ttl : 0) | (x.RW != y.RW ? OwnProperties.RW : 0)
         | (x.DataType != y.DataType ? OwnProperties.DataType : 0) | (x.Replicate != y.Replicate ? OwnProperties.Replicate : 0);
 
-    /// <summary>What is in force for a bucket.</summary>
-    /// <param name="bucket">What was set for it; null for nothing.</param>
-    /// <param name="type">The properties of its type.</param>
+    /// <summary>Returns the effective properties of a bucket, whose entry is null if it has none.</summary>
     public static BucketProperties Of(PropertyEntry? bucket, BucketProperties type)
     {
         if (bucket?.Properties is not { } set) return type;
@@ -248,12 +228,12 @@ internal static class Inheritance
         return type with
         {
             NVal = n,
-            R = Fit(Has(OwnProperties.R) ? set.R : type.R),
-            W = Fit(Has(OwnProperties.W) ? set.W : type.W),
-            PR = Fit(Has(OwnProperties.PR) ? set.PR : type.PR),
-            PW = Fit(Has(OwnProperties.PW) ? set.PW : type.PW),
-            DW = Fit(Has(OwnProperties.DW) ? set.DW : type.DW),
-            RW = Fit(Has(OwnProperties.RW) ? set.RW : type.RW),
+            R = Clamp(Has(OwnProperties.R) ? set.R : type.R),
+            W = Clamp(Has(OwnProperties.W) ? set.W : type.W),
+            PR = Clamp(Has(OwnProperties.PR) ? set.PR : type.PR),
+            PW = Clamp(Has(OwnProperties.PW) ? set.PW : type.PW),
+            DW = Clamp(Has(OwnProperties.DW) ? set.DW : type.DW),
+            RW = Clamp(Has(OwnProperties.RW) ? set.RW : type.RW),
             NotFoundOk = Has(OwnProperties.NotFoundOk) ? set.NotFoundOk : type.NotFoundOk,
             BasicQuorum = Has(OwnProperties.BasicQuorum) ? set.BasicQuorum : type.BasicQuorum,
             AllowMult = Has(OwnProperties.AllowMult) ? set.AllowMult : type.AllowMult,
@@ -264,7 +244,7 @@ internal static class Inheritance
 
         bool Has(OwnProperties property) => (bucket.Own & property) != 0;
 
-        // One of them says three replicas, the other that there are two: all, then.
-        QuorumSize Fit(QuorumSize size) => size.Number > n ? QuorumSize.All : size;
+        // A quorum from one source may exceed the n_val from the other; it then means all replicas.
+        QuorumSize Clamp(QuorumSize size) => size.Number > n ? QuorumSize.All : size;
     }
 }

@@ -2,116 +2,103 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Which rings a node works by at one moment.</summary>
+/// <summary>The rings that a node reads from and writes to, and its membership state, at one moment.</summary>
 /// <remarks>
 /// <code>
-///                 reads by   writes by       until
-///   settled       R0         R0              a commit makes R1
-///   moving        R0         R0 and R1       every gainer holds all that it gains
-///   switched      R1         R0 and R1       every node reads by R1
+///                 reads      writes          until
+///   settled       R0         R0              a commit creates R1
+///   moving        R0         R0 and R1       every receiving node has its new partitions
+///   switched      R1         R0 and R1       every node reads from R1
 ///   settled       R1         R1
 /// </code>
-/// No two nodes are ever further apart than one row. So a write by any of them is in the ring that any other reads by.
-/// A node that has left hands over its rows and hints when all others have settled without it, and says so (<see cref="Standing.Departed"/>).
+/// No two nodes are more than one phase apart, so every node writes to whichever ring another one reads from. A leaving
+/// node hands over its rows and hints after all others have settled without it (<see cref="Standing.Departed"/>).
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.2 and 4.9.
 /// </remarks>
-/// <param name="Settled">The ring that is left behind only when all have switched.</param>
-/// <param name="Next">The ring that is coming; null when none is.</param>
-/// <param name="ReadsNext">Whether this node reads by the coming ring already.</param>
-/// <param name="MayTransfer">Whether every participant writes under the coming ring, so that what is copied now stays complete.</param>
-/// <param name="Gone">Nodes that the coming ring or one after it removes as dead: nothing is asked of them.</param>
-/// <param name="Leaving">Nodes that have left the settled ring and still hold what they have not handed over.</param>
-/// <param name="IsSealed">
-/// Whether this node was a member and is none any more, and nobody works by a ring with it: it takes in nothing more.
-/// </param>
-/// <param name="Stamp">The stamp of this node's own standing that all this follows from.</param>
-/// <param name="NVals">The n_vals whose replicas must have moved before the coming ring is read by.</param>
+/// <param name="Settled">The current ring (R0), which stays in use until all nodes have switched.</param>
+/// <param name="Next">The pending ring (R1), or null.</param>
+/// <param name="ReadsNext">Whether this node already reads from the pending ring.</param>
+/// <param name="MayTransfer">Whether all participants write to the pending ring, so a transfer misses nothing.</param>
+/// <param name="Gone">The nodes that the pending ring or a later one declares dead; no node waits for them.</param>
+/// <param name="Leaving">The nodes that have left the settled ring and still have data to hand over.</param>
+/// <param name="IsSealed">Whether this node accepts no more records, having left every ring in use.</param>
+/// <param name="Stamp">The sequence number of this node's status from which the state was derived.</param>
+/// <param name="NVals">The n_vals whose replicas must move before the pending ring is read.</param>
 public sealed record RingState(
     RingVersion Settled, RingVersion? Next, bool ReadsNext, bool MayTransfer, ImmutableArray<NodeId> Gone,
     ImmutableArray<NodeId> Leaving, bool IsSealed, ulong Stamp, NValSet NVals)
 {
-    /// <summary>Why this node takes no requests, one sentence; empty when it takes them.</summary>
+    /// <summary>The reason why this node rejects requests, or "" if it serves them.</summary>
     public string Absence { get; init; } = "";
 
-    /// <summary>The same, with a reason beside the membership why the node takes no requests; "" is none, and the membership's goes before.</summary>
-    internal RingState OrAbsent(string absence) => absence.Length == 0 || Absence.Length > 0 ? this : this with { Absence = absence };
+    /// <summary>Returns the state with the given reason for rejecting requests, unless it already has one.</summary>
+    internal RingState OrAbsent(string reason) => reason.Length == 0 || Absence.Length > 0 ? this : this with { Absence = reason };
 
     /// <summary>Returns a state that holds requests while a refilling member lacks the bucket properties.</summary>
-    /// <remarks>With the default n_val it would read from nodes that are not owners, and refill the wrong replicas.</remarks>
+    /// <remarks>With the default n_val it would read from non-owners and refill the wrong replicas.</remarks>
     internal RingState OrAwaitingProperties(bool hasProperties) =>
         hasProperties || !IsUnfilled || Absence.Length > 0 ? this : this with { IsAsking = true };
 
-    /// <summary>Whether this node remembers nothing and has heard nobody yet: its ring may long be another one, so requests wait.</summary>
+    /// <summary>Whether requests are held because the node has no stored state and no peer has responded.</summary>
     public bool IsAsking { get; init; }
 
-    /// <summary>What such a node says to whoever wants something of it.</summary>
+    /// <summary>Returns the error message for a request to a node in the <see cref="IsAsking"/> state.</summary>
     public static string AskingSentence(NodeId node) => $"{node} remembers nothing and has not heard yet how the membership stands.";
 
-    /// <summary>
-    /// Whether this node's store began empty, and has not been compared with the other owners since: where it has nothing, they may have
-    /// something. So it is in a new cluster for a moment, and after the loss of a disk until the rows are back.
-    /// </summary>
+    /// <summary>Whether the store started empty and has not yet been synchronized with the other owners.</summary>
+    /// <remarks>A key missing here may exist elsewhere, as after a disk loss or briefly in a new cluster.</remarks>
     public bool IsUnfilled { get; init; }
 
-    /// <summary>
-    /// Whether this node has a part in the present ring or in one that is coming, and so may keep what others send it. Who does not
-    /// know of it yet would keep rows that belong to no stay in the cluster (<see cref="Membership"/>).
-    /// </summary>
+    /// <summary>Whether this node participates in the settled ring or a pending one, and may store records.</summary>
+    /// <remarks>Rows stored before the node knows of its join would belong to no membership epoch.</remarks>
     public bool TakesPart { get; init; } = true;
 
-    /// <summary>Whether this node was a member, or was to be one, and is none any more: others act on nothing that it says.</summary>
+    /// <summary>Whether this node has left or been removed, so that other nodes ignore its messages.</summary>
     public bool HasDeparted { get; init; }
 
-    /// <summary>Whether this node is to be a member again and its store is of an earlier stay: it takes part when that is emptied.</summary>
+    /// <summary>Whether this node is rejoining and must first wipe a store from an earlier membership epoch.</summary>
     public bool IsOver { get; init; }
 
-    /// <summary>
-    /// Nodes that are to become members and have not said yet that they know it: if one of them was a member before, it may hold
-    /// what has been reaped since, so no record is taken from it until it has.
-    /// </summary>
+    /// <summary>The joining nodes that have not yet acknowledged their join.</summary>
+    /// <remarks>Their records are rejected, because a former member may hold values that have been reaped.</remarks>
     public ImmutableArray<NodeId> Newcomers { get; init; } = [];
 
-    /// <summary>The level of formats that may be written and sent (<see cref="Core.FormatLevel"/>): every member knows it.</summary>
+    /// <summary>The active protocol level (<see cref="Core.FormatLevel"/>), for stored data and messages.</summary>
     public int FormatLevel { get; init; }
 
-    /// <summary>
-    /// The level of messages that may be sent: that of <see cref="FormatLevel"/>, or a higher one that the node has heard of and not
-    /// written down yet.
-    /// </summary>
+    /// <summary>The protocol level for messages, which exceeds <see cref="FormatLevel"/> until it is durable.</summary>
     public int SpokenLevel { get; init; }
 
-    /// <summary>Whether that is so: a node that remembers nothing speaks the oldest level until a member has told it the present one.</summary>
+    /// <summary>Whether the level is known. A node without stored state uses level 0 until it learns it.</summary>
     public bool KnowsLevel { get; init; } = true;
 
-    /// <summary>Who has said lately that it can name versions (<see cref="VersionAsk"/>), as long as that is not known of all.</summary>
+    /// <summary>The nodes known to support <see cref="VersionAsk"/>, until its protocol level is active.</summary>
     public ImmutableArray<NodeId> NamesVersions { get; init; } = [];
 
-    /// <summary>
-    /// Who has not said lately that it knows the next level, which waits for that. When none is to begin: who is to join and is not let
-    /// in, since it has been silent about the present one for long.
-    /// </summary>
+    /// <summary>The nodes that block the next protocol level because they have not announced support.</summary>
+    /// <remarks>If no upgrade is pending: the joining nodes that have not announced the active level.</remarks>
     public ImmutableArray<NodeId> Unsaid { get; init; } = [];
 
-    /// <summary>The end of a sentence about what waits for the next level: who has not said that it knows it.</summary>
+    /// <summary>The ending of an error message about the protocol level, which lists <see cref="Unsaid"/>.</summary>
     internal string UnsaidSuffix => Unsaid.IsEmpty ? "." : $"; not yet known to: {string.Join(", ", Unsaid)}.";
 
-    /// <summary>The cluster that this one is linked with, once all members know it and as long as none has heard otherwise; else null.</summary>
+    /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
 
-    /// <summary>The link, also while it is being made, changed or ended; null when there is none.</summary>
+    /// <summary>The link, even while it is being created, changed or removed; null if there is none.</summary>
     internal ClusterLink? AnyLink => Next?.Link ?? Settled.Link;
 
-    /// <summary>The ring to read by.</summary>
+    /// <summary>The ring to read from.</summary>
     public Ring Ring => ReadsNext ? Next!.Ring : Settled.Ring;
 
-    /// <summary>The other ring to write by as well; null when there is one only.</summary>
+    /// <summary>The second ring to write to during a change, or null.</summary>
     public Ring? Other => Next is null ? null : ReadsNext ? Settled.Ring : Next.Ring;
 }
 
-/// <summary>What a change of the ring means for the replicas of one N: who gets and who loses which.</summary>
+/// <summary>The replicas that each node gains and loses between two rings, for one replication factor.</summary>
 /// <remarks>
-/// A partition's replicas lie on its preference list, so a node gains or loses some whose owner never changes. The
-/// order within the list does not matter here. Ask one transition for each n_val in use.
+/// Replicas follow the preference list, so a node can gain or lose a replica of a partition whose owner does not
+/// change. The order within the list is ignored. Each n_val in use needs its own transition.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.2 (adding/removing storage nodes) and 6.2.
 /// </remarks>
 public sealed class RingTransition
@@ -119,10 +106,10 @@ public sealed class RingTransition
     private readonly SortedDictionary<NodeId, List<PartitionId>> _gains = [];
     private readonly SortedDictionary<NodeId, List<PartitionId>> _losses = [];
 
-    /// <summary>The transition between two rings with the same number of partitions.</summary>
+    /// <summary>Computes the transition between two rings with the same number of partitions.</summary>
     /// <param name="from">The old ring.</param>
     /// <param name="to">The new ring.</param>
-    /// <param name="nVal">N, 1 or more: how many nodes hold each partition where there are as many.</param>
+    /// <param name="nVal">The replication factor, 1 or more.</param>
     public RingTransition(Ring from, Ring to, int nVal)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nVal);
@@ -134,7 +121,7 @@ public sealed class RingTransition
             var partition = new PartitionId(p);
             ImmutableArray<NodeId> before = Before(partition), after = After(partition);
             if (before.AsSpan().SequenceEqual(after.AsSpan())) continue;
-            var count = Note(partition, after, before, _gains) + Note(partition, before, after, _losses);
+            var count = AddDifference(partition, after, before, _gains) + AddDifference(partition, before, after, _losses);
             if (count > 0) changed.Add(partition);
         }
 
@@ -147,34 +134,34 @@ public sealed class RingTransition
     /// <summary>The new ring.</summary>
     public Ring To { get; }
 
-    /// <summary>N: how many nodes hold each partition where there are as many.</summary>
+    /// <summary>The replication factor.</summary>
     public int NVal { get; }
 
-    /// <summary>The partitions that another set of nodes holds under the new ring, in ring order.</summary>
+    /// <summary>The partitions whose replica set changes, in ring order.</summary>
     public ImmutableArray<PartitionId> Changed { get; }
 
-    /// <summary>The first N nodes of a partition's preference list under the old ring.</summary>
+    /// <summary>Returns the first N nodes of a partition's preference list in the old ring.</summary>
     public ImmutableArray<NodeId> Before(PartitionId partition) => From.PreferenceList(partition, NVal);
 
-    /// <summary>The first N nodes of a partition's preference list under the new ring.</summary>
+    /// <summary>Returns the first N nodes of a partition's preference list in the new ring.</summary>
     public ImmutableArray<NodeId> After(PartitionId partition) => To.PreferenceList(partition, NVal);
 
-    /// <summary>The nodes that hold a partition under the new ring only, in the order of the new list.</summary>
+    /// <summary>Returns the nodes that gain a replica of a partition, in the order of the new list.</summary>
     public ImmutableArray<NodeId> Gainers(PartitionId partition) => Except(After(partition), Before(partition));
 
-    /// <summary>The nodes that hold a partition under the old ring only, in the order of the old list.</summary>
+    /// <summary>Returns the nodes that lose their replica of a partition, in the order of the old list.</summary>
     public ImmutableArray<NodeId> Losers(PartitionId partition) => Except(Before(partition), After(partition));
 
-    /// <summary>The partitions that a node holds under the new ring only, in ring order; none for a stranger.</summary>
+    /// <summary>Returns the partitions that a node gains, in ring order; empty for an unknown node.</summary>
     public IReadOnlyList<PartitionId> Gains(NodeId node) => _gains.TryGetValue(node, out var gains) ? gains : [];
 
-    /// <summary>The partitions that a node holds under the old ring only, in ring order; none for a stranger.</summary>
+    /// <summary>Returns the partitions that a node loses, in ring order; empty for an unknown node.</summary>
     public IReadOnlyList<PartitionId> Losses(NodeId node) => _losses.TryGetValue(node, out var losses) ? losses : [];
 
     private static ImmutableArray<NodeId> Except(ImmutableArray<NodeId> nodes, ImmutableArray<NodeId> others) =>
         nodes.RemoveAll(node => others.Contains(node));
 
-    private static int Note(
+    private static int AddDifference(
         PartitionId partition, ImmutableArray<NodeId> nodes, ImmutableArray<NodeId> others,
         SortedDictionary<NodeId, List<PartitionId>> into)
     {

@@ -2,19 +2,18 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>The ring as it was after one commit that had an effect.</summary>
+/// <summary>The ring that results from one effective commit.</summary>
 /// <remarks>
-/// The number counts, but does not identify: two sides of a partition that both commit both get the same next number,
-/// and a commit merged in before others renumbers them. The digest identifies, and equality goes by it.
-/// Members are known at once, owners are placed when somebody first asks for them, from the nearest ring before that is
-/// placed already: of a long history a node needs the last ring or two (<see cref="RingOwners"/>).
+/// The digest identifies a version; the number does not, because concurrent commits get the same number and a merge
+/// renumbers them. Owners are computed lazily from the nearest earlier ring that has them, so a node with a long
+/// history computes only the last one or two rings (<see cref="RingOwners"/>).
 /// </remarks>
 public sealed class RingVersion : IEquatable<RingVersion>
 {
     private readonly RingVersion? _before;
     private readonly RingRecipe _recipe;
 
-    // One reference, so that two threads that place at once do no harm: both come to the same.
+    // A single reference, so a race is harmless: both threads compute the same ring.
     private PlacedRing? _placed;
 
     internal RingVersion(ulong digest, RingVersion? before, RingRecipe recipe)
@@ -25,31 +24,31 @@ public sealed class RingVersion : IEquatable<RingVersion>
         _recipe = recipe;
     }
 
-    /// <summary>How many commits had an effect so far; 0 for the founding.</summary>
+    /// <summary>The number of effective commits up to this version; 0 for the initial ring.</summary>
     public int Number { get; }
 
-    /// <summary>The digest of the history up to and with that commit.</summary>
+    /// <summary>The digest of the history up to and including the commit.</summary>
     public ulong Digest { get; }
 
-    /// <summary>The members, sorted by name; costs no placement. Listed anew each time.</summary>
+    /// <summary>The members, sorted by name. Allocates a new array, but does not run placement.</summary>
     public ImmutableArray<RingMember> Members => [.. _recipe.Members.Values];
 
-    /// <summary>Whether a node is a member; costs no placement.</summary>
+    /// <summary>Returns whether a node is a member, without running placement.</summary>
     public bool HasMember(NodeId node) => _recipe.Members.ContainsKey(node);
 
-    /// <summary>The cluster that this one is linked with from then on; null for none.</summary>
+    /// <summary>The linked remote cluster as of this version, or null.</summary>
     public ClusterLink? Link => _recipe.Link;
 
-    /// <summary>The members and who owns what.</summary>
+    /// <summary>The members and partition owners, computed on first access.</summary>
     public Ring Ring => Place().Ring;
 
-    /// <summary>What gave way when the partitions were placed, gravest first.</summary>
+    /// <summary>The placement goals that the ring violates, most severe first.</summary>
     public ImmutableArray<PlacementViolation> Violations => Place().Violations;
 
-    /// <summary>Whether asking for the ring costs nothing any more.</summary>
+    /// <summary>Whether the owners have been computed.</summary>
     internal bool IsPlaced => _placed is not null;
 
-    /// <summary>Takes over a ring that was placed by the same rules elsewhere or earlier; nothing when it has one.</summary>
+    /// <summary>Adopts a stored or received ring, unless this version already has one.</summary>
     internal void Adopt(PlacedRing placed) => _placed ??= placed;
 
     /// <inheritdoc/>
@@ -61,13 +60,13 @@ public sealed class RingVersion : IEquatable<RingVersion>
     /// <inheritdoc/>
     public override int GetHashCode() => (int)Digest;
 
-    /// <summary>The version for an administrator, such as "ring 3".</summary>
+    /// <summary>Describes the version, such as "ring 3".</summary>
     public override string ToString() => $"ring {Number}";
 
     private PlacedRing Place()
     {
         if (_placed is { } placed) return placed;
-        // Not by recursion: thousands of versions may be missing.
+        // Iterate rather than recurse: thousands of versions may be missing.
         var missing = new Stack<RingVersion>();
         for (var at = this; at is { _placed: null }; at = at._before) missing.Push(at);
         while (missing.TryPop(out var version))
@@ -76,44 +75,37 @@ public sealed class RingVersion : IEquatable<RingVersion>
     }
 }
 
-/// <summary>
-/// A change that makes no sense where it came to stand in the history; everybody ignores it alike.
-/// </summary>
+/// <summary>A change that is invalid at its position in the history, and that every node therefore ignores.</summary>
 /// <param name="Change">The change.</param>
-/// <param name="Why">One sentence.</param>
+/// <param name="Why">The reason, as a message for the administrator.</param>
 public sealed record IgnoredChange(MembershipChange Change, string Why);
 
-/// <summary>What one commit did.</summary>
+/// <summary>The effect of one commit.</summary>
 /// <param name="Commit">The commit.</param>
 /// <param name="After">The ring after it; the one before it when the commit had no effect at all.</param>
 /// <param name="Ignored">Its changes that had no effect, and why.</param>
-/// <param name="IsAsPlanned">
-/// Whether it stands on the history its plan was made on. Where it does not, another moved more or less than it showed.
-/// </param>
+/// <param name="IsAsPlanned">Whether it was applied to the history that its plan was based on.</param>
 public sealed record MembershipStep(
     MembershipCommit Commit, RingVersion After, ImmutableArray<IgnoredChange> Ignored, bool IsAsPlanned)
 {
-    /// <summary>Whether anything in it had an effect.</summary>
+    /// <summary>Whether any of its changes had an effect.</summary>
     public bool IsEffective => Ignored.Length < Commit.Changes.Length;
 }
 
-/// <summary>The owners of one version of the ring as they were placed, so that nobody has to place all the rings before it.</summary>
+/// <summary>A snapshot of one ring version's partition owners, which saves computing all earlier rings.</summary>
 /// <remarks>
-/// A node keeps the ring that it has settled on beside its history, and hands it to a peer that may lack it. So a start
-/// and a node that joins late place the one or two rings that are coming, and not the thousand that have been.
+/// A node stores its settled ring next to the history and sends it to peers that may lack it, so a restart or a late
+/// join computes only the pending rings.
 /// <para>
-/// It is trusted, though placing all of it again would prove it. What it says follows from the history, which the
-/// digest names, and by induction it is right when placing is: whoever hands it on placed it, or had it from such a node.
-/// A peer that wanted to mislead could as well commit what it likes, so its word counts here as for the history and the
-/// standings. Damage on the way is found by the checksum, made of what was placed. Of a ring below the one that a node
-/// has settled on nothing can change any more (<see cref="Membership"/> refuses such a history), so what is kept stays
-/// of use. A node that has placed the ring itself keeps its own.
+/// The snapshot is trusted without being recomputed: it is derived from the history that its digest identifies, and a
+/// malicious peer could equally forge commits. A checksum detects corruption. It never goes stale, because
+/// <see cref="Membership"/> rejects any history that changes a settled ring.
 /// </para>
 /// </remarks>
 public sealed class RingOwners
 {
     private const byte Version = 1;
-    private const int MaxSentenceBytes = 1024;
+    private const int MaxMessageBytes = 1024;
     private readonly ImmutableArray<ushort> _owners;
     private readonly ImmutableArray<PlacementViolation> _violations;
 
@@ -124,15 +116,15 @@ public sealed class RingOwners
         _violations = violations;
     }
 
-    /// <summary>The version's <see cref="RingVersion.Digest"/>: who its members are follows from the history.</summary>
+    /// <summary>The version's <see cref="RingVersion.Digest"/>; the members are looked up in the history.</summary>
     public ulong Digest { get; }
 
-    /// <summary>The owners of a version; places it when it is not yet.</summary>
+    /// <summary>Returns the snapshot of a version, running placement if necessary.</summary>
     public static RingOwners Of(RingVersion version) =>
         new(version.Digest, version.Ring.OwnerIndexes, version.Violations);
 
-    /// <summary>Gives the ring to the version that it is of; false when the history has no such version, or not one like it.</summary>
-    /// <param name="history">The history; a version of it that is placed already keeps its own ring.</param>
+    /// <summary>Installs the ring in its version; returns false if the history has no matching version.</summary>
+    /// <param name="history">The history. A version whose owners are already computed keeps them.</param>
     public bool AdoptInto(MembershipHistory history)
     {
         if (history.Founding.PartitionCount != _owners.Length || history.Fold().Find(Digest) is not { } version) return false;
@@ -144,7 +136,7 @@ public sealed class RingOwners
         return true;
     }
 
-    /// <summary>Appends the binary form: version 1, digest, owners as indexes of the members by name, violations, checksum.</summary>
+    /// <summary>Appends the binary form: version 1, digest, owners (member indexes), violations, checksum.</summary>
     public void Write(WireWriter to)
     {
         var start = to.Length;
@@ -166,7 +158,7 @@ public sealed class RingOwners
         to.Fixed64(StableHash.Of(to.Written[start..]));
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null when the bytes are none, or damaged.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid or corrupt.</summary>
     public static RingOwners? Read(ref WireReader from)
     {
         var rest = from;
@@ -185,7 +177,7 @@ public sealed class RingOwners
             if (!Enum.IsDefined(demand)) from.Fail("The owners of a ring come with an unknown demand.");
             violations.Add(new PlacementViolation(
                 demand, from.Node(), (int)from.Signed(), (int)from.Signed(), from.Count(PartitionId.MaxCount),
-                from.Text(MaxSentenceBytes)));
+                from.Text(MaxMessageBytes)));
         }
 
         var length = from.Position - start;

@@ -2,35 +2,33 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>The changes an administrator has asked for and not committed yet, in the order he asked.</summary>
+/// <summary>The membership changes that an administrator has requested but not yet committed.</summary>
 /// <remarks>
-/// Nothing here has an effect: <see cref="MembershipPlan.Of"/> shows what committing would do, and clearing forgets.
+/// Staging has no effect on the cluster. <see cref="MembershipPlan.Of"/> previews the effect of committing.
 /// Source: Riak's <c>riak-admin cluster join|leave|force-remove|replace|plan|commit|clear</c> (riak_core_claimant).
 /// </remarks>
 public sealed class StagedChanges
 {
     private readonly SortedSet<NodeId> _forced = [];
 
-    /// <summary>The changes, in the order they were staged; at most one that names a node.</summary>
+    /// <summary>The changes in the order in which they were staged; at most one per node.</summary>
     public ImmutableArray<MembershipChange> Changes { get; private set; } = [];
 
-    /// <summary>
-    /// The changes as they would be committed now: a member that was to be replaced as dead hands over when it answers again, unless
-    /// somebody has forced it.
-    /// </summary>
-    /// <param name="canHandOver">Whether a node answers, and may hand over.</param>
+    /// <summary>Returns the changes as they would be committed now.</summary>
+    /// <remarks>A replaced member that is reachable again hands over its data, unless the change was forced.</remarks>
+    /// <param name="canHandOver">Tests whether a node is reachable and able to hand over.</param>
     public ImmutableArray<MembershipChange> By(Func<NodeId, bool> canHandOver) =>
     [
         .. Changes.Select(change => change is MembershipChange.Replace { HandsOver: false, Old: var old } replace
             && !_forced.Contains(old) && canHandOver(old) ? replace with { HandsOver = true } : change),
     ];
 
-    /// <summary>Stages a change; <paramref name="error"/> is one sentence when it refuses and returns false.</summary>
+    /// <summary>Attempts to stage a change.</summary>
     /// <param name="change">The change.</param>
-    /// <param name="history">The membership as this node knows it; what is staged already counts on top.</param>
-    /// <param name="isReachable">Whether the node that is to be removed or replaced answers.</param>
-    /// <param name="force">Whether to take it for dead even so.</param>
-    /// <param name="error">Why not; empty when it was staged.</param>
+    /// <param name="history">This node's history, on top of which the already staged changes are applied.</param>
+    /// <param name="isReachable">Whether the node to be removed or replaced is reachable.</param>
+    /// <param name="force">Whether to declare that node dead even so, or to link a cluster a second time.</param>
+    /// <param name="error">The reason for a failure, or "" on success.</param>
     public bool TryStage(
         MembershipChange change, MembershipHistory history, bool isReachable, bool force, out string error)
     {
@@ -41,12 +39,12 @@ public sealed class StagedChanges
         if (error.Length == 0)
         {
             var fold = history.Fold();
-            var roll = new MembershipRoll(history.Founding, fold.Members, fold.Leavers) { Link = fold.Current.Link };
-            roll.Apply(Changes);
-            error = roll.Apply(change);
+            var roster = new MembershipRoll(history.Founding, fold.Members, fold.Leavers) { Link = fold.Current.Link };
+            roster.Apply(Changes);
+            error = roster.Apply(change);
         }
 
-        // Judged last: force does not help a change that cannot be.
+        // These errors suggest force, so they come last: force cannot fix an invalid change.
         if (error.Length == 0 && change is MembershipChange.Remove { Node: var node } && isReachable && !force)
             error = history.Fold().Leavers.Contains(node)
                 ? $"{node} is reachable and hands over what it has: let it finish, or force its removal."
@@ -63,7 +61,7 @@ public sealed class StagedChanges
         return true;
     }
 
-    /// <summary>Forgets every change.</summary>
+    /// <summary>Discards all staged changes.</summary>
     public void Clear()
     {
         Changes = [];

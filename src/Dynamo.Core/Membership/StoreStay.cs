@@ -1,84 +1,82 @@
 namespace Dynamo.Core;
 
-/// <summary>During which stay of its node in the cluster a store was filled, so that old rows never come back with the node.</summary>
+/// <summary>The membership epoch in which a store was filled: the span from its node's join to its departure.</summary>
 /// <remarks>
 /// <code>
-///   history:   founding ...... node3 leaves ......... node3 joins
-///   node3:     [==== a stay =====]                    [==== another ====
+///   history:   bootstrap ..... node3 leaves ......... node3 joins
+///   node3:     [==== epoch ======]                    [==== next epoch ====
 /// </code>
-/// What was deleted in between and reaped is remembered by nobody but such a store. It is written before the first row, in the
-/// store itself, so that it is lost and copied with the rows that it speaks of.
+/// A store from an earlier epoch may hold values that have since been deleted and reaped, so it must be wiped. The
+/// epoch is written to the store before the first row, so that it is lost or copied together with the rows.
 /// </remarks>
 internal sealed class StoreStay
 {
     private readonly NodeId _self;
 
-    // The commit that the stay began with, 0 for the founding; null while the store holds nothing.
-    private ulong? _begun;
+    // Null while the store is empty and has no epoch.
+    private ulong? _startCommit;
 
-    /// <summary>The stay that a store says it is of; rows that say nothing are of the founding's.</summary>
+    /// <summary>Loads the epoch. A store with rows but no recorded epoch belongs to the initial one.</summary>
     public StoreStay(NodeId self, INodeStore store)
     {
         _self = self;
         var reader = new WireReader(store.Cell(Membership.StayCell) is { } cell ? cell.Span : default);
-        var begun = reader.Fixed64();
-        if (!reader.Failed) _begun = begun;
-        else if (store.Partitions().Count > 0 || store.HintOwners().Count > 0) _begun = 0;
+        var startCommit = reader.Fixed64();
+        if (!reader.Failed) _startCommit = startCommit;
+        else if (store.Partitions().Count > 0 || store.HintOwners().Count > 0) _startCommit = 0;
     }
 
-    /// <summary>The commit that the stay began with, 0 for the founding.</summary>
-    public ulong Begun => _begun ?? 0;
+    /// <summary>The hash of the commit that started the epoch, or 0 for an initial member.</summary>
+    public ulong Begun => _startCommit ?? 0;
 
-    /// <summary>Whether the store holds nothing, and never has.</summary>
-    public bool IsNew => _begun is null;
+    /// <summary>Whether the store has never held data.</summary>
+    public bool IsNew => _startCommit is null;
 
-    /// <summary>Whether the stay has ended and the node is to begin another: what the store holds must go first.</summary>
-    /// <param name="fold">The history.</param>
-    /// <param name="settled">The number of the ring that this node has come to.</param>
+    /// <summary>Returns whether, as of the settled ring version, the node has left and is rejoining.</summary>
     public bool IsOver(MembershipFold fold, int settled)
     {
-        if (_begun is not { } begun) return false;
-        var moves = fold.MovesOf(_self).ToList();
-        // The history that tells of it may not have come yet, or, when the commit died with its author, never comes.
-        if (begun != 0 && !moves.Exists(move => move.Commit == begun))
-            return Present(fold, settled) != 0;
-        var (within, isOver, returns) = (begun == 0, false, false);
-        foreach (var (version, comes, commit) in moves)
+        if (_startCommit is not { } startCommit) return false;
+        var events = fold.MovesOf(_self).ToList();
+        // The starting commit may not have arrived yet, or may have been lost with the node that made it.
+        if (startCommit != 0 && !events.Exists(entry => entry.Commit == startCommit))
+            return CurrentEpoch(fold, settled) != 0;
+        var (inEpoch, isOver, rejoins) = (startCommit == 0, false, false);
+        foreach (var (version, isJoin, commit) in events)
         {
-            within |= comes && commit == begun;
-            // Until it has come to the ring without itself it still hands over.
-            if (within && !comes && version <= settled) isOver = true;
-            returns |= isOver && comes;
+            inEpoch |= isJoin && commit == startCommit;
+            // The node keeps handing over until it has settled on a ring without itself.
+            if (inEpoch && !isJoin && version <= settled) isOver = true;
+            rejoins |= isOver && isJoin;
         }
 
-        return isOver && returns;
+        return isOver && rejoins;
     }
 
-    /// <summary>Notes the stay when the store's first one begins; null when there is nothing to write.</summary>
+    /// <summary>Returns the change that records the store's first epoch, or null if it already has one.</summary>
     public StoreChange? Begin(MembershipFold fold, int settled)
     {
-        if (_begun is not null) return null;
-        _begun = Present(fold, settled);
-        return Change(_begun.Value);
+        if (_startCommit is not null) return null;
+        _startCommit = CurrentEpoch(fold, settled);
+        return Change(_startCommit.Value);
     }
 
-    /// <summary>What an emptied store begins with.</summary>
-    public StoreChange Next(MembershipFold fold, int settled) => Change(Present(fold, settled));
+    /// <summary>Returns the change that records the new epoch in a wiped store.</summary>
+    public StoreChange Next(MembershipFold fold, int settled) => Change(CurrentEpoch(fold, settled));
 
-    // The stay that the node is in by the ring it has come to, or the first one that is to come.
-    private ulong Present(MembershipFold fold, int settled)
+    // The node's epoch as of the settled ring, or else its next one.
+    private ulong CurrentEpoch(MembershipFold fold, int settled)
     {
-        ulong? present = null;
-        foreach (var (version, comes, commit) in fold.MovesOf(_self))
+        ulong? current = null;
+        foreach (var (version, isJoin, commit) in fold.MovesOf(_self))
         {
-            if (version > settled && present is not null) break;
-            present = comes ? commit : null;
+            if (version > settled && current is not null) break;
+            current = isJoin ? commit : null;
         }
 
-        return present ?? 0;
+        return current ?? 0;
     }
 
-    /// <summary>Notes a stay.</summary>
+    /// <summary>Returns the change that records an epoch.</summary>
     public static StoreChange Change(ulong commit)
     {
         var writer = new WireWriter();

@@ -2,25 +2,25 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>What one node knows of the cluster at one moment: the ring, who answers, and the buckets' properties.</summary>
-/// <remarks>Immutable; whoever owns the knowledge makes a new view when it changes and hands it to the machines.</remarks>
+/// <summary>An immutable snapshot of one node's view of the cluster: ring, reachability and properties.</summary>
+/// <remarks><see cref="RingKeeper"/> publishes a new view to the state machines whenever any of it changes.</remarks>
 public sealed class ClusterView
 {
-    private const int MostChoices = 1024;
+    private const int MaxCachedTargets = 1024;
     private readonly bool[] _reachable;
 
-    // The view of which this is the other one: what does not follow from the ring both have from there.
-    private readonly ClusterView? _main;
+    // Set on the view in Other: the primary view, which supplies everything that does not depend on the ring.
+    private readonly ClusterView? _primary;
 
-    // Whom requests of a partition concern is the same for all of them. Shared without a lock: a slot is one reference to what never changes.
-    private readonly ReplicaTargets?[]? _choices;
+    // Cached replica targets by partition. No lock is needed: each slot is one reference to an unchanging value.
+    private readonly ReplicaTargets?[]? _cachedTargets;
 
-    /// <summary>A view.</summary>
-    /// <param name="self">The node that holds it; always reachable to itself.</param>
-    /// <param name="ring">The ring in force.</param>
-    /// <param name="isReachable">Asked once for every other member.</param>
+    /// <summary>Creates a view.</summary>
+    /// <param name="self">This node, which always counts as reachable.</param>
+    /// <param name="ring">The ring to read from.</param>
+    /// <param name="isReachable">The reachability test, called once for every other member.</param>
     /// <param name="properties">Every bucket whose properties were ever set.</param>
-    /// <param name="rings">Which rings the node works by; null where membership never changes.</param>
+    /// <param name="rings">The node's ring state, or null if the membership is static.</param>
     public ClusterView(
         NodeId self, Ring ring, Func<NodeId, bool> isReachable,
         ImmutableSortedDictionary<string, PropertyEntry> properties, RingState? rings = null)
@@ -28,8 +28,7 @@ public sealed class ClusterView
     {
     }
 
-    /// <inheritdoc cref="ClusterView(NodeId, Ring, Func{NodeId, bool}, ImmutableSortedDictionary{string, PropertyEntry}, RingState?)"/>
-    /// <remarks>It takes as long for one bucket as for many.</remarks>
+    /// <summary>Creates a view that shares a property table, in time independent of the number of buckets.</summary>
     internal ClusterView(NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, RingState? rings)
     {
         Rings = rings;
@@ -37,14 +36,14 @@ public sealed class ClusterView
         Self = self;
         Ring = ring;
         Buckets = buckets;
-        _choices = new ReplicaTargets?[Math.Min(MostChoices, ring.PartitionCount)];
+        _cachedTargets = new ReplicaTargets?[Math.Min(MaxCachedTargets, ring.PartitionCount)];
         SelfIndex = ring.IndexOf(self);
         _reachable = new bool[ring.Nodes.Length];
         for (var i = 0; i < _reachable.Length; i++) _reachable[i] = i == SelfIndex || isReachable(ring.Nodes[i]);
     }
 
-    private ClusterView(NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, ClusterView main)
-        : this(self, ring, isReachable, buckets, rings: null) => _main = main;
+    private ClusterView(NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, ClusterView primary)
+        : this(self, ring, isReachable, buckets, rings: null) => _primary = primary;
 
     private ClusterView(ClusterView from, IReadOnlyCollection<NodeId> silent)
     {
@@ -66,16 +65,16 @@ public sealed class ClusterView
     /// <summary>The node that holds this view.</summary>
     public NodeId Self { get; }
 
-    /// <summary>Its index in the ring; -1 when it is no member.</summary>
+    /// <summary>This node's index in the ring, or -1 if it is not a member.</summary>
     public int SelfIndex { get; }
 
-    /// <summary>The ring in force.</summary>
+    /// <summary>The ring to read from.</summary>
     public Ring Ring { get; }
 
-    /// <summary>Which rings the node works by; null where membership never changes.</summary>
+    /// <summary>The node's ring state, or null if the membership is static.</summary>
     public RingState? Rings { get; }
 
-    /// <summary>The level of formats that may be written and sent (<see cref="Core.FormatLevel"/>).</summary>
+    /// <inheritdoc cref="RingState.FormatLevel"/>
     public int FormatLevel => Rings?.FormatLevel ?? 0;
 
     /// <inheritdoc cref="RingState.SpokenLevel"/>
@@ -84,70 +83,70 @@ public sealed class ClusterView
     /// <inheritdoc cref="RingState.KnowsLevel"/>
     public bool KnowsLevel => Rings?.KnowsLevel ?? true;
 
-    /// <summary>The same cluster by the other ring that writes must reach while membership changes; null when there is none.</summary>
+    /// <summary>The view for the second ring that writes must reach during a membership change, or null.</summary>
     public ClusterView? Other { get; }
 
-    /// <summary>Whether the node hears nobody at all, see <see cref="FailureDetector.HearsNobody"/>.</summary>
-    public bool HearsNobody { get => _main?.HearsNobody ?? field; init; }
+    /// <summary>Whether all peers are unresponsive; see <see cref="FailureDetector.HearsNobody"/>.</summary>
+    public bool HearsNobody { get => _primary?.HearsNobody ?? field; init; }
 
-    /// <summary>Whether no request can reach another node, see <see cref="FailureDetector.IsCutOff"/>.</summary>
-    public bool IsCutOff { get => _main?.IsCutOff ?? field; init; }
+    /// <summary>Whether this node is confirmed to be isolated; see <see cref="FailureDetector.IsCutOff"/>.</summary>
+    public bool IsCutOff { get => _primary?.IsCutOff ?? field; init; }
 
-    /// <summary>How far members are that are not near, see <see cref="ClockWatch.Ways"/>.</summary>
-    public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get => _main?.Ways ?? field; init; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
+    /// <summary>The round-trip times to distant members; see <see cref="ClockWatch.Ways"/>.</summary>
+    public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get => _primary?.Ways ?? field; init; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
-    /// <summary>How far a member is: what a round trip takes; zero for one that is near.</summary>
+    /// <summary>Returns the round-trip time to a member, or zero if it is nearby.</summary>
     public TimeSpan WayTo(NodeId node) => Ways.GetValueOrDefault(node);
 
-    /// <summary>What the node knows of its own clock, see <see cref="ClockWatch"/>.</summary>
+    /// <summary>The result of comparing this node's clock with the others; see <see cref="ClockWatch"/>.</summary>
     public ClockVerdict Clock { get; init; } = ClockVerdict.Trusted;
 
-    /// <summary>What the node knows of the linked cluster; null when there is none, or it is not heard.</summary>
-    internal Abroad? Abroad { get => _main?.Abroad ?? field; init; }
+    /// <summary>The view of the linked remote cluster, or null if there is none or it is unreachable.</summary>
+    internal Abroad? Abroad { get => _primary?.Abroad ?? field; init; }
 
     /// <summary>Every bucket whose properties were ever set.</summary>
     public ImmutableSortedDictionary<string, PropertyEntry> Properties => Buckets.Entries;
 
-    /// <summary>The same, with what follows from all of them together.</summary>
+    /// <summary><see cref="Properties"/> and the data derived from them.</summary>
     internal PropertyTable Buckets { get; }
 
     /// <summary>Every bucket type but the default one, active or not, by name.</summary>
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => Buckets.Types;
 
-    /// <summary>Whether requests may be sent to the member at <paramref name="index"/>.</summary>
+    /// <summary>Returns whether requests may be sent to the member at <paramref name="index"/>.</summary>
     public bool IsReachable(int index) => _reachable[index];
 
-    /// <summary>Whether requests may be sent to <paramref name="node"/>; false for a stranger.</summary>
+    /// <summary>Returns whether requests may be sent to <paramref name="node"/>; false for a non-member.</summary>
     public bool IsReachable(NodeId node)
     {
         var index = Ring.IndexOf(node);
         return (index >= 0 && _reachable[index]) || Other?.IsReachable(node) == true;
     }
 
-    /// <summary>Every member, by either ring.</summary>
+    /// <summary>The members of both rings.</summary>
     public IEnumerable<NodeId> Everybody =>
         Other is null ? Ring.Members.Select(static m => m.Node)
         : Ring.Members.Concat(Other.Ring.Members).Select(static m => m.Node).Distinct().Order();
 
-    /// <summary>Whom the node speaks to and hears: whoever takes part, besides this node.</summary>
+    /// <inheritdoc cref="Membership.Peers"/>
     internal ImmutableArray<NodeId> Peers { get; init; } = [];
 
-    /// <summary>Nodes that take part no more, and are told so when they ask.</summary>
+    /// <inheritdoc cref="Membership.Departed"/>
     internal ImmutableArray<NodeId> Departed { get; init; } = [];
 
-    /// <summary>This view, as it would be if these nodes could not be reached either.</summary>
+    /// <summary>Returns a view in which the given nodes are also unreachable.</summary>
     public ClusterView Without(IReadOnlyCollection<NodeId> silent) => silent.Count == 0 ? this : new(this, silent);
 
-    /// <summary>The properties in force for a bucket.</summary>
+    /// <summary>Returns a bucket's effective properties.</summary>
     public BucketProperties PropertiesOf(string bucket) => Buckets.PropertiesOf(bucket);
 
-    /// <summary>Whom a request for a key in <paramref name="partition"/> with <paramref name="n"/> replicas concerns.</summary>
+    /// <summary>Returns the owners and fallbacks for a partition with <paramref name="n"/> replicas.</summary>
     public ReplicaTargets TargetsOf(PartitionId partition, int n)
     {
         if (IsCutOff) return ReplicaTargets.Choose(Without([.. Everybody]), partition, n);
-        if (_choices is null) return ReplicaTargets.Choose(this, partition, n);
-        ref var slot = ref _choices[partition.Index % _choices.Length];
-        if (slot is not { } choice || choice.Partition != partition || choice.N != n) slot = choice = ReplicaTargets.Choose(this, partition, n);
-        return choice.Copy();
+        if (_cachedTargets is null) return ReplicaTargets.Choose(this, partition, n);
+        ref var slot = ref _cachedTargets[partition.Index % _cachedTargets.Length];
+        if (slot is not { } targets || targets.Partition != partition || targets.N != n) slot = targets = ReplicaTargets.Choose(this, partition, n);
+        return targets.Copy();
     }
 }

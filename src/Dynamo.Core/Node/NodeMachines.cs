@@ -1,80 +1,65 @@
 namespace Dynamo.Core;
 
-/// <summary>What the machines of one node are made of, and which of them is told what.</summary>
+/// <summary>Creates the state machines of one node and routes inputs between them.</summary>
 /// <remarks>
 /// <code>
-///   other nodes --> gate --> the machine that a message is for --> gate --> other nodes
-///   ring keeper --> view --> gate, coordinator, hint mailboxes, anti-entropy, rehoming, reaper; replicas look for it themselves
-///   replica --> a hint is stored --> the mailbox of its owner, rehoming
+///   other nodes --> fence gate --> the destination state machine --> fence gate --> other nodes
+///   cluster view --> gate, coordinator, hint senders, anti-entropy, rehoming, reaper (replicas read it on demand)
+///   hint stored by a replica --> the hint sender for its owner, rehoming
 /// </code>
-/// Actors, and <see cref="DynamoNode"/> for a driver with one thread, are wired by this, so what the simulator proves is what runs.
-/// A mailbox is a queue: a machine takes what it is told in that order. Nothing else is promised. Machines run side by side, and of two
-/// that are told something the second may act first.
+/// The actors and <see cref="DynamoNode"/> both use this wiring, so the simulator tests what runs in production. Each
+/// mailbox is FIFO. State machines run concurrently, with no ordering between different mailboxes.
+/// <c>entropy</c> supplies a random seed for each state machine, and must differ on each start.
 /// </remarks>
-/// <param name="self">The node.</param>
-/// <param name="founding">The cluster.</param>
-/// <param name="store">The node's store.</param>
-/// <param name="settings">Times and limits.</param>
-/// <param name="entropy">Draws a number for each machine, different in each run.</param>
 internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
 {
-    /// <summary>Answers how the node sees its cluster; null before it does.</summary>
+    /// <summary>The source of the latest cluster view, which is null until the first one is published.</summary>
     public required Func<ClusterView?> View { private get; init; }
 
-    /// <summary>Answers what clients' requests leave to background work.</summary>
+    /// <summary>The source of the fraction of its full rate at which background work may run.</summary>
     public required Func<double> Share { private get; init; }
 
-    /// <summary>Makes the <see cref="RingKeeper"/>.</summary>
-    /// <exception cref="StoreFailedException">What the node remembers cannot be read.</exception>
+    /// <exception cref="StoreFailedException">The node's metadata cannot be read.</exception>
     public RingKeeper Ring()
     {
         store.SetPartitionCount(founding.PartitionCount);
         return new RingKeeper(self, founding, store, settings, entropy);
     }
 
-    /// <summary>Makes the coordinator of requests.</summary>
     public Coordinator Coordinator(ContextCodec contexts) =>
         new(self, settings, contexts, entropy()) { Backlog = () => store.Backlog, Recall = link => ContextsAbroad.Recall(store, link) };
 
-    /// <summary>Makes the replica of a partition.</summary>
     public Replica Replica(PartitionId partition) => new(self, partition, store, settings, entropy()) { Latest = View };
 
-    /// <summary>Makes the mailbox that delivers the hints for one owner.</summary>
     public HandoffSender HintMailbox(NodeId owner) => new(owner, store, settings, entropy(), Share);
 
-    /// <summary>Makes the worker of anti-entropy.</summary>
-    /// <param name="backup">The backup that the node is being restored from; null for none.</param>
-    /// <param name="contexts">Answers what makes the cluster's contexts now, which a linked cluster reads.</param>
+    /// <summary>Creates the anti-entropy worker, which also restores from <paramref name="backup"/> if given.</summary>
     public SyncWorker Sync(INodeStore? backup, Func<ContextCodec> contexts) => new(self, settings, entropy(), backup, Share, store, contexts);
 
-    /// <summary>Makes what finds a new home for hints.</summary>
     public HintRehoming Rehoming() => new(store, settings, entropy(), Share);
 
-    /// <summary>Makes the reaper of tombstones.</summary>
     public Reaper Reaper() => new(settings, entropy(), Share, founding.ClusterId);
 
-    /// <summary>Makes what answers pages of listings.</summary>
     public PageReader Lister() => new(self, store, settings);
 
-    /// <summary>Makes the gate that messages of other nodes come through.</summary>
     public FenceGate Gate() => new(self, settings, entropy());
 
-    /// <summary>The partitions whose replicas begin with the node: those that it has rows of, so that a first put finds them ready.</summary>
-    /// <remarks>The others begin with their first message. So do all when the store does not say which it has.</remarks>
-    public IReadOnlyList<PartitionId> PartitionsHeld(Effects effects) => Ask(store.Partitions, effects);
+    /// <summary>Returns the partitions with rows, whose replicas start eagerly to be ready for the first put.</summary>
+    /// <remarks>Other replicas start on their first message, as do all of them if the store fails here.</remarks>
+    public IReadOnlyList<PartitionId> PartitionsHeld(Effects effects) => ReadOrEmpty(store.Partitions, effects);
 
-    /// <summary>The owners whose hint mailboxes begin with the node: those that an earlier run has left hints for.</summary>
-    public IReadOnlyList<NodeId> HintOwners(Effects effects) => Ask(store.HintOwners, effects);
+    /// <summary>Returns the owners that have stored hints, whose hint senders start with the node.</summary>
+    public IReadOnlyList<NodeId> HintOwners(Effects effects) => ReadOrEmpty(store.HintOwners, effects);
 
-    /// <summary>Tells the machine that takes it a message that a node may say, this one included.</summary>
+    /// <summary>Routes an accepted message, local or remote, to its state machine.</summary>
     public void Deliver(NodeId from, Message message, IMailboxes to)
     {
-        var room = message.RoomOf(out var partition);
-        switch (room)
+        var destination = message.RoomOf(out var partition);
+        switch (destination)
         {
             case MessageRoom.Replica:
-                // What a node keeps that has departed, or has not heard that it joins, counts for nothing: it must not be counted on. And
-                // only this node may ask its own replica to issue a dot.
+                // A node that has departed, or does not yet know that it is joining, must not count towards a quorum.
+                // Only this node may request a dot from its own replica.
                 if (from == self || (message is not CoordinateWrite && View()?.Rings is not { TakesPart: false }))
                     to.TellReplica(partition, from, message);
                 break;
@@ -83,19 +68,16 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
                 if (from != self) to.Tell(Machine.HintMailbox, from, message);
                 break;
             default:
-                to.Tell(MachineOf(room), from, message);
+                to.Tell(MachineOf(destination), from, message);
                 break;
         }
     }
 
-    /// <summary>What a node of a linked cluster is called here; none when nothing of it is taken.</summary>
-    /// <param name="link">The number of the link that the message came over.</param>
-    /// <param name="from">What the node calls itself.</param>
-    /// <param name="message">What it says.</param>
+    /// <summary>Returns the local id of a sender in the linked cluster, or none if the message is rejected.</summary>
     public NodeId Admit(ulong link, NodeId from, Message message) =>
         View()?.Rings?.Link is { } ours && ours.Id == link && Abroad.MayCross(message) ? Abroad.NameOf(ours, from) : default;
 
-    /// <summary>Tells everybody who wants to know how the node sees its cluster.</summary>
+    /// <summary>Sends a new cluster view to the state machines that need it.</summary>
     public static void Publish(ClusterView view, IMailboxes to)
     {
         foreach (var machine in (ReadOnlySpan<Machine>)
@@ -103,7 +85,7 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
             to.Tell(machine, view);
     }
 
-    /// <summary>Tells what a machine observed to those that act on it.</summary>
+    /// <summary>Forwards an observation to the state machines that react to it.</summary>
     public static void OnObserved(Observation observation, IMailboxes to)
     {
         if (observation is not Observation.HintStored hint) return;
@@ -111,7 +93,7 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
         to.TellOfHint(Machine.Rehoming, hint.Owner);
     }
 
-    private static Machine MachineOf(MessageRoom room) => room switch
+    private static Machine MachineOf(MessageRoom destination) => destination switch
     {
         MessageRoom.Coordinator => Machine.Coordinator,
         MessageRoom.Sync => Machine.Sync,
@@ -121,21 +103,21 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
         _ => Machine.Ring,
     };
 
-    private static IReadOnlyList<T> Ask<T>(Func<IReadOnlyList<T>> question, Effects effects)
+    private static IReadOnlyList<T> ReadOrEmpty<T>(Func<IReadOnlyList<T>> read, Effects effects)
     {
         try
         {
-            return question();
+            return read();
         }
-        catch (StoreFailedException fault)
+        catch (StoreFailedException error)
         {
-            effects.Observe(new Observation.StoreFailed(fault.Message));
+            effects.Observe(new Observation.StoreFailed(error.Message));
             return [];
         }
     }
 }
 
-/// <summary>The kinds of machines that a node has; of replicas there is one for each partition, of hint mailboxes one for each owner.</summary>
+/// <summary>The kinds of state machine in a node, except replicas. There is one hint sender per owner.</summary>
 internal enum Machine
 {
     /// <summary><see cref="FenceGate"/>.</summary>
@@ -163,52 +145,52 @@ internal enum Machine
     Lister,
 }
 
-/// <summary>The mailboxes of one node's machines. What is told waits there for its turn.</summary>
+/// <summary>The mailboxes of one node's state machines. Every method only enqueues an input.</summary>
 internal interface IMailboxes
 {
-    /// <summary>Tells a message to the replica of a partition, which begins with it if need be.</summary>
+    /// <summary>Sends a message to a partition's replica, starting it if necessary.</summary>
     void TellReplica(PartitionId partition, NodeId from, Message message);
 
-    /// <summary>Tells a message to a machine; of the hint mailboxes to the sender's, if there is one.</summary>
+    /// <summary>Sends a message to a state machine; for hints, to the one for the sender, if it exists.</summary>
     void Tell(Machine machine, NodeId from, Message message);
 
-    /// <summary>Tells a view to a machine; to all there are of the hint mailboxes.</summary>
+    /// <summary>Sends a cluster view to every state machine of a kind.</summary>
     void Tell(Machine machine, ClusterView view);
 
-    /// <summary>Tells a machine that a hint was stored; of the hint mailboxes the owner's, which begins with it if need be.</summary>
+    /// <summary>Reports a stored hint to a state machine, starting the owner's hint sender if necessary.</summary>
     void TellOfHint(Machine machine, NodeId owner);
 }
 
-/// <summary>One of a node's machines. It has a mailbox of its own, and takes one input after the other out of it.</summary>
+/// <summary>One of a node's state machines, which processes the inputs from its mailbox one at a time.</summary>
 /// <remarks>
-/// Actors and <see cref="DynamoNode"/> feed it alike: <see cref="NodeMachines"/> says what it is told. An input that ends in a
-/// <see cref="StoreFailedException"/> has changed nothing, and its effects are dropped: it counts as lost, as any message may be.
+/// <see cref="NodeMachines"/> routes the inputs. An input that throws <see cref="StoreFailedException"/> must leave the
+/// state unchanged. Its effects are dropped, and it counts as a lost message.
 /// </remarks>
 internal interface INodeMachine
 {
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     Instant Deadline { get; }
 
-    /// <summary>Begins. A machine that begins while the node knows its cluster has been told the view before.</summary>
+    /// <summary>Starts the state machine. If a view exists, <see cref="OnView"/> has already been called.</summary>
     void Start(Instant now, Effects effects)
     {
     }
 
-    /// <summary>Takes a message of a node, this one included.</summary>
+    /// <summary>Handles a message from this node or another.</summary>
     void OnMessage(NodeId from, Message message, Instant now, Effects effects);
 
-    /// <summary>The node sees its cluster in another way.</summary>
+    /// <summary>Handles a new cluster view.</summary>
     void OnView(ClusterView view, Instant now, Effects effects);
 
-    /// <summary>A hint for an owner was stored here.</summary>
+    /// <summary>Handles the notification that a hint for an owner was stored on this node.</summary>
     void OnHint(NodeId owner, Instant now, Effects effects)
     {
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Advances the time and does the work that is due.</summary>
     void OnTime(Instant now, Effects effects);
 
-    /// <summary>A write that the machine asked for is durable, or failed with nothing applied.</summary>
+    /// <summary>Handles the result of a write: it is durable, or has failed with nothing applied.</summary>
     void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
     }

@@ -2,39 +2,37 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>
-/// What a node knows of its cluster: the members, who of them can be reached, their clocks, and the buckets' properties. Everybody's view is made here.
-/// </summary>
+/// <summary>The state machine that combines membership, reachability, clocks and properties into views.</summary>
 /// <remarks>
 /// <code>
-///   cells of the store ----------> Membership, Gossip -----.
-///   words of other nodes --------> FailureDetector,        +--> ClusterView
+///   stored metadata -------------> Membership, Gossip -----.
+///   messages from peers ---------> FailureDetector,        +--> ClusterView
 ///   Akka.Cluster's verdicts -----> ClockWatch -------------'
 /// </code>
-/// Its mailbox is never behind reads of rows: a word that waited there would count as silence.
+/// It never reads rows, because a message delayed in its mailbox would make the sender look unresponsive.
 /// </remarks>
 internal sealed class RingKeeper : INodeMachine
 {
-    // In the numbers of answers, so that none is a coordinator's.
-    private const ulong OfSettings = 1UL << 62;
+    // Set in the ids of property requests, to distinguish them from the coordinator's.
+    private const ulong PropertyRequestBit = 1UL << 62;
     private readonly NodeId _self;
     private readonly FailureDetector _detector;
     private readonly ClockWatch _clocks;
     private readonly Gossip _gossip;
 
-    // Who sets properties: those that wait for their turn, and by the write that they wait for.
-    private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _asked = [];
-    private readonly Dictionary<RequestId, List<RequestId>> _setting = [];
-    private ulong _nextSetting;
+    // Property requests waiting for the next broadcast, and those waiting for a write, keyed by Gossip's request id.
+    private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
+    private readonly Dictionary<RequestId, List<RequestId>> _awaitingWrite = [];
+    private ulong _nextRequest;
 
-    // What the last view was made of.
+    // The inputs of the last published view.
     private MembershipHistory? _history;
     private RingState? _rings;
     private int _revision = -1;
-    private Abroad? _abroad;
+    private Abroad? _remoteCluster;
 
-    /// <summary>One over what the node's store remembers.</summary>
-    /// <exception cref="StoreFailedException">It cannot be read.</exception>
+    /// <summary>Creates the state machine from the node's stored metadata.</summary>
+    /// <exception cref="StoreFailedException">The metadata cannot be read.</exception>
     public RingKeeper(NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
     {
         _self = self;
@@ -46,27 +44,26 @@ internal sealed class RingKeeper : INodeMachine
             NVals = () => _gossip.Buckets.NVals,
             StoreSizes = store.Sizes,
         };
-        SeeMembers();
+        UpdatePeers();
     }
 
-    /// <summary>The membership.</summary>
     public Membership Membership { get; }
 
-    /// <summary>The cluster as last made known; null before <see cref="Start"/>.</summary>
+    /// <summary>The last published view, or null before <see cref="Start"/>.</summary>
     public ClusterView? View { get; private set; }
 
-    /// <summary>Whoever takes part, besides this node.</summary>
+    /// <inheritdoc cref="Core.Membership.Peers"/>
     public ImmutableArray<NodeId> Peers { get; private set; }
 
-    /// <summary>Why the members do not take this node for one of them; "" when they do.</summary>
+    /// <summary>The reason why the members reject this node, or "" if they do not.</summary>
     public string Refusal { get; private set; } = "";
 
     /// <inheritdoc/>
     public Instant Deadline => Instant.Min(
-        _asked.Count == 0 ? Instant.Never : _gossip.TellsFrom,
+        _pendingChanges.Count == 0 ? Instant.Never : _gossip.TellsFrom,
         Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline), Instant.Min(_detector.Deadline, _gossip.Deadline)));
 
-    // What the membership says of this node, else what the members do, else their clocks.
+    // The reason for not serving comes from the membership, else from a rejection by the members, else from the clock.
     private RingState Rings =>
         Membership.State.OrAbsent(Refusal).OrAbsent(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
 
@@ -80,7 +77,7 @@ internal sealed class RingKeeper : INodeMachine
     /// <inheritdoc cref="FailureDetector.HasHeard"/>
     public bool HasHeard(NodeId node) => _detector.HasHeard(node);
 
-    /// <summary>A node spoke.</summary>
+    /// <summary>Records that a message has arrived from a peer.</summary>
     public void OnHeard(NodeId node, Effects effects)
     {
         _detector.OnHeard(node, effects);
@@ -94,11 +91,11 @@ internal sealed class RingKeeper : INodeMachine
         Publish(effects);
     }
 
-    /// <summary>The members do not take this node for one of them, or do again when <paramref name="refusal"/> is "".</summary>
-    public void OnRefusal(string refusal, Effects effects)
+    /// <summary>Records why the members reject this node, or "" when they accept it again.</summary>
+    public void OnRefusal(string reason, Effects effects)
     {
-        if (refusal == Refusal) return;
-        (Refusal, _revision) = (refusal, -1);
+        if (reason == Refusal) return;
+        (Refusal, _revision) = (reason, -1);
         Publish(effects);
     }
 
@@ -108,7 +105,7 @@ internal sealed class RingKeeper : INodeMachine
         switch (message.RoomOf(out _))
         {
             case MessageRoom.Membership when message is AbroadSeen seen:
-                (_abroad, _revision) = (seen.Abroad, -1);
+                (_remoteCluster, _revision) = (seen.Abroad, -1);
                 break;
             case MessageRoom.Membership:
                 Membership.OnMessage(from, message, effects);
@@ -127,7 +124,7 @@ internal sealed class RingKeeper : INodeMachine
     /// <inheritdoc/>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
-        // It has made it.
+        // This state machine is the source of the view.
     }
 
     /// <inheritdoc/>
@@ -137,7 +134,7 @@ internal sealed class RingKeeper : INodeMachine
         _clocks.OnTime(now, effects);
         _gossip.OnTime(now, effects);
         Membership.OnTime(now, effects);
-        if (_asked.Count > 0 && now >= _gossip.TellsFrom) Set(now, effects);
+        if (_pendingChanges.Count > 0 && now >= _gossip.TellsFrom) ApplyPropertyChanges(now, effects);
         Publish(effects);
     }
 
@@ -146,54 +143,52 @@ internal sealed class RingKeeper : INodeMachine
     {
         if (Membership.IsWriteOf(id)) Membership.OnWritten(id, result, effects);
         foreach (var (request, error) in _gossip.OnWritten(id, result))
-            if (_setting.Remove(request, out var waiting))
-                foreach (var asked in waiting) Answer(asked, error, effects);
+            if (_awaitingWrite.Remove(request, out var waiting))
+                foreach (var waiter in waiting) Respond(waiter, error, effects);
         Publish(effects);
     }
 
-    /// <summary>Sets a bucket's properties (null resets them) when it is time to tell of changes; the number returned is answered once that is durable here.</summary>
+    /// <summary>Queues a change of properties (null resets them); the request completes once locally durable.</summary>
     public RequestId Set(string bucket, BucketProperties? properties)
     {
-        var request = new RequestId(OfSettings | ++_nextSetting);
-        _asked.Add((request, bucket, properties));
+        var request = new RequestId(PropertyRequestBit | ++_nextRequest);
+        _pendingChanges.Add((request, bucket, properties));
         return request;
     }
 
-    /// <summary>Stages a change of the membership; the sentence is "" when it is staged.</summary>
-    /// <param name="change">The change.</param>
-    /// <param name="force">Whether a node that is removed or replaced counts as dead though it is reachable.</param>
+    /// <inheritdoc cref="DynamoNode.Stage"/>
     public string Stage(MembershipChange change, bool force) => Membership.Stage(change, View, force);
 
-    /// <summary>What committing the staged changes would do.</summary>
+    /// <inheritdoc cref="DynamoNode.Plan"/>
     public MembershipPlan Plan() => Membership.Plan(View);
 
-    /// <summary>Commits what a plan shows; the sentence is "" when it is on its way.</summary>
+    /// <inheritdoc cref="DynamoNode.Commit"/>
     public string Commit(MembershipPlan plan, Effects effects)
     {
-        if (View?.Rings is { Absence: { Length: > 0 } absence }) return absence;
+        if (View?.Rings is { Absence: { Length: > 0 } reason }) return reason;
         var error = Membership.Commit(plan, effects);
         Publish(effects);
         return error;
     }
 
-    private void Set(Instant now, Effects effects)
+    private void ApplyPropertyChanges(Instant now, Effects effects)
     {
         var (rings, waiting) = (Rings, new List<RequestId>());
-        foreach (var (request, bucket, properties) in _asked)
+        foreach (var (request, bucket, properties) in _pendingChanges)
         {
-            if (_gossip.TryChange(bucket, properties, rings) is { Length: > 0 } why) Answer(request, why, effects);
+            if (_gossip.TryChange(bucket, properties, rings) is { Length: > 0 } error) Respond(request, error, effects);
             else waiting.Add(request);
         }
 
-        _asked.Clear();
-        if (waiting.Count > 0) _setting.Add(_gossip.TellChanges(now, effects), waiting);
+        _pendingChanges.Clear();
+        if (waiting.Count > 0) _awaitingWrite.Add(_gossip.TellChanges(now, effects), waiting);
     }
 
-    private static void Answer(RequestId request, string error, Effects effects) =>
+    private static void Respond(RequestId request, string error, Effects effects) =>
         effects.Reply(request, error.Length == 0 ? new Stored(ReadOnlyMemory<byte>.Empty, []) : new NotReady(error));
 
-    // Whom to watch and to talk to follows from the rings.
-    private void SeeMembers()
+    // Passes the current participants on to the failure detector, the gossip and the clock monitor.
+    private void UpdatePeers()
     {
         if (ReferenceEquals(_history, Membership.History) && _rings == Membership.State) return;
         (_history, _rings, _revision) = (Membership.History, Membership.State, -1);
@@ -205,10 +200,10 @@ internal sealed class RingKeeper : INodeMachine
         _clocks.OnMembers(peers);
     }
 
-    // Last in each step: nothing after it may fail, or nobody would hear of the view.
+    // Must be the last action of a step: a later failure would drop the effect that publishes the view.
     private void Publish(Effects effects)
     {
-        SeeMembers();
+        UpdatePeers();
         if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, _gossip.Buckets)
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways) return;
         _revision = _detector.Revision;
@@ -219,7 +214,7 @@ internal sealed class RingKeeper : INodeMachine
             IsCutOff = _detector.IsCutOff,
             Clock = _clocks.Verdict,
             Ways = _clocks.Ways,
-            Abroad = rings.Link is { } link && _abroad?.Link.Id == link.Id ? _abroad : null,
+            Abroad = rings.Link is { } link && _remoteCluster?.Link.Id == link.Id ? _remoteCluster : null,
             Peers = Peers,
             Departed = [.. Membership.Departed],
         };

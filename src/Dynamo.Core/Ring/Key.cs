@@ -4,12 +4,11 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>What a value is stored under: a bucket and a key in it, with their position on the ring.</summary>
+/// <summary>A bucket and a key within it, together with their position on the ring.</summary>
 /// <remarks>
-/// Ordered by bucket (UTF-8 bytes), then key bytes: the order of every scan and listing.
-/// The position is MD5 over the bucket, length-prefixed with one byte, and the key, so that ("ab","c") and ("a","bc")
-/// differ. It is computed once, when the key is made, also from bytes off the wire: nobody's word is taken for it. A key
-/// that was met lately is the same object (<see cref="RecentKeys"/>).
+/// Keys are ordered by the bucket's UTF-8 bytes and then by the key's bytes, as in every scan and listing.
+/// The position is the MD5 hash of the bucket, prefixed with its length in one byte, and the key, so that ("ab","c")
+/// and ("a","bc") differ. It is computed once, on creation. Frequently used keys are cached (<see cref="RecentKeys"/>).
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.2.
 /// </remarks>
 public sealed class Key : IEquatable<Key>, IComparable<Key>
@@ -38,63 +37,63 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         Position = position;
     }
 
-    /// <summary>The bucket: UTF-8 text, 1..255 bytes; one of a type as <see cref="TypedBucket"/> names it.</summary>
+    /// <summary>The bucket, 1..255 bytes of UTF-8. See <see cref="TypedBucket"/> for typed buckets.</summary>
     public string Bucket { get; }
 
-    /// <summary>The bucket's UTF-8 bytes; of a type as <see cref="TypedBucket"/> writes them.</summary>
+    /// <summary>The bucket's UTF-8 bytes, or its <see cref="TypedBucket"/> encoding if it has a type.</summary>
     public ReadOnlySpan<byte> BucketUtf8 => _bucketUtf8;
 
-    /// <summary>The key: any bytes, 1..4096 of them.</summary>
+    /// <summary>The key within the bucket: 1..4096 arbitrary bytes.</summary>
     public ReadOnlySpan<byte> Name => _name;
 
-    /// <summary>Where the key lies on the ring.</summary>
+    /// <summary>The key's position on the ring.</summary>
     public Token Position { get; }
 
     /// <summary>The key as text; bytes that are not UTF-8 appear as U+FFFD.</summary>
     public string NameText => Encoding.UTF8.GetString(_name);
 
-    /// <summary>A key from trusted text.</summary>
+    /// <summary>Creates a key, throwing if the arguments are invalid.</summary>
     /// <exception cref="ArgumentException">The bucket or the key is empty, too long or not valid UTF-16.</exception>
     public static Key Of(string bucket, string name) =>
         TryCreate(bucket, StrictUtf8.GetBytes(name), out var key, out var error)
             ? key
             : throw new ArgumentException(error);
 
-    /// <summary>A key in a bucket of a type from trusted text.</summary>
+    /// <summary>Creates a key in a typed bucket, throwing if the arguments are invalid.</summary>
     /// <param name="type">The bucket's type.</param>
     /// <param name="bucket">The bucket.</param>
     /// <param name="name">The key.</param>
-    /// <exception cref="ArgumentException">The type, the bucket or the key is empty, too long or not valid UTF-16.</exception>
+    /// <exception cref="ArgumentException">An argument is empty, too long or not valid UTF-16.</exception>
     public static Key Of(string type, string bucket, string name) =>
         TryCreate(type, bucket, StrictUtf8.GetBytes(name), out var key, out var error)
             ? key
             : throw new ArgumentException(error);
 
-    /// <summary>Checks a type, bucket and key from outside; <paramref name="error"/> is one sentence when false.</summary>
+    /// <summary>Attempts to create a key in a typed bucket; <paramref name="error"/> explains a failure.</summary>
     public static bool TryCreate(string type, string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
     {
         key = null!;
-        error = TypedBucket.TryName(type, bucket, out var named);
-        return error.Length == 0 && TryCreate(TypedBucket.Utf8(named), named, name, out key, out error);
+        error = TypedBucket.TryName(type, bucket, out var typedBucket);
+        return error.Length == 0 && TryCreate(TypedBucket.Utf8(typedBucket), typedBucket, name, out key, out error);
     }
 
-    /// <summary>The key with these bytes, as a store has kept them; false when they are none, which only damage brings about.</summary>
+    /// <summary>Attempts to decode a key from its stored bytes; returns false if they are corrupt.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out Key key)
     {
         if (bucket is not [>= DataBucket.MarkByte, ..]) return TryCreate(Encoding.UTF8.GetString(bucket), name, out key, out _);
         key = null!;
-        // What ends with the mark is a type, which has no keys.
+        // A name that ends with the marker denotes a bucket type, which has no keys.
         if (bucket[^1] == TypedBucket.MarkByte || KnownName.OfBucket(bucket) is not { } known || !IsName(bucket, name)) return false;
         if (bucket[0] != DataBucket.MarkByte) return TryCreate(known.Utf8, known.Text, name, out key, out _);
         key = OfRow(known, name);
         return name.Length <= MaxNameBytes;
     }
 
-    /// <summary>A key in a bucket as Core names it, one of a type among them; false when there can be none.</summary>
+    /// <summary>Attempts to create a key from an encoded bucket name, which may include a type.</summary>
     public static bool TryIn(string bucket, ReadOnlySpan<byte> name, out Key key) =>
         TypedBucket.IsTyped(bucket) || DataBucket.Is(bucket) ? TryRead(TypedBucket.Utf8(bucket), name, out key) : TryCreate(bucket, name, out key, out _);
 
-    /// <summary>Checks a bucket and key from outside; <paramref name="error"/> is one sentence when false.</summary>
+    /// <summary>Attempts to create a key; <paramref name="error"/> explains a failure.</summary>
     public static bool TryCreate(string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
     {
         key = null!;
@@ -102,7 +101,7 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         return error.Length == 0 && TryCreate(utf8, bucket, name, out key, out error);
     }
 
-    // The bucket is a good one.
+    // The bucket has already been validated.
     private static bool TryCreate(byte[] utf8, string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
     {
         (key, error) = (null!, "");
@@ -112,19 +111,19 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         return error.Length == 0;
     }
 
-    /// <summary>A key above all others of a bucket, or below those of all buckets of a type: for scans, never stored.</summary>
+    /// <summary>Creates an unvalidated key for use as a scan bound. It must never be stored.</summary>
     internal static Key Bound(string bucket, byte[] name) => new(bucket, TypedBucket.Utf8(bucket), name);
 
-    /// <summary>A key whose bucket has 1..255 bytes and whose name has 1..4096; the caller has made sure.</summary>
+    /// <summary>Creates a key from a bucket (1..255 bytes) and name (1..4096) that the caller has validated.</summary>
     internal static Key OfChecked(KnownName bucket, ReadOnlySpan<byte> name) =>
         Recent.Find(bucket.Utf8, name, out var hash) ?? Recent.Keep(new Key(bucket.Text, bucket.Utf8, name.ToArray()), hash);
 
-    /// <summary>As <see cref="OfChecked"/>, with a position that another node of the cluster has computed.</summary>
-    /// <remarks>To look for one that was met lately would take longer than to make it: nothing is hashed here.</remarks>
+    /// <summary>Like <see cref="OfChecked"/>, but uses a position computed by another node of the cluster.</summary>
+    /// <remarks>Bypasses the cache: with nothing to hash, a lookup costs more than creating the key.</remarks>
     internal static Key OfPlaced(KnownName bucket, ReadOnlySpan<byte> name, Token position) =>
         new(bucket.Text, bucket.Utf8, name.ToArray(), position);
 
-    /// <summary>Checks a bucket name from outside: "" when it is good, else one sentence.</summary>
+    /// <summary>Validates a bucket name; returns an error message, or "" if it is valid.</summary>
     public static string CheckBucket(string? bucket) => CheckBucket(bucket, out _);
 
     /// <inheritdoc/>
@@ -168,14 +167,14 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
             : "";
     }
 
-#pragma warning disable CA5351 // MD5 spreads keys over the ring, as in the paper; nothing secret rests on it.
+#pragma warning disable CA5351 // MD5 only spreads keys over the ring, as in the paper; it is not used for security.
     private static Token Hash(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name)
     {
-        // All rows of a data type lie where its plain key does.
+        // All rows of a CRDT have the position of the plain key with the same name.
         if (bucket[0] == DataBucket.MarkByte)
         {
             bucket = bucket[1..];
-            name = name.Slice(Math.Min(LengthBytes, name.Length), OwnLength(name));
+            name = name.Slice(Math.Min(LengthBytes, name.Length), UserNameLength(name));
         }
 
         Span<byte> input = stackalloc byte[1 + bucket.Length + name.Length]; // 4.4 KB at most.
@@ -188,58 +187,47 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     }
 #pragma warning restore CA5351
 
-    // Keys of data types, each of which is many rows: an element of a set has one of its own, and so has a field
-    // of a map.
-    //
-    // All rows lie where the plain key of the same name does, and one behind the other:
+    // Keys of data types (CRDTs). A CRDT is stored as many rows, one per set element or map field. The rows share the
+    // position of the plain key with the same name, and are adjacent in key order:
     //
     //   length of the key (2 bytes)   key   DataPath         5 alice | 2 0 | 64 4 milk
     //
-    // A request names the whole, or a part of it, by the path that all of its rows begin with.
+    // A request addresses the whole CRDT, or a part of it, by the path prefix that its rows share.
 
-    /// <summary>
-    /// The longest key of a data type, in bytes: what is left of <see cref="MaxNameBytes"/> is for the fields and
-    /// elements in it.
-    /// </summary>
+    /// <summary>The longest CRDT key, in bytes. The rest of <see cref="MaxNameBytes"/> is for its paths.</summary>
     public const int MaxDataNameBytes = 2048;
 
     private const int LengthBytes = 2;
 
     [ThreadStatic]
-    private static Key? t_rowBefore;
+    private static Key? t_previousRow;
 
-    /// <summary>Whether it is of a data type.</summary>
+    /// <summary>Whether this is the key of a data type (CRDT) or of one of its rows.</summary>
     public bool IsData => _bucketUtf8[0] == DataBucket.MarkByte;
 
-    /// <summary>The key as its users know it: of a data type without its path.</summary>
-    public ReadOnlySpan<byte> UserName => IsData ? _name.AsSpan(LengthBytes, OwnLength(_name)) : _name;
+    /// <summary>The key as the user specified it, without a CRDT's length prefix and path.</summary>
+    public ReadOnlySpan<byte> UserName => IsData ? _name.AsSpan(LengthBytes, UserNameLength(_name)) : _name;
 
-    /// <summary>The path of a row, or of what a request is about; empty for all.</summary>
+    /// <summary>The path within a CRDT; empty for the whole CRDT.</summary>
     internal ReadOnlySpan<byte> Path => _name.AsSpan(PathAt);
 
-    /// <summary>Where the path begins in the name of a data type's key.</summary>
-    internal int PathAt => LengthBytes + OwnLength(_name);
+    /// <summary>The offset of the path within the name of a CRDT key.</summary>
+    internal int PathAt => LengthBytes + UserNameLength(_name);
 
-    /// <summary>
-    /// A number that differs from row to row of a data type, as <see cref="Position"/> does from key to key; the same
-    /// in every process.
-    /// </summary>
+    /// <summary>A stable hash that, unlike <see cref="Position"/>, differs between the rows of a CRDT.</summary>
     public ulong Spread => IsData
         ? VersionsHash.Mix((ulong)Position.Value ^ StableHash.Of(_name)) : (ulong)Position.Value;
 
-    /// <summary>A data type's key from trusted text.</summary>
+    /// <summary>Creates the key of a data type (CRDT), throwing if the arguments are invalid.</summary>
     /// <param name="type">The bucket's type; <see cref="TypedBucket.Default"/> for none.</param>
     /// <param name="bucket">The bucket.</param>
     /// <param name="name">The key.</param>
-    /// <exception cref="ArgumentException">The type, the bucket or the key is empty, too long or not valid
-    /// UTF-16.</exception>
+    /// <exception cref="ArgumentException">An argument is empty, too long or not valid UTF-16.</exception>
     public static Key OfData(string type, string bucket, string name) =>
         TryCreateData(type, bucket, StrictUtf8.GetBytes(name), out var key, out var error)
             ? key : throw new ArgumentException(error);
 
-    /// <summary>
-    /// Checks a data type's bucket and key from outside; <paramref name="error"/> is one sentence when false.
-    /// </summary>
+    /// <summary>Attempts to create the key of a data type; <paramref name="error"/> explains a failure.</summary>
     public static bool TryCreateData(string type, string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
     {
         if (!TryCreate(type, bucket, name, out key, out error)) return false;
@@ -251,41 +239,40 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         return error.Length == 0;
     }
 
-    /// <summary>What lies at a path in this data type.</summary>
+    /// <summary>Returns the key for a path within this data type.</summary>
     public Key At(DataPath path) => Row(path.Bytes);
 
-    /// <summary>The plain key beside this one.</summary>
+    /// <summary>Returns the plain key with the same bucket and name.</summary>
     internal Key ToPlain() => IsData
         ? new Key(DataBucket.Bare(Bucket), _bucketUtf8[1..], UserName.ToArray(), Position) : this;
 
-    /// <summary>The row with a path.</summary>
+    /// <summary>Returns the key of the row at an encoded path.</summary>
     internal Key Row(ReadOnlySpan<byte> path) =>
         new(Bucket, _bucketUtf8, [.. _name.AsSpan(0, PathAt), .. path], Position);
 
-    /// <summary>Whether it is a row of what another key names.</summary>
+    /// <summary>Returns whether this row belongs to the data type, or part of one, that another key names.</summary>
     public bool IsRowOf(Key whole)
     {
         ArgumentNullException.ThrowIfNull(whole);
         return _name.AsSpan().StartsWith(whole._name) && BucketUtf8.SequenceEqual(whole.BucketUtf8);
     }
 
-    /// <summary>A key behind all rows of this data type.</summary>
+    /// <summary>Returns a key that sorts after all rows of this data type.</summary>
     internal Key BehindRows() => Row([byte.MaxValue]);
 
-    /// <summary>Whether bytes can be those of a key's name in a bucket.</summary>
+    /// <summary>Returns whether the bytes are a well-formed key name for the bucket.</summary>
     internal static bool IsName(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name) =>
-        name.Length > 0 && (bucket is not [DataBucket.MarkByte, ..] || (name.Length > LengthBytes && OwnLength(name) > 0
-            && BinaryPrimitives.ReadUInt16BigEndian(name) == OwnLength(name)));
+        name.Length > 0 && (bucket is not [DataBucket.MarkByte, ..] || (name.Length > LengthBytes && UserNameLength(name) > 0
+            && BinaryPrimitives.ReadUInt16BigEndian(name) == UserNameLength(name)));
 
-    // The rows of a data type are read one behind the other, and lie in one place: that is computed for the first
-    // alone.
+    // The rows of a CRDT are read consecutively and share a position, so only the first one is hashed.
     private static Key OfRow(KnownName bucket, ReadOnlySpan<byte> name)
     {
-        var whole = name[..(LengthBytes + OwnLength(name))];
-        var before = t_rowBefore;
-        return t_rowBefore = before is not null && ReferenceEquals(before._bucketUtf8, bucket.Utf8)
-            && before.Name.StartsWith(whole)
-            ? new Key(before.Bucket, before._bucketUtf8, name.ToArray(), before.Position)
+        var whole = name[..(LengthBytes + UserNameLength(name))];
+        var previous = t_previousRow;
+        return t_previousRow = previous is not null && ReferenceEquals(previous._bucketUtf8, bucket.Utf8)
+            && previous.Name.StartsWith(whole)
+            ? new Key(previous.Bucket, previous._bucketUtf8, name.ToArray(), previous.Position)
             : new Key(bucket.Text, bucket.Utf8, name.ToArray());
     }
 
@@ -300,7 +287,7 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         return new Key(DataBucket.Of(Bucket), [DataBucket.MarkByte, .. _bucketUtf8], name, Position);
     }
 
-    // Of bytes that nobody vouches for, too.
-    private static int OwnLength(ReadOnlySpan<byte> name) =>
+    // Clamps the length prefix, because the bytes may be unvalidated.
+    private static int UserNameLength(ReadOnlySpan<byte> name) =>
         name.Length < LengthBytes ? 0 : Math.Min(BinaryPrimitives.ReadUInt16BigEndian(name), name.Length - LengthBytes);
 }

@@ -1,18 +1,18 @@
 namespace Dynamo.Core;
 
-/// <summary>The name of a cluster node: what an administrator calls it, kept in its data folder for life.</summary>
+/// <summary>The name of a cluster node, chosen by the administrator and recorded in its data directory.</summary>
 /// <remarks>
-/// A node is its name, not its address: a process that comes back elsewhere under the same name is the same node.
-/// Names are ordered by their UTF-16 code units, which is the same order on every machine. <c>default</c> is no node.
+/// A node is identified by its name, so it may restart at another address. Names are compared ordinally, which gives
+/// the same order on every machine. <c>default</c> means no node.
 /// </remarks>
 public readonly struct NodeId : IEquatable<NodeId>, IComparable<NodeId>
 {
-    /// <summary>The most characters a name may have.</summary>
+    /// <summary>The maximum length of a name, in characters.</summary>
     public const int MaxLength = 64;
 
     private readonly string? _name;
 
-    /// <summary>A node's name from a trusted place; see <see cref="TryParse"/> for outside input.</summary>
+    /// <summary>Creates an id from a trusted name; use <see cref="TryParse"/> to validate input.</summary>
     public NodeId(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -25,7 +25,7 @@ public readonly struct NodeId : IEquatable<NodeId>, IComparable<NodeId>
     /// <summary>Whether this is <c>default</c>, the absence of a node.</summary>
     public bool IsNone => _name is null;
 
-    /// <summary>Reads a name from outside: 1..64 characters out of letters, digits, '-', '_' and '.'.</summary>
+    /// <summary>Attempts to parse a name of 1..64 ASCII letters, digits, '-', '_' and '.'.</summary>
     public static bool TryParse(string? text, out NodeId node)
     {
         node = default;

@@ -2,29 +2,24 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Decides which node owns which partition: a pure function, the same on every machine.</summary>
+/// <summary>Assigns partitions to nodes, as a pure function whose result is the same on every machine.</summary>
 /// <remarks>
-/// In this order, and the earlier wins where they collide: any N consecutive partitions lie on N distinct nodes when
-/// there are that many; on N distinct zones when there are that many; every node owns floor or ceiling of its weighted
-/// share; and a change moves few more partitions than the growth of the shares explains. With fewer zones than N,
-/// preference lists stand in as many zones as the shares allow.
+/// The goals, in order of priority: any N consecutive partitions are on N distinct nodes; those nodes are in N distinct
+/// zones; each node owns its weighted share, rounded up or down; and a change moves few partitions. With fewer than N
+/// zones, preference lists span as many zones as the shares allow. The results must not change between releases.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.2, strategy 3.
-/// Differs: the paper's nodes take random partitions on a join and hand them out at random on a leave; here zones,
-/// weights and distinctness across the wrap are kept, and no coordinator is asked.
+/// Differs: the paper's nodes take and give up partitions at random, which ignores zones and weights.
 /// </remarks>
 public static class Placement
 {
-    /// <summary>The largest N that is spread for; preference lists may be longer.</summary>
+    /// <summary>The largest replication factor that placement optimizes for; preference lists may be longer.</summary>
     public const int MaxTargetN = 12;
 
-    /// <summary>The owner of every partition.</summary>
+    /// <summary>Computes the owner of every partition.</summary>
     /// <param name="members">The ring's nodes, 1 or more, names distinct, weights 1..1024; in any order.</param>
     /// <param name="q">Q, a power of two, 8..65536.</param>
-    /// <param name="targetN">The N to spread for, 1..12; the cluster's <c>target_n_val</c>.</param>
-    /// <param name="previous">
-    /// The owner of each partition before the change, Q entries; owners that are not members have left. Empty for a
-    /// new cluster.
-    /// </param>
+    /// <param name="targetN">The replication factor to optimize for (<c>target_n_val</c>), 1..12.</param>
+    /// <param name="previous">The Q owners before the change, including departed ones; empty for a new cluster.</param>
     /// <exception cref="ArgumentException">An argument is outside its range.</exception>
     public static PlacementResult Assign(
         IReadOnlyList<RingMember> members, int q, int targetN, ReadOnlySpan<NodeId> previous)
@@ -42,7 +37,7 @@ public static class Placement
             PlacementAudit.Moved(problem, owners));
     }
 
-    /// <summary>The weighted share of every node, by name, before distinctness cuts any.</summary>
+    /// <summary>Returns each node's weighted share, sorted by name and not capped at Q/N.</summary>
     /// <param name="members">As in <see cref="Assign"/>.</param>
     /// <param name="q">As in <see cref="Assign"/>.</param>
     public static ImmutableArray<PlacementShare> Shares(IReadOnlyList<RingMember> members, int q)
@@ -77,11 +72,14 @@ public static class Placement
     }
 }
 
-/// <summary>What there is to place, with nodes and zones as small numbers in the order of their names.</summary>
-/// <remarks>Everything that decides reads only these numbers, so the order of the members is lost here.</remarks>
+/// <summary>The input of placement, with nodes and zones numbered in the order of their names.</summary>
+/// <remarks>
+/// A "window" is N consecutive partitions. A "group" is a unit that may occur only once in a window: a zone if there
+/// are at least N zones, otherwise a node.
+/// </remarks>
 internal sealed class PlacementProblem
 {
-    /// <summary>The owner of a partition that nobody owns: its node left, or it is to be placed anew.</summary>
+    /// <summary>The owner of a vacant partition: its node has left, or it is being reassigned.</summary>
     public const int Nobody = -1;
 
     public PlacementProblem(IReadOnlyList<RingMember> members, int q, int targetN, ReadOnlySpan<NodeId> previous)
@@ -115,7 +113,7 @@ internal sealed class PlacementProblem
     /// <summary>The length of a preference list; never above Q.</summary>
     public int N { get; }
 
-    /// <summary>The nodes by name; everything else speaks of their indices here.</summary>
+    /// <summary>The nodes, sorted by name. All other members refer to a node by its index here.</summary>
     public NodeId[] Nodes { get; }
 
     public int[] Weights { get; }
@@ -127,41 +125,35 @@ internal sealed class PlacementProblem
 
     public bool HasPrevious { get; }
 
-    /// <summary>The owner of each partition before, or <see cref="Nobody"/>.</summary>
+    /// <summary>The previous owner of each partition, or <see cref="Nobody"/>.</summary>
     public int[] Previous { get; }
 
-    /// <summary>How many partitions each node owned before.</summary>
+    /// <summary>The number of partitions that each node owned before the change.</summary>
     public int[] Before { get; }
 
-    /// <summary>
-    /// Partitions up to this far apart must have distinct owners. With fewer nodes than N there is nothing to demand:
-    /// a preference list then holds every node whatever the order.
-    /// </summary>
+    /// <summary>The distance within which partitions must have distinct owners.</summary>
+    /// <remarks>It is 0 with fewer than N nodes, because every preference list then contains all of them.</remarks>
     public int Reach => Nodes.Length < N ? 0 : N - 1;
 
-    /// <summary>Whether zones bind as nodes do; fewer zones than N are only spread as far as shares allow.</summary>
+    /// <summary>Whether distinct zones take priority over shares, which requires at least N zones.</summary>
     public bool ZonesBind => Reach > 0 && ZoneCount >= N;
 
-    /// <summary>Whether the demands leave a single pattern: the same N nodes or zones over and over.</summary>
+    /// <summary>Whether there are exactly N nodes or zones, so that the only solution is to repeat them.</summary>
     public bool IsCycle => Reach > 0 && (Nodes.Length == N || ZoneCount == N);
 
-    /// <summary>How many groups may not meet within the reach: zones where they bind, else nodes.</summary>
+    /// <summary>The number of groups.</summary>
     public int GroupCount => ZonesBind ? ZoneCount : Nodes.Length;
 
-    /// <summary>The group of a node.</summary>
     public int GroupOf(int node) => ZonesBind ? ZoneOf[node] : node;
 
-    /// <summary>
-    /// The most partitions one group can own at distance N from each other: Q/N, more only where Q is so small that
-    /// the groups could not fill the ring with that.
-    /// </summary>
+    /// <summary>The maximum number of partitions per group: Q/N, or more if that could not fill the ring.</summary>
     public int Cap => Reach == 0 ? Q : Math.Max(Q / N, (Q + GroupCount - 1) / GroupCount);
 
-    /// <summary>The index of the partition <paramref name="p"/> stands for, -Q &lt; p &lt; 2Q, on the circle.</summary>
+    /// <summary>Wraps an index in the range -Q &lt; p &lt; 2Q around the ring.</summary>
     public int Wrap(int p) => p < 0 ? p + Q : p >= Q ? p - Q : p;
 }
 
-/// <summary>Who owns each partition after a change of membership, and what had to give way.</summary>
+/// <summary>The partition owners after a membership change, and the placement goals that they violate.</summary>
 /// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), section 6.2, strategy 3.</remarks>
 public sealed class PlacementResult
 {
@@ -172,41 +164,39 @@ public sealed class PlacementResult
         Moved = moved;
     }
 
-    /// <summary>The owner of each partition: Q entries, the index is the partition's.</summary>
+    /// <summary>The owners, indexed by partition.</summary>
     public ImmutableArray<NodeId> Owners { get; }
 
-    /// <summary>What gave way, gravest first: distinct nodes, zones, shares, movement. Often empty.</summary>
+    /// <summary>The violated goals, in the order of <see cref="PlacementDemand"/>; usually empty.</summary>
     public ImmutableArray<PlacementViolation> Violations { get; }
 
     /// <summary>Partitions whose owner differs from the previous one, 0..Q; 0 for a new cluster.</summary>
     public int Moved { get; }
 }
 
-/// <summary>The demands on a placement, gravest first: when two collide, the later one gives way.</summary>
+/// <summary>The goals of placement, in order of priority: if two conflict, the earlier one wins.</summary>
 public enum PlacementDemand
 {
-    /// <summary>N consecutive partitions lie on N distinct nodes.</summary>
+    /// <summary>N consecutive partitions are on N distinct nodes.</summary>
     DistinctNodes,
 
-    /// <summary>The N nodes of a preference list stand in as many distinct zones as there are, up to N.</summary>
+    /// <summary>The N nodes of a preference list span as many distinct zones as there are, up to N.</summary>
     DistinctZones,
 
-    /// <summary>Every node owns floor or ceiling of its weighted share.</summary>
+    /// <summary>Every node owns its weighted share, rounded up or down.</summary>
     Shares,
 
-    /// <summary>Few more partitions move than the growth of the shares explains.</summary>
+    /// <summary>The number of partitions that move is close to the minimum that the new shares require.</summary>
     Movement,
 }
 
-/// <summary>One demand that gave way.</summary>
-/// <param name="Demand">Which one.</param>
-/// <param name="Node">The node whose share it is; <c>default</c> for the other demands.</param>
-/// <param name="Wanted">
-/// What the demand asks: distinct nodes or zones per preference list; the nearest share; the most moves allowed.
-/// </param>
-/// <param name="Got">The worst that was reached, in the same unit.</param>
-/// <param name="Partitions">The partitions concerned, 1..Q.</param>
-/// <param name="Sentence">All of it for an administrator, one English sentence.</param>
+/// <summary>A placement goal that was not met.</summary>
+/// <param name="Demand">The goal.</param>
+/// <param name="Node">The node whose share is affected; <c>default</c> for the other goals.</param>
+/// <param name="Wanted">The target: distinct nodes or zones per list, the nearest share, or the move limit.</param>
+/// <param name="Got">The worst actual value, in the same unit.</param>
+/// <param name="Partitions">The number of affected partitions, 1..Q.</param>
+/// <param name="Sentence">A message that describes the violation to an administrator.</param>
 public sealed record PlacementViolation(
     PlacementDemand Demand, NodeId Node, int Wanted, int Got, int Partitions, string Sentence)
 {
@@ -214,16 +204,16 @@ public sealed record PlacementViolation(
     public override string ToString() => Sentence;
 }
 
-/// <summary>How many partitions a node should own.</summary>
+/// <summary>The number of partitions that a node should own.</summary>
 /// <param name="Node">The node.</param>
 /// <param name="Floor">The weighted share Q * w / sum(w), rounded down.</param>
-/// <param name="Ceiling">The share rounded up; equal to the floor when the share is whole.</param>
+/// <param name="Ceiling">The share rounded up; equal to the floor when the share is an integer.</param>
 public readonly record struct PlacementShare(NodeId Node, int Floor, int Ceiling);
 
-/// <summary>The range and the aim of every node's count, after distinctness has cut what it forbids.</summary>
+/// <summary>The allowed range and the target of each node's partition count.</summary>
 /// <remarks>
-/// No node (no zone, where zones bind) can own more than Q/N partitions, or two of them would meet within N consecutive
-/// ones. What is cut from the heavy goes to the others by weight, which may cut the next.
+/// A group can own at most Q/N partitions, or it would occur twice in a window. The excess is redistributed to the
+/// other groups by weight, which may push another one over the cap.
 /// </remarks>
 internal sealed class PlacementShares
 {
@@ -243,13 +233,13 @@ internal sealed class PlacementShares
 
     public int[] Ceiling { get; }
 
-    /// <summary>Floor or ceiling, summing to Q, chosen so that few partitions have to move.</summary>
+    /// <summary>Each node's target: its floor or ceiling, chosen to sum to Q and move few partitions.</summary>
     public int[] Aim { get; }
 
-    /// <summary>Whether distinctness cut any share, so that nobody owns what the weights alone would give.</summary>
+    /// <summary>Whether any share was capped, so that the shares no longer follow the weights alone.</summary>
     public bool AreCut { get; private set; }
 
-    /// <summary>The shares of the weights alone.</summary>
+    /// <summary>Returns the uncapped weighted shares.</summary>
     public static ImmutableArray<PlacementShare> Of(PlacementProblem problem)
     {
         long total = problem.Weights.Sum();
@@ -260,23 +250,22 @@ internal sealed class PlacementShares
         })];
     }
 
-    /// <summary>The shares that distinctness leaves.</summary>
+    /// <summary>Returns the weighted shares with each group capped at Q/N.</summary>
     public static PlacementShares Capped(PlacementProblem problem)
     {
-        // A share that exceeds the cap by less than one partition is still kept by its floor, if the others can take
-        // what is missing with their ceilings.
+        // A share less than one partition over the cap needs only rounding down, if the others can round up.
         var shares = new PlacementShares(problem.Nodes.Length);
-        if (shares.Cut(problem, problem.Cap + 1)) return shares;
+        if (shares.TryApplyCap(problem, problem.Cap + 1)) return shares;
         shares = new PlacementShares(problem.Nodes.Length) { AreCut = true };
-        shares.Cut(problem, problem.Cap);
+        shares.TryApplyCap(problem, problem.Cap);
         return shares;
     }
 
-    private bool Cut(PlacementProblem problem, int limit)
+    private bool TryApplyCap(PlacementProblem problem, int limit)
     {
         var weights = new long[problem.GroupCount];
         for (var i = 0; i < problem.Nodes.Length; i++) weights[problem.GroupOf(i)] += problem.Weights[i];
-        var cut = new bool[weights.Length];
+        var isCapped = new bool[weights.Length];
         long restQ = problem.Q, restWeight = weights.Sum();
         for (var again = true; again;)
         {
@@ -285,8 +274,8 @@ internal sealed class PlacementShares
             {
                 var within = limit > problem.Cap ? restQ * weights[g] < limit * restWeight
                     : restQ * weights[g] <= limit * restWeight;
-                if (cut[g] || within) continue;
-                cut[g] = again = AreCut = true;
+                if (isCapped[g] || within) continue;
+                isCapped[g] = again = AreCut = true;
                 restQ -= problem.Cap;
                 restWeight -= weights[g];
             }
@@ -295,17 +284,15 @@ internal sealed class PlacementShares
         for (var i = 0; i < problem.Nodes.Length; i++)
         {
             var g = problem.GroupOf(i);
-            _numerator[i] = problem.Weights[i] * (cut[g] ? problem.Cap : restQ);
-            _denominator[i] = cut[g] ? weights[g] : restWeight;
+            _numerator[i] = problem.Weights[i] * (isCapped[g] ? problem.Cap : restQ);
+            _denominator[i] = isCapped[g] ? weights[g] : restWeight;
         }
 
         return Round(problem, [.. Enumerable.Range(0, problem.Nodes.Length)], problem.Q) == 0;
     }
 
-    /// <summary>
-    /// The shares when each zone's count is given: floor or ceiling of the plain weighted share where they add up to
-    /// the zone's count, else of the zone's count divided by weight.
-    /// </summary>
+    /// <summary>Divides a zone's given partition count among its nodes.</summary>
+    /// <remarks>Uses the ring-wide shares if they add up to that count, or else splits the count by weight.</remarks>
     public static PlacementShares OfZone(PlacementProblem problem, int[] nodes, int count)
     {
         var shares = new PlacementShares(problem.Nodes.Length);
@@ -321,7 +308,7 @@ internal sealed class PlacementShares
         return shares;
     }
 
-    /// <summary>Answers how many partitions found no taker, 0 unless floors and caps leave too little room.</summary>
+    /// <summary>Rounds the shares to targets; returns the number of partitions left over due to the caps.</summary>
     private int Round(PlacementProblem problem, int[] nodes, int sum)
     {
         var before = problem.Before;
@@ -336,7 +323,7 @@ internal sealed class PlacementShares
             sum -= Floor[i];
         }
 
-        // Who owned the ceiling already keeps it for free; after them the largest remainder, then the name.
+        // Round up first for nodes that already own that many, then by largest remainder, then by name.
         var order = nodes.Where(i => Ceiling[i] > Floor[i]).ToArray();
         Array.Sort(order, (a, b) =>
         {

@@ -2,15 +2,15 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Measures a placement against the four demands.</summary>
+/// <summary>Scores a placement against the goals in <see cref="PlacementDemand"/>.</summary>
 internal static class PlacementAudit
 {
-    /// <summary>What a placement costs, gravest first; the smaller is the better one.</summary>
-    /// <param name="Clashes">Pairs of partitions within the reach of each other that one node owns.</param>
-    /// <param name="ZonesLost">Zones that windows miss, where zones bind.</param>
-    /// <param name="Shares">Partitions above and below the shares.</param>
-    /// <param name="Excess">Moves above those allowed.</param>
-    /// <param name="Spread">Zones that windows miss, where there are fewer than N.</param>
+    /// <summary>The cost of a placement, compared field by field; lower is better.</summary>
+    /// <param name="Clashes">Pairs of partitions in one window that have the same owner.</param>
+    /// <param name="ZonesLost">Zones missing from windows, if there are at least N zones.</param>
+    /// <param name="Shares">Partitions by which nodes are above or below their shares.</param>
+    /// <param name="Excess">Moves beyond the allowed number.</param>
+    /// <param name="Spread">Zones missing from windows, if there are fewer than N zones.</param>
     /// <param name="Moved">Partitions that move.</param>
     public readonly record struct Score(int Clashes, int ZonesLost, int Shares, int Excess, int Spread, int Moved)
         : IComparable<Score>
@@ -21,27 +21,27 @@ internal static class PlacementAudit
             (other.Clashes, other.ZonesLost, other.Shares, other.Excess, other.Spread, other.Moved));
     }
 
-    /// <summary>The score of complete owners against the ranges that distinctness leaves.</summary>
+    /// <summary>Scores a complete assignment against the capped shares.</summary>
     public static Score Measure(PlacementProblem problem, PlacementShares shares, int[] owners)
     {
         var board = new PlacementBoard(problem, owners);
-        int clashes = 0, lost = 0, off = 0;
+        int clashes = 0, missingZones = 0, shareError = 0;
         var wanted = Math.Min(problem.N, problem.ZoneCount);
         for (var p = 0; p < problem.Q; p++)
         {
             clashes += board.NodeClashes(p, owners[p]);
-            if (wanted > 1 && problem.Reach > 0) lost += wanted - ZonesFrom(problem, owners, p, wanted);
+            if (wanted > 1 && problem.Reach > 0) missingZones += wanted - ZonesInWindow(problem, owners, p, wanted);
         }
 
         for (var i = 0; i < problem.Nodes.Length; i++)
-            off += Math.Max(0, Math.Max(shares.Floor[i] - board.Count(i), board.Count(i) - shares.Ceiling[i]));
+            shareError += Math.Max(0, Math.Max(shares.Floor[i] - board.Count(i), board.Count(i) - shares.Ceiling[i]));
         int moved = Moved(problem, owners), excess = Math.Max(0, moved - MostMoves(Growth(problem, owners)));
         return problem.ZonesBind
-            ? new Score(clashes, lost, off, excess, 0, moved)
-            : new Score(clashes, 0, off, excess, lost, moved);
+            ? new Score(clashes, missingZones, shareError, excess, 0, moved)
+            : new Score(clashes, 0, shareError, excess, missingZones, moved);
     }
 
-    /// <summary>Partitions whose owner differs from the previous one; none for a new cluster.</summary>
+    /// <summary>Counts the partitions whose owner changes; 0 for a new cluster.</summary>
     public static int Moved(PlacementProblem problem, int[] owners)
     {
         var moved = 0;
@@ -50,7 +50,7 @@ internal static class PlacementAudit
         return moved;
     }
 
-    /// <summary>The sum of max(0, new share - old share): what any placement with these counts must move.</summary>
+    /// <summary>Returns the minimum number of moves: the sum of max(0, new share - old share).</summary>
     public static int Growth(PlacementProblem problem, int[] owners)
     {
         if (!problem.HasPrevious) return 0;
@@ -59,10 +59,10 @@ internal static class PlacementAudit
         return grown.Select((count, i) => Math.Max(0, count - problem.Before[i])).Sum();
     }
 
-    /// <summary>The most moves a change may take: its growth and max(2, 5 %) more.</summary>
+    /// <summary>Returns the allowed number of moves: the minimum plus 5%, or plus 2 if that is more.</summary>
     public static int MostMoves(int growth) => growth + Math.Max(2, growth / 20);
 
-    /// <summary>The zones that windows must miss: one partition shows its zone to no more than N of them.</summary>
+    /// <summary>Returns a lower bound of <see cref="Score.Spread"/>: a partition is in only N windows.</summary>
     public static int LeastSpread(PlacementProblem problem, int[] owners)
     {
         if (problem.ZonesBind || problem.Reach == 0) return 0;
@@ -71,7 +71,7 @@ internal static class PlacementAudit
         return counts.Sum(count => Math.Max(0, problem.Q - count * problem.N));
     }
 
-    private static int ZonesFrom(PlacementProblem problem, int[] owners, int first, int wanted)
+    private static int ZonesInWindow(PlacementProblem problem, int[] owners, int first, int wanted)
     {
         var distinct = 0;
         for (var i = 0; i < problem.N && distinct < wanted; i++)
@@ -85,17 +85,18 @@ internal static class PlacementAudit
         return distinct;
     }
 
-    /// <summary>Everything that gave way, gravest first.</summary>
+    /// <summary>Returns the violated goals, most severe first.</summary>
+    /// <remarks>The messages are stored and sent to peers as part of <see cref="RingOwners"/>.</remarks>
     public static ImmutableArray<PlacementViolation> Violations(PlacementProblem problem, int[] owners)
     {
         var found = ImmutableArray.CreateBuilder<PlacementViolation>();
         AddNodes(problem, owners, found);
         AddZones(problem, owners, found);
         AddShares(problem, owners, found);
-        int moved = Moved(problem, owners), growth = Growth(problem, owners), most = MostMoves(growth);
-        if (moved > most)
-            found.Add(new(PlacementDemand.Movement, default, most, moved, moved,
-                $"{moved} partitions move where the growth of the shares explains {growth} and allows {most}."));
+        int moved = Moved(problem, owners), growth = Growth(problem, owners), maxMoves = MostMoves(growth);
+        if (moved > maxMoves)
+            found.Add(new(PlacementDemand.Movement, default, maxMoves, moved, moved,
+                $"{moved} partitions move where the growth of the shares explains {growth} and allows {maxMoves}."));
         return found.ToImmutable();
     }
 
@@ -110,7 +111,7 @@ internal static class PlacementAudit
             return;
         }
 
-        // Windows over the wrap are left out: a preference list that skips a node it has already repairs them.
+        // Windows that wrap around are ignored, because a preference list skips duplicate nodes.
         int worst = n, count = 0;
         for (var first = 0; first + n <= problem.Q; first++)
         {
@@ -146,7 +147,7 @@ internal static class PlacementAudit
                 $"{count} of {problem.Q} preference lists stand in fewer than {wanted} zones, {worst} at worst."));
     }
 
-    /// <summary>The zones of the first nodes clockwise from a partition, each node once.</summary>
+    /// <summary>Counts the distinct zones in the preference list of a partition.</summary>
     private static int PreferenceZones(PlacementProblem problem, int[] owners, int first, int[] nodes)
     {
         int have = 0, zones = 0;

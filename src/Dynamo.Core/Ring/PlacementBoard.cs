@@ -1,16 +1,16 @@
 namespace Dynamo.Core;
 
-/// <summary>An assignment in the making: owners that can be put and taken, and what is in each other's way.</summary>
+/// <summary>A mutable, possibly incomplete assignment of partitions, with checks for conflicts.</summary>
 /// <remarks>
-/// With N = 3 a partition p sees two neighbours to each side; whoever owns one of them is in the way at p, and where
-/// zones bind its whole zone is.
+/// With N = 3, partition p has two neighbours on each side. Assigning p conflicts with a neighbour that has the same
+/// owner or, if zones are enforced, an owner in the same zone.
 /// <code>
 ///    ... p-3 | p-2  p-1  [p]  p+1  p+2 | p+3 ...
 /// </code>
 /// </remarks>
 internal sealed class PlacementBoard
 {
-    /// <summary>What <see cref="Obstacle"/> answers when nothing is in the way, and when too much is.</summary>
+    /// <summary>The results of <see cref="Obstacle"/> for no conflict and for an unresolvable one.</summary>
     public const int Free = -1, Blocked = -2;
 
     private readonly PlacementProblem _problem;
@@ -28,18 +28,15 @@ internal sealed class PlacementBoard
 
     public int[] Owners => _owners;
 
-    /// <summary>
-    /// Whether too few zones are in the way too: fewer zones than N bind nobody, and are kept apart only while that
-    /// costs neither shares nor movement.
-    /// </summary>
+    /// <summary>Whether losing zone diversity counts as a conflict even with fewer than N zones.</summary>
     public bool Spread { get; set; } = true;
 
     public int this[int p] => _owners[p];
 
-    /// <summary>How many partitions a node owns.</summary>
+    /// <summary>Returns the number of partitions that a node owns.</summary>
     public int Count(int node) => _counts[node];
 
-    /// <summary>Gives partition <paramref name="p"/> to a node, or to nobody.</summary>
+    /// <summary>Assigns partition <paramref name="p"/> to a node, or vacates it.</summary>
     public void Put(int p, int node)
     {
         if (_owners[p] >= 0) _counts[_owners[p]]--;
@@ -47,17 +44,15 @@ internal sealed class PlacementBoard
         if (node >= 0) _counts[node]++;
     }
 
-    /// <summary>Whether the node could own <paramref name="p"/> with nothing in its way.</summary>
+    /// <summary>Returns whether the node could own <paramref name="p"/> without a conflict.</summary>
     public bool Fits(int p, int node) => Obstacle(p, node) == Free;
 
-    /// <summary>
-    /// What keeps the node from owning <paramref name="p"/>: <see cref="Free"/>, the only partition in its way, which
-    /// is its own, or <see cref="Blocked"/>.
-    /// </summary>
+    /// <summary>Returns the one partition that the node would have to give up to own <paramref name="p"/>.</summary>
+    /// <returns>The partition, <see cref="Free"/> if there is no conflict, or else <see cref="Blocked"/>.</returns>
     public int Obstacle(int p, int node)
     {
         var found = Free;
-        var bind = _problem.ZonesBind;
+        var enforceZones = _problem.ZonesBind;
         var zone = _problem.ZoneOf[node];
         for (var d = 1; d <= _problem.Reach; d++)
         {
@@ -70,17 +65,17 @@ internal sealed class PlacementBoard
                     if (found != Free && found != at) return Blocked;
                     found = at;
                 }
-                else if (bind && other >= 0 && _problem.ZoneOf[other] == zone)
+                else if (enforceZones && other >= 0 && _problem.ZoneOf[other] == zone)
                 {
                     return Blocked;
                 }
             }
         }
 
-        return Spread && !bind && ZoneLoss(p, node) > 0 ? Blocked : found;
+        return Spread && !enforceZones && ZoneLoss(p, node) > 0 ? Blocked : found;
     }
 
-    /// <summary>How many partitions within the reach of <paramref name="p"/> the node owns.</summary>
+    /// <summary>Counts the neighbours of <paramref name="p"/> that the node owns.</summary>
     public int NodeClashes(int p, int node)
     {
         var clashes = 0;
@@ -93,7 +88,7 @@ internal sealed class PlacementBoard
         return clashes;
     }
 
-    /// <summary>How many zones the windows around <paramref name="p"/> lose if the node owns it, over nobody.</summary>
+    /// <summary>Counts the windows that would lose a zone if the node owned <paramref name="p"/>.</summary>
     public int ZoneLoss(int p, int node)
     {
         var wanted = Math.Min(_problem.ZoneCount, _problem.N);
@@ -102,21 +97,21 @@ internal sealed class PlacementBoard
         var loss = 0;
         for (var first = p - _problem.Reach; first <= p; first++)
         {
-            // A partition without an owner may still become any zone, so it counts as a new one.
-            int distinct = 0, open = 0;
-            var has = false;
+            // A vacant partition may still get any zone, so it counts as a distinct one.
+            int distinct = 0, vacant = 0;
+            var hasZone = false;
             for (var i = 0; i <= _problem.Reach; i++)
             {
                 var at = _problem.Wrap(first + i);
                 if (at == p) continue;
                 if (_owners[at] < 0)
                 {
-                    open++;
+                    vacant++;
                     continue;
                 }
 
                 var z = _problem.ZoneOf[_owners[at]];
-                has |= z == zone;
+                hasZone |= z == zone;
                 var seen = false;
                 for (var j = 0; j < i && !seen; j++)
                 {
@@ -127,7 +122,7 @@ internal sealed class PlacementBoard
                 if (!seen) distinct++;
             }
 
-            if (has && distinct + open < wanted) loss++;
+            if (hasZone && distinct + vacant < wanted) loss++;
         }
 
         return loss;

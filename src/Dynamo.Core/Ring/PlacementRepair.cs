@@ -1,80 +1,80 @@
 namespace Dynamo.Core;
 
-/// <summary>A placement out of the previous one, changed as little as the new members and weights demand.</summary>
+/// <summary>Derives a placement from the previous one with as few moves as possible.</summary>
 /// <remarks>
-/// First whatever stands in another's way is taken away; then every partition without an owner, and every partition
-/// of a node that owns too many, looks for a node that owns too few. Where none fits directly, the vacancy wanders:
+/// Conflicting partitions are vacated first. Vacant partitions, and those of nodes above their share, then go to nodes
+/// below their share. If no such node fits directly, a search finds the shortest chain of moves, like an augmenting
+/// path in a matching:
 /// <code>
 ///   p1 is vacant   -&gt;   b takes p1, leaves p2   -&gt;   a takes p2
 /// </code>
-/// each step of which is one partition more that moves, so the shortest chain is taken.
 /// </remarks>
 internal sealed class PlacementRepair
 {
-    // A chain that was not found among this many vacancies is not worth its time; the annealing or a fill comes next.
-    private const int MostVacancies = 4_096;
+    // The limit for one search, after which annealing or a fresh placement is the cheaper option.
+    private const int MaxVacancies = 4_096;
 
-    // How many times all searches together may ask whether a node fits: about a second.
-    private const long MostQuestions = 24_000_000;
+    // The budget of conflict checks for all searches together: about a second.
+    private const long MaxConflictChecks = 24_000_000;
 
     private const int Start = -1, Unseen = -2;
 
     private readonly PlacementProblem _problem;
     private readonly PlacementShares _shares;
     private readonly PlacementBoard _board;
-    private readonly int[] _groupAim;
-    private long _questions;
+    private readonly int[] _groupTargets;
+    private long _conflictChecks;
 
     private PlacementRepair(PlacementProblem problem, PlacementShares shares, int[] owners)
     {
         _problem = problem;
         _shares = shares;
         _board = new PlacementBoard(problem, owners);
-        _groupAim = new int[problem.GroupCount];
-        for (var i = 0; i < shares.Aim.Length; i++) _groupAim[problem.GroupOf(i)] += shares.Aim[i];
+        _groupTargets = new int[problem.GroupCount];
+        for (var i = 0; i < shares.Aim.Length; i++) _groupTargets[problem.GroupOf(i)] += shares.Aim[i];
     }
 
-    /// <summary>The repaired placement; nobody owns what found no place.</summary>
+    /// <summary>Repairs the previous placement. Partitions that no node fits stay vacant.</summary>
     public static PlacementBoard Run(PlacementProblem problem, PlacementShares shares, bool spread)
     {
         var repair = new PlacementRepair(problem, shares, problem.Previous);
         repair._board.Spread = spread;
-        repair.TakeAwayClashes();
+        repair.VacateConflicts();
         repair.FillVacant();
-        repair.Level(Prefer.Aim);
-        repair.Level(Prefer.Range);
+        repair.Balance(BalanceMode.Target);
+        repair.Balance(BalanceMode.Range);
         return repair._board;
     }
 
-    /// <summary>A fresh start whose vacancies are filled and counts put right.</summary>
+    /// <summary>Completes a fresh placement by filling its vacancies and balancing the counts.</summary>
     public static PlacementBoard Finish(PlacementProblem problem, PlacementShares shares, int[] owners)
     {
         var repair = new PlacementRepair(problem, shares, owners);
         repair.FillVacant();
-        repair.Level(Prefer.Aim);
+        repair.Balance(BalanceMode.Target);
         repair._board.Spread = false;
-        repair.Level(Prefer.Aim);
-        repair.Level(Prefer.Range);
+        repair.Balance(BalanceMode.Target);
+        repair.Balance(BalanceMode.Range);
         return repair._board;
     }
 
-    private enum Prefer
+    private enum BalanceMode
     {
-        /// <summary>Nodes move towards the count that was chosen for them.</summary>
-        Aim,
+        /// <summary>Balance each node to its exact target.</summary>
+        Target,
 
-        /// <summary>Floor or ceiling will do.</summary>
+        /// <summary>Accept any count between the floor and the ceiling.</summary>
         Range,
     }
 
-    private bool Lacks(int node, Prefer prefer) =>
-        _board.Count(node) < (prefer == Prefer.Aim ? _shares.Aim[node] : _shares.Ceiling[node]);
+    private bool IsBelowShare(int node, BalanceMode mode) =>
+        _board.Count(node) < (mode == BalanceMode.Target ? _shares.Aim[node] : _shares.Ceiling[node]);
 
-    private bool Exceeds(int node, Prefer prefer) =>
-        _board.Count(node) > (prefer == Prefer.Aim ? _shares.Aim[node] : _shares.Ceiling[node]);
+    private bool IsAboveShare(int node, BalanceMode mode) =>
+        _board.Count(node) > (mode == BalanceMode.Target ? _shares.Aim[node] : _shares.Ceiling[node]);
 
-    /// <summary>Of two partitions in each other's way, the one goes whose owner has more to give.</summary>
-    private void TakeAwayClashes()
+    /// <summary>Of each conflicting pair of partitions, vacates the one whose owner has the larger surplus.</summary>
+    private void VacateConflicts()
     {
         for (var p = 0; p < _problem.Q; p++)
         {
@@ -92,28 +92,28 @@ internal sealed class PlacementRepair
 
     private void FillVacant()
     {
-        var takers = Enumerable.Range(0, _problem.Nodes.Length).Where(i => Lacks(i, Prefer.Aim)).ToList();
-        for (var p = 0; p < _problem.Q && takers.Count > 0; p++)
+        var receivers = Enumerable.Range(0, _problem.Nodes.Length).Where(i => IsBelowShare(i, BalanceMode.Target)).ToList();
+        for (var p = 0; p < _problem.Q && receivers.Count > 0; p++)
         {
             if (_board[p] >= 0) continue;
-            var best = RunsOn(p);
+            var best = ContinuedRunOwner(p);
             if (best < 0)
-                foreach (var node in takers)
+                foreach (var node in receivers)
                     if ((best < 0 || Surplus(node) < Surplus(best)) && _board.Fits(p, node)) best = node;
             if (best < 0) continue;
             _board.Put(p, best);
-            if (!Lacks(best, Prefer.Aim)) takers.Remove(best);
+            if (!IsBelowShare(best, BalanceMode.Target)) receivers.Remove(best);
         }
 
-        // The neediest chooses first: runs of rows for a large group, then whatever partition there is.
-        foreach (var node in takers.OrderBy(Surplus))
+        // The largest deficit goes first. A large group takes runs of rows before single partitions.
+        foreach (var node in receivers.OrderBy(Surplus))
         {
-            if (IsDense(node)) Take(node, PlacementRuns.Length(_problem, _groupAim[_problem.GroupOf(node)]));
+            if (IsDense(node)) Take(node, PlacementRuns.Length(_problem, _groupTargets[_problem.GroupOf(node)]));
             Take(node, 1);
         }
     }
 
-    /// <summary>Strides around the ring, so that what the node takes from others is no single stretch.</summary>
+    /// <summary>Takes surplus partitions from other nodes, using a golden-ratio stride to scatter them.</summary>
     private void Take(int node, int run)
     {
         var stride = (int)(_problem.Q * 0.618) | 1;
@@ -123,8 +123,8 @@ internal sealed class PlacementRepair
             var p = first;
             for (var r = 0; r < run; r++)
             {
-                if (!Lacks(node, Prefer.Aim)) return;
-                if (_board[p] >= 0 && Exceeds(_board[p], Prefer.Aim) && _board.Fits(p, node)) _board.Put(p, node);
+                if (!IsBelowShare(node, BalanceMode.Target)) return;
+                if (_board[p] >= 0 && IsAboveShare(_board[p], BalanceMode.Target) && _board.Fits(p, node)) _board.Put(p, node);
                 p = _problem.Wrap(p + _problem.N);
             }
 
@@ -132,13 +132,13 @@ internal sealed class PlacementRepair
         }
     }
 
-    private bool IsDense(int node) => _groupAim[_problem.GroupOf(node)] * 3L > _problem.Cap;
+    private bool IsDense(int node) => _groupTargets[_problem.GroupOf(node)] * 3L > _problem.Cap;
 
-    /// <summary>The node in need that owns the partition a row before, unless its run there is too long.</summary>
-    private int RunsOn(int p)
+    /// <summary>Returns the owner one row (N partitions) earlier if its run may extend to p, or -1.</summary>
+    private int ContinuedRunOwner(int p)
     {
         var node = _board[_problem.Wrap(p - _problem.N)];
-        if (node < 0 || _problem.ZonesBind || !IsDense(node) || !Lacks(node, Prefer.Aim)) return -1;
+        if (node < 0 || _problem.ZonesBind || !IsDense(node) || !IsBelowShare(node, BalanceMode.Target)) return -1;
         if (!_board.Fits(p, node)) return -1;
         var row = p;
         for (var r = PlacementRuns.Length(_problem, _shares.Aim[node]); r > 0; r--)
@@ -150,20 +150,20 @@ internal sealed class PlacementRepair
         return -1;
     }
 
-    private void Level(Prefer prefer)
+    private void Balance(BalanceMode mode)
     {
         for (var p = 0; p < _problem.Q; p++)
-            if (_board[p] < 0) Wander([p], prefer);
+            if (_board[p] < 0) MoveAlongChain([p], mode);
         for (var node = 0; node < _problem.Nodes.Length; node++)
-            while (Exceeds(node, prefer) && Wander(Owned(node), prefer)) { }
-        if (prefer == Prefer.Aim) return;
+            while (IsAboveShare(node, mode) && MoveAlongChain(Owned(node), mode)) { }
+        if (mode == BalanceMode.Target) return;
         for (var node = 0; node < _problem.Nodes.Length; node++)
         {
             while (_board.Count(node) < _shares.Floor[node])
             {
-                var givers = Enumerable.Range(0, _problem.Q)
+                var surplus = Enumerable.Range(0, _problem.Q)
                     .Where(p => _board[p] >= 0 && _board.Count(_board[p]) > _shares.Floor[_board[p]]).ToList();
-                if (!Wander(givers, prefer, node)) break;
+                if (!MoveAlongChain(surplus, mode, node)) break;
             }
         }
     }
@@ -176,16 +176,14 @@ internal sealed class PlacementRepair
         return owned;
     }
 
-    /// <summary>
-    /// From vacancies to the first that a node in need can fill, by the fewest partitions that would have to move;
-    /// one that has already moved moves again for nothing.
-    /// </summary>
-    private bool Wander(List<int> vacancies, Prefer prefer, int only = -1)
+    /// <summary>Finds and applies the shortest chain of moves from a vacancy to a node below its share.</summary>
+    /// <remarks>A 0-1 breadth-first search: moving a partition that has already moved costs nothing.</remarks>
+    private bool MoveAlongChain(List<int> vacancies, BalanceMode mode, int onlyReceiver = -1)
     {
-        var takers = Enumerable.Range(0, _problem.Nodes.Length)
-            .Where(i => only >= 0 ? i == only : Lacks(i, prefer)).ToList();
-        if (takers.Count == 0 || _questions > MostQuestions) return false;
-        _questions += _problem.Q;
+        var receivers = Enumerable.Range(0, _problem.Nodes.Length)
+            .Where(i => onlyReceiver >= 0 ? i == onlyReceiver : IsBelowShare(i, mode)).ToList();
+        if (receivers.Count == 0 || _conflictChecks > MaxConflictChecks) return false;
+        _conflictChecks += _problem.Q;
         var from = new int[_problem.Q];
         var done = new bool[_problem.Q];
         Array.Fill(from, Unseen);
@@ -199,29 +197,29 @@ internal sealed class PlacementRepair
             owned[_board[p]] = p;
         }
 
-        List<int> near = [], far = [];
+        List<int> frontier = [], nextFrontier = [];
         foreach (var p in vacancies) Visit(p, Start);
-        near.AddRange(far);
-        far.Clear();
+        frontier.AddRange(nextFrontier);
+        nextFrontier.Clear();
         var movers = Enumerable.Range(0, _problem.Nodes.Length).ToList();
         var read = 0;
-        for (var seen = 0; seen < MostVacancies;)
+        for (var seen = 0; seen < MaxVacancies;)
         {
-            if (read == near.Count)
+            if (read == frontier.Count)
             {
-                if (far.Count == 0) return false;
-                near = far;
-                far = [];
+                if (nextFrontier.Count == 0) return false;
+                frontier = nextFrontier;
+                nextFrontier = [];
                 read = 0;
             }
 
-            var p = near[read++];
+            var p = frontier[read++];
             if (done[p]) continue;
             done[p] = true;
             seen++;
-            _questions += takers.Count + movers.Count;
-            foreach (var taker in takers)
-                if (_board[p] != taker && _board.Obstacle(p, taker) == PlacementBoard.Free && Apply(from, p, taker))
+            _conflictChecks += receivers.Count + movers.Count;
+            foreach (var receiver in receivers)
+                if (_board[p] != receiver && _board.Obstacle(p, receiver) == PlacementBoard.Free && Apply(from, p, receiver))
                     return true;
             for (var m = movers.Count - 1; m >= 0; m--)
             {
@@ -246,14 +244,14 @@ internal sealed class PlacementRepair
         {
             if (from[p] != Unseen) return;
             from[p] = parent;
-            (IsFree(p) ? near : far).Add(p);
+            (HasMoved(p) ? frontier : nextFrontier).Add(p);
         }
 
-        bool IsFree(int p) => _board[p] != _problem.Previous[p];
+        bool HasMoved(int p) => _board[p] != _problem.Previous[p];
     }
 
-    /// <summary>Carries a chain out, or nothing of it when its steps turn out to be in each other's way.</summary>
-    private bool Apply(int[] from, int end, int taker)
+    /// <summary>Applies a chain of moves, or rolls it back if its steps conflict with each other.</summary>
+    private bool Apply(int[] from, int end, int receiver)
     {
         var chain = new List<int>();
         for (var p = end; p >= 0; p = from[p]) chain.Add(p);
@@ -261,7 +259,7 @@ internal sealed class PlacementRepair
         foreach (var p in chain) _board.Put(p, PlacementProblem.Nobody);
         for (var i = 0; i < chain.Count; i++)
         {
-            var owner = i == 0 ? taker : owners[i - 1];
+            var owner = i == 0 ? receiver : owners[i - 1];
             if (_board.Fits(chain[i], owner))
             {
                 _board.Put(chain[i], owner);
@@ -276,12 +274,12 @@ internal sealed class PlacementRepair
     }
 }
 
-/// <summary>Chooses the way from the previous placement to the new one: the gentlest that keeps the demands.</summary>
-/// <remarks>A repair nearly always does; a tight ring is annealed; a ring that resists both is placed anew.</remarks>
+/// <summary>Chooses the least disruptive placement strategy that meets the goals.</summary>
+/// <remarks>It tries a repair, which nearly always suffices, then simulated annealing, then a fresh start.</remarks>
 internal static class PlacementChange
 {
-    // Runs that leave more partitions without an owner met a ring too tight for them; columns are exact.
-    private const int MostGaps = 32;
+    // More vacancies than this mean that the ring is too constrained for runs; filling by columns always works.
+    private const int MaxVacancies = 32;
 
     public static int[] Assign(PlacementProblem problem, PlacementShares shares)
     {
@@ -294,16 +292,16 @@ internal static class PlacementChange
             if (IsGood(problem, score, best)) return best;
         }
 
-        // Gentle where only movement is to be won; ever hotter where owners are still in each other's way.
+        // Start cool, which is enough to reduce movement, and raise the temperature while conflicts remain.
         var start = best;
         var steps = Math.Min(150_000, 20_000 + 1000 * problem.Q);
-        foreach (var warm in new[] { 0.7, 2.0, 5 })
+        foreach (var temperature in new[] { 0.7, 2.0, 5 })
         {
-            Consider(PlacementAnneal.Improve(problem, shares, start, steps, warm));
-            if (IsGood(problem, score, best) || problem.Q > 64 && warm > 1 && score.KeepsAllButMovement) break;
+            Consider(PlacementAnneal.Improve(problem, shares, start, steps, temperature));
+            if (IsGood(problem, score, best) || problem.Q > 64 && temperature > 1 && score.KeepsAllButMovement) break;
         }
 
-        if (IsGood(problem, score, best) || IsNearCut(problem, shares, score)) return best;
+        if (IsGood(problem, score, best) || IsCloseToCappedShares(problem, shares, score)) return best;
         Consider(Fresh(problem, shares));
         return best;
 
@@ -319,38 +317,36 @@ internal static class PlacementChange
     private static int[] Repair(PlacementProblem problem, PlacementShares shares, bool spread)
     {
         var board = PlacementRepair.Run(problem, shares, spread);
-        FillLeastBad(problem, shares, board);
+        FillAtLowestCost(problem, shares, board);
         return board.Owners;
     }
 
     private static bool IsGood(PlacementProblem problem, PlacementAudit.Score score, int[] owners)
     {
         if (!score.KeepsAllButMovement || score.Excess > 0) return false;
-        // On a small ring every single move is worth a search.
+        // On a small ring, even one avoidable move is worth a search.
         if (problem.Q <= 64 && score.Moved > PlacementAudit.Growth(problem, owners)) return false;
         return score.Spread <= 2 + PlacementAudit.LeastSpread(problem, owners) * 5 / 4;
     }
 
-    /// <summary>
-    /// Where shares have given way already, the ring is not turned over for the last partitions of what is left.
-    /// </summary>
-    private static bool IsNearCut(PlacementProblem problem, PlacementShares shares, PlacementAudit.Score score) =>
+    /// <summary>Returns whether capped shares are met closely enough not to justify a fresh placement.</summary>
+    private static bool IsCloseToCappedShares(PlacementProblem problem, PlacementShares shares, PlacementAudit.Score score) =>
         shares.AreCut && score.Clashes == 0 && score.ZonesLost == 0 && score.Shares <= Math.Max(2, problem.Q / 64);
 
-    /// <summary>Gives what found no fitting owner to the one that does least harm.</summary>
-    private static void FillLeastBad(PlacementProblem problem, PlacementShares shares, PlacementBoard board)
+    /// <summary>Assigns each remaining vacancy to the node with the lowest cost.</summary>
+    private static void FillAtLowestCost(PlacementProblem problem, PlacementShares shares, PlacementBoard board)
     {
         for (var p = 0; p < problem.Q; p++)
         {
             if (board[p] >= 0) continue;
-            long least = long.MaxValue;
+            long minCost = long.MaxValue;
             var best = 0;
             for (var i = 0; i < problem.Nodes.Length; i++)
             {
                 long cost = board.Count(i) < shares.Aim[i] ? 0 : 1;
                 cost += 2L * board.ZoneLoss(p, i) + 64L * board.NodeClashes(p, i);
-                if (cost >= least) continue;
-                least = cost;
+                if (cost >= minCost) continue;
+                minCost = cost;
                 best = i;
             }
 
@@ -358,13 +354,13 @@ internal static class PlacementChange
         }
     }
 
-    /// <summary>A placement from nothing: in runs where a group is large, else in shuffled columns.</summary>
+    /// <summary>Computes a placement from scratch: in runs if a group is large, else in shuffled columns.</summary>
     public static int[] Fresh(PlacementProblem problem, PlacementShares shares)
     {
         var columns = PlacementFill.Shuffle(problem, PlacementFill.Assign(problem, shares.Aim), shares.Aim);
         if (!PlacementFill.HasDense(problem, shares.Aim)) return columns;
         var runs = PlacementRuns.Assign(problem, shares.Aim);
-        if (runs.Count(node => node < 0) > MostGaps) return columns;
+        if (runs.Count(node => node < 0) > MaxVacancies) return columns;
         runs = PlacementRepair.Finish(problem, shares, runs).Owners;
         if (Array.IndexOf(runs, PlacementProblem.Nobody) >= 0) return columns;
         runs = PlacementFill.Shuffle(problem, runs, shares.Aim);

@@ -1,49 +1,43 @@
 namespace Dynamo.Core;
 
-/// <summary>Keys that were placed on the ring lately, so that one that comes again is not hashed again.</summary>
+/// <summary>A two-way set-associative cache of keys, which avoids recomputing their MD5 ring positions.</summary>
 /// <remarks>
-/// <code>
-///   first time    its print is noted in its slot      a key that comes once leaves nothing behind that would outlive its request
-///   second time   the key is kept, in one of two places
-/// </code>
-/// Shared by all threads without a lock: a key never changes, a place is one reference, and a write that is lost costs one
-/// more miss. No result depends on a hit.
+/// The first use of a key records only its fingerprint and the second caches it, so keys used once are not kept alive.
+/// All threads share the cache without a lock: keys are immutable, a slot is a single reference, and a lost write only
+/// costs a miss.
 /// </remarks>
 internal sealed class RecentKeys
 {
     private const int SlotBits = 14;
 
-    // Longer names are rare, and this bounds what the table can hold on to: 16,384 times some 200 bytes.
-    private const int LongestName = 64;
+    // Longer names are rare, and the limit bounds the cache at 16,384 keys of about 200 bytes.
+    private const int MaxNameBytes = 64;
 
     private readonly Key?[] _keys = new Key?[1 << SlotBits];
-    private readonly uint[] _prints = new uint[1 << SlotBits];
+    private readonly uint[] _fingerprints = new uint[1 << SlotBits];
 
-    /// <summary>The key, when it is kept here.</summary>
-    /// <param name="bucket">The bucket's UTF-8 bytes.</param>
-    /// <param name="name">The name.</param>
-    /// <param name="hash">What <see cref="Keep"/> wants to know when it is not.</param>
+    /// <summary>Returns the cached key, or null and the hash to pass to <see cref="Keep"/>.</summary>
     public Key? Find(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out ulong hash)
     {
         hash = 0;
-        if (name.Length > LongestName) return null;
+        if (name.Length > MaxNameBytes) return null;
         hash = QuickHash.Of(name, QuickHash.Of(bucket));
         var slot = (int)(hash >> (64 - SlotBits));
-        return _keys[slot] is { } first && Is(first, bucket, name) ? first
-            : _keys[slot ^ 1] is { } second && Is(second, bucket, name) ? second
+        return _keys[slot] is { } first && Matches(first, bucket, name) ? first
+            : _keys[slot ^ 1] is { } second && Matches(second, bucket, name) ? second
             : null;
     }
 
-    /// <summary>A key that was not found has been made; returns it.</summary>
+    /// <summary>Offers a new key to the cache after a miss, and returns that key.</summary>
     public Key Keep(Key key, ulong hash)
     {
-        if (key.Name.Length > LongestName) return key;
-        var (slot, print) = ((int)(hash >> (64 - SlotBits)), (uint)hash);
-        if (_prints[slot] != print) _prints[slot] = print;
+        if (key.Name.Length > MaxNameBytes) return key;
+        var (slot, fingerprint) = ((int)(hash >> (64 - SlotBits)), (uint)hash);
+        if (_fingerprints[slot] != fingerprint) _fingerprints[slot] = fingerprint;
         else _keys[_keys[slot] is not null && _keys[slot ^ 1] is null ? slot ^ 1 : slot] = key;
         return key;
     }
 
-    private static bool Is(Key key, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name) =>
+    private static bool Matches(Key key, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name) =>
         name.SequenceEqual(key.Name) && bucket.SequenceEqual(key.BucketUtf8);
 }

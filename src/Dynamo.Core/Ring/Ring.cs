@@ -4,14 +4,14 @@ using System.Numerics;
 
 namespace Dynamo.Core;
 
-/// <summary>Who owns which partition: an immutable snapshot that every node computes alike.</summary>
+/// <summary>The consistent hashing ring: an immutable assignment of partitions to nodes.</summary>
 /// <remarks>
 /// <code>
 ///              p0  node1
 ///        p7 ,-------.  p1  node2       A key's preference list starts at the owner of its
 ///          /         \                 partition and goes clockwise: the first N distinct
 ///      p6 |           |  p2  node3     nodes are its primaries, the rest its fallbacks.
-///          \         /                 Further partitions of a node already met are skipped.
+///          \         /                 A node that is already in the list is skipped.
 ///        p5 `-------'  p3  node1
 ///              p4
 /// </code>
@@ -23,9 +23,9 @@ public sealed class Ring
     private readonly NodeId[] _nodes;
     private readonly int[] _shares;
 
-    /// <summary>A ring out of a placement.</summary>
+    /// <summary>Creates a ring from an assignment of partitions.</summary>
     /// <param name="members">Every member, in any order; 1 or more.</param>
-    /// <param name="owners">Partition to owner, all of them members; the length is Q.</param>
+    /// <param name="owners">The owner of each partition, which must be a member; the length is Q.</param>
     public Ring(IEnumerable<RingMember> members, ImmutableArray<NodeId> owners)
     {
         Members = [.. members.OrderBy(static m => m.Node)];
@@ -46,7 +46,7 @@ public sealed class Ring
     /// <summary>The members, sorted by name.</summary>
     public ImmutableArray<RingMember> Members { get; }
 
-    /// <summary>The members' names, in the order of <see cref="Members"/>: a node's index is its position here.</summary>
+    /// <summary>The members' names, in the order of <see cref="Members"/>; node indexes refer to this list.</summary>
     public ReadOnlySpan<NodeId> Nodes => _nodes;
 
     /// <summary>The owner of each partition, as its index in <see cref="Nodes"/>.</summary>
@@ -55,13 +55,13 @@ public sealed class Ring
     /// <summary>Q, the number of partitions.</summary>
     public int PartitionCount => _owners.Length;
 
-    /// <summary>The partition of a key.</summary>
+    /// <summary>Returns the partition of a key.</summary>
     public PartitionId PartitionOf(Key key) => PartitionId.Of(key.Position, _owners.Length);
 
-    /// <summary>The node that owns a partition.</summary>
+    /// <summary>Returns the node that owns a partition.</summary>
     public NodeId OwnerOf(PartitionId partition) => _nodes[_owners[partition.Index]];
 
-    /// <summary>A node's index in <see cref="Nodes"/>; -1 when it is no member.</summary>
+    /// <summary>Returns a node's index in <see cref="Nodes"/>, or -1 if it is not a member.</summary>
     public int IndexOf(NodeId node)
     {
         int low = 0, high = _nodes.Length - 1;
@@ -79,8 +79,8 @@ public sealed class Ring
 
     /// <summary>Fills in the preference list of a partition: distinct nodes in ring order, primaries first.</summary>
     /// <param name="partition">The key's partition.</param>
-    /// <param name="into">Receives node indexes; its length bounds how many are wanted.</param>
-    /// <returns>How many were filled in: fewer than asked for only when the ring has fewer owners.</returns>
+    /// <param name="into">Receives node indexes; its length is the number of nodes wanted.</param>
+    /// <returns>The number of indexes written, which is smaller only if the ring has fewer owners.</returns>
     public int PreferenceList(PartitionId partition, Span<int> into)
     {
         var found = 0;
@@ -95,7 +95,7 @@ public sealed class Ring
         return found;
     }
 
-    /// <summary>The preference list of a partition by name, the first <paramref name="count"/> nodes of it.</summary>
+    /// <summary>Returns the first <paramref name="count"/> nodes of a partition's preference list.</summary>
     public ImmutableArray<NodeId> PreferenceList(PartitionId partition, int count)
     {
         Span<int> indexes = stackalloc int[Math.Min(count, 64)];
@@ -106,7 +106,7 @@ public sealed class Ring
         return builder.MoveToImmutable();
     }
 
-    /// <summary>How many partitions a node owns.</summary>
+    /// <summary>Returns the number of partitions that a node owns.</summary>
     public int Share(NodeId node)
     {
         var index = IndexOf(node);
@@ -114,10 +114,10 @@ public sealed class Ring
     }
 }
 
-/// <summary>A node of the ring as placement sees it.</summary>
+/// <summary>A member of the ring, with the attributes that placement uses.</summary>
 /// <param name="Node">Its name.</param>
 /// <param name="Weight">Its capacity relative to the others, 1..1024; 1 by default.</param>
-/// <param name="Zone">The failure domain it stands in (rack, room, data centre); empty when zones are not used.</param>
+/// <param name="Zone">Its failure domain (rack, room, data center); empty when zones are not used.</param>
 public sealed record RingMember(NodeId Node, int Weight = 1, string Zone = "")
 {
     /// <summary>The largest weight.</summary>
@@ -132,13 +132,13 @@ public readonly record struct PartitionId(int Index) : IComparable<PartitionId>
     /// <summary>The smallest and the largest Q a cluster can be created with.</summary>
     public const int MinCount = 8, MaxCount = 65_536;
 
-    /// <summary>The partition that holds <paramref name="token"/> when the ring has <paramref name="q"/> of them.</summary>
+    /// <summary>Returns the partition that contains a ring position.</summary>
     /// <param name="token">A position.</param>
     /// <param name="q">Q, a power of two.</param>
     public static PartitionId Of(Token token, int q) =>
         new((int)(uint)(token.Value >> (128 - BitOperations.Log2((uint)q))));
 
-    /// <summary>Whether <paramref name="q"/> may be a cluster's Q: a power of two, 8..65536.</summary>
+    /// <summary>Returns whether <paramref name="q"/> is a valid partition count: a power of two, 8..65536.</summary>
     public static bool IsValidCount(int q) => q is >= MinCount and <= MaxCount && BitOperations.IsPow2(q);
 
     /// <inheritdoc/>
