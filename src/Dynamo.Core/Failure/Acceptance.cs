@@ -67,13 +67,14 @@ public sealed class Acceptance(NodeId self)
         List<KeyValuePair<NodeId, Response>> rejections = [.. _responses.Where(static w => w.Value.IsRejection)];
         if (rejections.Count == 0)
             return !GetsNoWord(now) ? ""
-                : $"{self} reaches {Names(UnresponsiveMembers(now))} and gets no word back: another process has its name, or its address leads elsewhere.";
+                : $"{self} connects to {Names(UnresponsiveMembers(now))} but gets no response: "
+                    + "another process has its name, or its advertised address is wrong.";
         var since = rejections.Min(static r => r.Value.At);
         // A member that has just started may reject until it learns the membership; the others accept within seconds.
         if (_responses.Values.Any(w => !w.IsRejection && (w.At >= since || now - w.At < YesHolds))) return "";
         if (_wasAccepted && rejections.TrueForAll(static r => r.Value.IsMutual) && rejections.Count * 2 <= _peerCount + 1) return "";
         var why = rejections[0].Value.Why;
-        return $"{self} is refused by {Names(rejections.Where(r => r.Value.Why == why).Select(static r => r.Key))}: {why.TrimEnd('.')}.";
+        return $"{self} is rejected by {Names(rejections.Where(r => r.Value.Why == why).Select(static r => r.Key))}: {why.TrimEnd('.')}.";
     }
 
     /// <summary>Returns whether members accept connections but no response, not even a rejection, arrives.</summary>

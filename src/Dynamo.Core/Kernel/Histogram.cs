@@ -18,7 +18,7 @@ public sealed class Histogram
     public Histogram(ImmutableArray<double> bounds)
     {
         for (var i = 1; i < bounds.Length; i++)
-            if (bounds[i] <= bounds[i - 1]) throw new ArgumentException("The bounds of a histogram must rise.", nameof(bounds));
+            if (bounds[i] <= bounds[i - 1]) throw new ArgumentException("The bounds of a histogram must be strictly increasing.", nameof(bounds));
         _bounds = bounds;
         _counts = new long[bounds.Length + 1];
     }

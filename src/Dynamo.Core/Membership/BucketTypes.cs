@@ -49,7 +49,7 @@ public static class BucketTypes
     /// <param name="known">The existing types.</param>
     public static string RefuseNew(string type, ImmutableSortedDictionary<string, BucketType> known) =>
         TypedBucket.CheckType(type) is { Length: > 0 } error ? error
-        : type == TypedBucket.Default || known.GetValueOrDefault(type) is { IsActive: true } ? $"{type} is an active bucket type already."
+        : type == TypedBucket.Default || known.GetValueOrDefault(type) is { IsActive: true } ? $"{type} is already an active bucket type."
         : "";
 
     /// <summary>Returns a rejection if the request names a type that is not active, or null otherwise.</summary>
@@ -84,20 +84,20 @@ public static class BucketTypes
     {
         if (!TypedBucket.IsTyped(bucket)) return properties?.DataType is null ? null : DataTypes.IsOfTypes;
         if (rings.FormatLevel < Level)
-            return $"Bucket types can be created when every member runs a version that knows of them{rings.UnsaidSuffix}";
+            return $"Bucket types cannot be created until every member runs a version that supports them{rings.UnsaidSuffix}";
         var type = TypedBucket.TypeOf(bucket);
         if (type == TypedBucket.Default)
         {
-            return rings.FormatLevel < DataTypes.Level ? $"The type default can be changed when every member runs a version that knows of it{rings.UnsaidSuffix}"
+            return rings.FormatLevel < DataTypes.Level ? $"The default bucket type cannot be changed until every member runs a version that supports this{rings.UnsaidSuffix}"
                 : properties?.DataType is not null ? DataTypes.IsOfTypes : null;
         }
 
         if (TypedBucket.IsActivation(bucket)) return known.ContainsKey(TypedBucket.OfType(type)) ? null : $"{type} is not an existing bucket type.";
         if (TypedBucket.IsType(bucket))
         {
-            return properties is null ? $"The bucket type {type} stays; its properties can be changed."
+            return properties is null ? $"The bucket type {type} cannot be reset or deleted; change its properties instead."
                 : properties.DataType is not null && DataTypes.NotYet(rings) is { } notYet ? notYet
-                : IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType ? $"The data type of {type} stays as it is."
+                : IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType ? $"The data type of {type} cannot be changed after activation."
                 : null;
         }
 

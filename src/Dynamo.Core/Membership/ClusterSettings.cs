@@ -28,7 +28,7 @@ internal static class ClusterSettings
 
     /// <summary>Returns an error if this is the settings bucket and the protocol level is too low, or null.</summary>
     public static string? Refuse(string bucket, RingState rings) => bucket != Bucket || rings.FormatLevel >= Level ? null
-        : $"The cluster's settings can be changed when every member runs a version that knows of them{rings.UnsaidSuffix}";
+        : $"Cluster settings cannot be changed until every member runs a version that supports them{rings.UnsaidSuffix}";
 
     /// <summary>Decodes the meaning of '+' from the properties of the settings bucket.</summary>
     public static PlusInKeys PlusOf(BucketProperties properties) =>

@@ -54,12 +54,12 @@ public sealed record Founding
         else if (targetNVal is < 1 or > BucketProperties.MaxNVal)
             error = $"target_n_val is {targetNVal}; it must be 1 to {BucketProperties.MaxNVal}.";
         else if (sorted.Length == 0)
-            error = "A cluster needs at least one first member.";
+            error = "A cluster needs at least one initial member.";
         else if (sorted.Length > partitionCount)
             error = $"{sorted.Length} members cannot share {partitionCount} partitions.";
         for (var i = 0; i < sorted.Length && error.Length == 0; i++)
         {
-            if (i > 0 && sorted[i].Node == sorted[i - 1].Node) error = $"The member {sorted[i].Node} is named twice.";
+            if (i > 0 && sorted[i].Node == sorted[i - 1].Node) error = $"The member {sorted[i].Node} is listed twice.";
             else if (sorted[i].Weight is < 1 or > RingMember.MaxWeight)
                 error = $"The weight of {sorted[i].Node} is {sorted[i].Weight}; it must be 1 to {RingMember.MaxWeight}.";
         }
@@ -97,7 +97,7 @@ public sealed record Founding
     /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static Founding? Read(ref WireReader from)
     {
-        if (from.Byte() != 1) from.Fail("The founding has another format version.");
+        if (from.Byte() != 1) from.Fail("The bootstrap configuration has an unsupported format version.");
         var name = from.Text(64);
         var q = from.Count(PartitionId.MaxCount);
         var n = from.Count(BucketProperties.MaxNVal);
@@ -105,7 +105,7 @@ public sealed record Founding
         var members = new List<RingMember>();
         for (var i = 0; i < count && !from.Failed; i++)
         {
-            if (!NodeId.TryParse(from.Text(64), out var node)) from.Fail("A member's name is not one.");
+            if (!NodeId.TryParse(from.Text(64), out var node)) from.Fail("A member's name is invalid.");
             members.Add(new RingMember(node, from.Count(RingMember.MaxWeight), from.Text(256)));
         }
 

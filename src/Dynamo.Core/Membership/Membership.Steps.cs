@@ -167,8 +167,8 @@ public sealed partial class Membership
             NamesVersions = PeersSupportingVersionAsk(),
             Unsaid = _blockingNodes,
             HasDeparted = isOver || (!takesPart && (History.Fold().Knows(_self) || _epoch.Begun != 0)),
-            Absence = isOver ? $"{_self} joins the cluster anew, and first drops what it held before it had gone."
-                : _isSelfOutdated ? $"{_self} runs an older version than its cluster, and cannot read what that writes: start it with the newer one."
+            Absence = isOver ? $"{_self} is rejoining the cluster and must first discard its old data."
+                : _isSelfOutdated ? $"{_self} runs an older version than its cluster and cannot read its data: upgrade it."
                 : takesPart && (state.ReadsNext ? state.Next! : state.Settled).HasMember(_self) ? ""
                 : NotServingReason(takesPart),
         };
@@ -176,14 +176,14 @@ public sealed partial class Membership
 
     private string NotServingReason(bool takesPart) => History.Fold().LatestOf(_self) switch
     {
-        MembershipChange.Join => $"{_self} is joining the cluster: it takes requests when it holds what it gains.",
+        MembershipChange.Join => $"{_self} is joining the cluster and will accept requests once its partitions have been transferred.",
         MembershipChange.Replace replace when replace.New == _self =>
-            $"{_self} is taking the place of {replace.Old}: it takes requests when it holds what it gains.",
+            $"{_self} is replacing {replace.Old} and will accept requests once its partitions have been transferred.",
         _ when takesPart => $"{_self} is leaving the cluster.",
-        MembershipChange.Leave => $"{_self} is no member of the cluster any more: it has left.",
-        MembershipChange.Remove => $"{_self} is no member of the cluster any more: it was removed.",
+        MembershipChange.Leave => $"{_self} is no longer a member of the cluster: it has left.",
+        MembershipChange.Remove => $"{_self} is no longer a member of the cluster: it was removed.",
         MembershipChange.Replace replace when replace.Old == _self =>
-            $"{_self} is no member of the cluster any more: {replace.New} has taken its place.",
-        _ => $"{_self} is no member of the cluster.",
+            $"{_self} is no longer a member of the cluster: it was replaced by {replace.New}.",
+        _ => $"{_self} is not a member of the cluster.",
     };
 }

@@ -126,7 +126,7 @@ public sealed partial class Membership
         var reachable = false;
         if (change is MembershipChange.Remove { Node: var node })
         {
-            if (History.Fold().Leavers.Contains(node) && !TakesPart(node)) return $"{node} has left already.";
+            if (History.Fold().Leavers.Contains(node) && !TakesPart(node)) return $"{node} has already left.";
             reachable = view?.IsReachable(node) == true;
         }
 
@@ -137,7 +137,7 @@ public sealed partial class Membership
         }
 
         if (change is MembershipChange.Link or MembershipChange.Unlink && State.FormatLevel < ClusterLink.Level)
-            return $"Clusters can be linked when every member runs a version that knows of it{State.UnsaidSuffix}";
+            return $"Clusters cannot be linked until every member runs a version that supports links{State.UnsaidSuffix}";
         return Staged.TryStage(change, History, reachable, force, out var error) ? "" : error;
     }
 

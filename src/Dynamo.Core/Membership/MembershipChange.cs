@@ -194,7 +194,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
             8 => new Unlink(from.Text(ChangeOrigin.MaxTextBytes), origin),
             _ => null,
         };
-        if (change is null) from.Fail($"No membership change has the kind {kind}.");
+        if (change is null) from.Fail($"Unknown kind of membership change: {kind}.");
         if (!from.Failed && change!.Check() is { Length: > 0 } error) from.Fail(error);
         return from.Failed ? null : change;
     }
@@ -216,9 +216,9 @@ public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
     /// <summary>Validates the origin; returns an error message, or "" if it is valid.</summary>
     public string Check()
     {
-        if (!NodeId.TryParse(Node.Name, out _)) return "The node at which the change was staged has no proper name.";
+        if (!NodeId.TryParse(Node.Name, out _)) return "The node on which the change was staged has an invalid name.";
         if (At.Microseconds < 0) return "The time of the change is before 1970.";
-        return CheckText("name of who asked for the change", By);
+        return CheckText("requester's name", By);
     }
 
     /// <summary>Appends the binary form: node, by, microseconds.</summary>
@@ -240,7 +240,7 @@ public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
             return $"The {fieldName} must have at most {MaxTextBytes} bytes.";
         // An unpaired surrogate enumerates as the replacement character, and would not round-trip through UTF-8.
         foreach (var rune in text.EnumerateRunes())
-            if (Rune.IsControl(rune) || rune == Rune.ReplacementChar) return $"The {fieldName} has unreadable characters.";
+            if (Rune.IsControl(rune) || rune == Rune.ReplacementChar) return $"The {fieldName} contains control characters or invalid Unicode.";
         return "";
     }
 }

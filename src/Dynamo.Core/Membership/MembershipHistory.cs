@@ -60,7 +60,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     /// <param name="other">A history with the same bootstrap configuration, which the caller must check.</param>
     public MembershipHistory Merge(MembershipHistory other)
     {
-        Invariant.Holds(Founding.Equals(other.Founding), "Only histories of one founding are merged.");
+        Invariant.Holds(Founding.Equals(other.Founding), "Merged histories must have the same bootstrap configuration.");
         var merged = Union(other.Commits.AsSpan());
         if (ReferenceEquals(merged, this)) return this;
         if (merged.Commits.Length == other.Commits.Length) merged = other;
@@ -103,7 +103,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static MembershipHistory? Read(ref WireReader from)
     {
-        if (from.Byte() != Version) from.Fail("The membership history has another format version.");
+        if (from.Byte() != Version) from.Fail("The membership history has an unsupported format version.");
         var founding = Founding.Read(ref from);
         var count = from.Count(WireCodec.MaxListed);
         if (founding is null || !from.HasRoomFor(count, MembershipCommit.MinBytes)) return null;
@@ -111,7 +111,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
         for (var i = 0; i < count && !from.Failed; i++)
         {
             if (MembershipCommit.Read(ref from) is not { } commit) break;
-            if (i > 0 && commits[i - 1].CompareTo(commit) >= 0) from.Fail("The commits are not in their order.");
+            if (i > 0 && commits[i - 1].CompareTo(commit) >= 0) from.Fail("The commits are out of order.");
             commits.Add(commit);
         }
 
@@ -207,7 +207,7 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
         commit = null!;
         error = "";
         if (lamport is 0 or > MaxLamport) error = $"The Lamport time is {lamport}; it must be 1 to {MaxLamport}.";
-        else if (!NodeId.TryParse(author.Name, out _)) error = "The author of the commit has no proper name.";
+        else if (!NodeId.TryParse(author.Name, out _)) error = "The author of the commit has an invalid name.";
         else if (changes.IsDefaultOrEmpty) error = "A commit needs at least one change.";
         else if (changes.Length > MaxChanges)
             error = $"The commit has {changes.Length} changes; at most {MaxChanges} are allowed.";
@@ -244,7 +244,7 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
     /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid.</summary>
     public static MembershipCommit? Read(ref WireReader from)
     {
-        if (from.Byte() != Version) from.Fail("The commit has another format version.");
+        if (from.Byte() != Version) from.Fail("The commit has an unsupported format version.");
         var lamport = from.Number();
         var author = from.Node();
         var plannedOn = from.Fixed64();

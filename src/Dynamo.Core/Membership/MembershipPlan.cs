@@ -100,7 +100,7 @@ public sealed class MembershipPlan
         commit = null!;
         error = "";
         if (BasedOn != history.Digest)
-            error = "The membership has changed since this plan was made; look at a new plan before committing.";
+            error = "The membership has changed since this plan was made; review a new plan before committing.";
         else if (Changes.IsEmpty)
             error = Ignored.IsEmpty
                 ? "Nothing is staged."
@@ -150,9 +150,9 @@ internal sealed class MembershipRoll
         switch (change)
         {
             case MembershipChange.Join { Member: var member }:
-                if (_members.ContainsKey(member.Node)) return $"{member.Node} is a member already.";
+                if (_members.ContainsKey(member.Node)) return $"{member.Node} is already a member.";
                 if (_members.Count >= _founding.PartitionCount)
-                    return $"{_founding.PartitionCount} partitions are not enough for one member more, {member.Node}.";
+                    return $"{member.Node} cannot join: {_founding.PartitionCount} partitions are too few for another member.";
                 _members = _members.Add(member.Node, member);
                 _leavers.Remove(member.Node);
                 _sharesChanged = true;
@@ -168,16 +168,18 @@ internal sealed class MembershipRoll
                 return Replace(replace);
             case MembershipChange.Weigh { Node: var node, Weight: var weight }:
                 if (!_members.TryGetValue(node, out var current))
-                    return $"{node} is not a member, so it cannot get another weight.";
-                if (current.Weight == weight) return $"{node} has the weight {weight} already.";
+                    return $"{node} is not a member, so its weight cannot be changed.";
+                if (current.Weight == weight) return $"{node} already has weight {weight}.";
                 _members = _members.SetItem(node, current with { Weight = weight });
                 _sharesChanged = true;
                 return "";
             case MembershipChange.Link { With: var with }:
                 if (with.ClusterId == _founding.ClusterId)
-                    return $"{with.Name} was founded with the same configuration as this cluster, so the two cannot be told apart: found one with another name.";
-                if (Link is { } linked && linked.Id != with.Id) return $"{with.Name} cannot be linked: the cluster is linked with {linked.Name} already, and can have one link.";
-                if (with.Equals(Link)) return $"{with.Name} is linked with this cluster already.";
+                    return $"{with.Name} has the same bootstrap configuration as this cluster, so the two cannot "
+                        + "be told apart: create one of them with a different name.";
+                if (Link is { } linked && linked.Id != with.Id) return $"{with.Name} cannot be linked: this cluster is already linked with {linked.Name}, "
+                        + "and can have only one link.";
+                if (with.Equals(Link)) return $"{with.Name} is already linked with this cluster.";
                 Link = with;
                 return "";
             case MembershipChange.Unlink { Name: var name }:
@@ -210,7 +212,7 @@ internal sealed class MembershipRoll
     {
         var (old, replacement) = (change.Old, change.New);
         if (!_members.TryGetValue(old, out var member)) return $"{old} is not a member, so it cannot be replaced.";
-        if (_members.ContainsKey(replacement)) return $"{replacement} is a member already, so it cannot replace {old}.";
+        if (_members.ContainsKey(replacement)) return $"{replacement} is already a member, so it cannot replace {old}.";
         _members = _members.Remove(old).Add(replacement, member with { Node = replacement });
         _replaced = _replaced.Add((old, replacement));
         _leavers.Remove(replacement);
@@ -298,35 +300,38 @@ internal static class PlanTable
         var lost = replicas.Where(static m => m.From.IsNone).Select(static m => m.Partition).Distinct().Count();
         if (lost > 0)
             warnings.Add($"All replicas of {Count(lost, "partition")} are on nodes that count as dead: "
-                + "what only these have is lost.");
+                + "data stored only on those nodes will be lost.");
         // Reachability may have changed since the change was staged, even if it was forced.
         foreach (var change in changes)
         {
             if (isReachable is null) break;
             if (change.Dead is { IsNone: false } dead && transition.From.IndexOf(dead) >= 0 && isReachable(dead))
                 warnings.Add(change is MembershipChange.Replace
-                    ? $"{dead} is to be replaced as dead, but answers: what only it holds is lost; ask for it again without force."
-                    : $"{dead} is to be removed as dead, but answers: what only it holds is lost; let it leave instead.");
+                    ? $"{dead} will be replaced as dead but is reachable: data stored only on it will be lost. "
+                        + "Stage the change again without force."
+                    : $"{dead} will be removed as dead but is reachable: data stored only on it will be lost. "
+                        + "Let it leave instead.");
             if (change.Leaver is { IsNone: false } leaver && !isReachable(leaver))
-                warnings.Add($"{leaver} is to hand over, but does not answer: the change waits until it does, or is removed.");
+                warnings.Add($"{leaver} must hand over its data but is unreachable: "
+                    + "the change will wait until it returns or is removed.");
         }
 
         if (members.Length < n)
             warnings.Add($"The ring will have {Count(members.Length, "node")}, fewer than target_n_val, {n}: "
-                + "every node holds everything, and there are fewer replicas than asked for.");
+                + "every node will hold all data, with fewer replicas than configured.");
         if (zones > 1 && zones < n)
-            warnings.Add($"The nodes stand in {zones} zones, fewer than target_n_val, {n}: "
+            warnings.Add($"The nodes are in {zones} zones, fewer than target_n_val, {n}: "
                 + "some replicas of a key share a zone.");
         if (zones > 1 && members.Count(static m => m.Zone.Length == 0) is > 0 and var without)
             warnings.Add($"No zone is set for {Count(without, "node")} of {members.Length}; "
-                + "all without one count as one zone.");
+                + "these nodes count as a single zone.");
         if (zones > 1 && UnevenZonesWarning(nodes) is { Length: > 0 } uneven) warnings.Add(uneven);
         if (nodes.Count(static row => row.WeightAfter > 0 && row.After == 0) is > 0 and var idle)
             warnings.Add($"{Count(idle, "node")} will own no partition.");
         foreach (var remove in changes.OfType<MembershipChange.Remove>())
             if (transition.From.IndexOf(remove.Node) < 0)
-                warnings.Add($"{remove.Node} is leaving already: what it has not handed over comes from the other owners, "
-                    + "and what only it has is lost.");
+                warnings.Add($"{remove.Node} is already leaving: its remaining replicas will be restored from the "
+                    + "other owners, and data stored only on it will be lost.");
         foreach (var change in ignored) warnings.Add($"\"{change.Change}\" will have no effect: {change.Why}");
         return warnings.ToImmutable();
     }

@@ -45,7 +45,7 @@ public readonly record struct NValSet(uint Bits)
     public static NValSet Read(ref WireReader from)
     {
         var bits = from.Number();
-        if ((bits & ~(ulong)All) != 0) from.Fail($"An n_val is beyond {BucketProperties.MaxNVal}.");
+        if ((bits & ~(ulong)All) != 0) from.Fail($"An n_val exceeds {BucketProperties.MaxNVal}.");
         return new NValSet((uint)bits & All);
     }
 }

@@ -133,16 +133,16 @@ internal static class PropertyChange
     private static string? CheckReplicate(string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
     {
         if (properties is { Replicate: false } && rings.FormatLevel < ClusterLink.Level)
-            return $"replicate can be set when every member runs a version that knows of it{rings.UnsaidSuffix}";
+            return $"replicate cannot be set until every member runs a version that supports it{rings.UnsaidSuffix}";
         if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate) return null;
         var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.OfType(bucket));
         return after.Replicate
-            ? $"While {link.Name} is linked, replicate stays false: keys that were deleted here could return. {RemoveLinkFirst}" : null;
+            ? $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. {RemoveLinkFirst}" : null;
     }
 
     private static string? CheckRw(BucketProperties? properties, RingState rings) =>
         properties is null or { RW.IsDefault: true } || rings.FormatLevel >= LevelOfRw ? null
-            : $"rw can be set when every member runs a version that keeps it{rings.UnsaidSuffix}";
+            : $"rw cannot be set until every member runs a version that supports it{rings.UnsaidSuffix}";
 }
 
 /// <summary>The property map split into 256 parts by bucket hash, so that only changed parts are exchanged.</summary>

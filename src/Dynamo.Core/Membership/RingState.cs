@@ -43,7 +43,7 @@ public sealed record RingState(
     public bool IsAsking { get; init; }
 
     /// <summary>Returns the error message for a request to a node in the <see cref="IsAsking"/> state.</summary>
-    public static string AskingSentence(NodeId node) => $"{node} remembers nothing and has not heard yet how the membership stands.";
+    public static string AskingSentence(NodeId node) => $"{node} has no stored cluster state and has not yet received it from another member.";
 
     /// <summary>Whether the store started empty and has not yet been synchronized with the other owners.</summary>
     /// <remarks>A key missing here may exist elsewhere, as after a disk loss or briefly in a new cluster.</remarks>
@@ -80,7 +80,7 @@ public sealed record RingState(
     public ImmutableArray<NodeId> Unsaid { get; init; } = [];
 
     /// <summary>The ending of an error message about the protocol level, which lists <see cref="Unsaid"/>.</summary>
-    internal string UnsaidSuffix => Unsaid.IsEmpty ? "." : $"; not yet known to: {string.Join(", ", Unsaid)}.";
+    internal string UnsaidSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}.";
 
     /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
@@ -113,7 +113,7 @@ public sealed class RingTransition
     public RingTransition(Ring from, Ring to, int nVal)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nVal);
-        Invariant.Holds(from.PartitionCount == to.PartitionCount, "Q is fixed for good when a cluster is created.");
+        Invariant.Holds(from.PartitionCount == to.PartitionCount, "Both rings must have the same number of partitions.");
         (From, To, NVal) = (from, to, nVal);
         var changed = ImmutableArray.CreateBuilder<PartitionId>();
         for (var p = 0; p < from.PartitionCount; p++)

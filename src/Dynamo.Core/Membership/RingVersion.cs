@@ -163,18 +163,18 @@ public sealed class RingOwners
     {
         var rest = from;
         var start = from.Position;
-        if (from.Byte() != Version) from.Fail("The owners of a ring have another format version.");
+        if (from.Byte() != Version) from.Fail("The ring snapshot has an unsupported format version.");
         var digest = from.Fixed64();
         var count = from.Count(PartitionId.MaxCount);
         if (!from.HasRoomFor(count, 1)) return null;
-        if (!PartitionId.IsValidCount(count)) from.Fail("The owners of a ring are no proper number of partitions.");
+        if (!PartitionId.IsValidCount(count)) from.Fail("The ring snapshot has an invalid number of partitions.");
         var owners = ImmutableArray.CreateBuilder<ushort>(count);
         for (var i = 0; i < count && !from.Failed; i++) owners.Add((ushort)from.Count(ushort.MaxValue));
         var violations = ImmutableArray.CreateBuilder<PlacementViolation>();
         for (var left = from.Count(WireCodec.MaxListed); left > 0 && !from.Failed; left--)
         {
             var demand = (PlacementDemand)from.Byte();
-            if (!Enum.IsDefined(demand)) from.Fail("The owners of a ring come with an unknown demand.");
+            if (!Enum.IsDefined(demand)) from.Fail("The ring snapshot has an unknown placement goal.");
             violations.Add(new PlacementViolation(
                 demand, from.Node(), (int)from.Signed(), (int)from.Signed(), from.Count(PartitionId.MaxCount),
                 from.Text(MaxMessageBytes)));
@@ -184,7 +184,7 @@ public sealed class RingOwners
         if (from.Failed) return null;
         if (from.Fixed64() == StableHash.Of(rest.Raw(length)) && !from.Failed)
             return new RingOwners(digest, owners.MoveToImmutable(), violations.ToImmutable());
-        from.Fail("The owners of a ring are damaged.");
+        from.Fail("The ring snapshot is corrupt.");
         return null;
     }
 }

@@ -35,7 +35,7 @@ public sealed class StagedChanges
         error = change.Check();
         if (error.Length == 0) error = CheckNames(change);
         if (error.Length == 0 && Changes.Length >= MembershipCommit.MaxChanges)
-            error = $"{Changes.Length} changes are staged, as many as one commit may have; commit them first.";
+            error = $"{Changes.Length} changes are staged, the maximum for one commit; commit them first.";
         if (error.Length == 0)
         {
             var fold = history.Fold();
@@ -47,14 +47,14 @@ public sealed class StagedChanges
         // These errors suggest force, so they come last: force cannot fix an invalid change.
         if (error.Length == 0 && change is MembershipChange.Remove { Node: var node } && isReachable && !force)
             error = history.Fold().Leavers.Contains(node)
-                ? $"{node} is reachable and hands over what it has: let it finish, or force its removal."
-                : $"{node} is reachable: let it leave, so that it hands over what it has, or force its removal.";
+                ? $"{node} is reachable and is handing over its data: let it finish, or force its removal."
+                : $"{node} is reachable: let it leave, so that it hands over its data, or force its removal.";
         if (error.Length == 0 && change is MembershipChange.Replace { HandsOver: false, Old: var old } && isReachable && !force)
-            error = $"{old} is reachable, and can hand over only when every node runs this version: upgrade them first, or force it, "
-                + $"and what only {old} has is lost.";
+            error = $"{old} is reachable, but cannot hand over its data until every node runs this version: "
+                + $"upgrade them first, or force the replacement and lose the data stored only on {old}.";
         if (error.Length == 0 && change is MembershipChange.Link { With: var with } && !force && ClusterLink.WasLinked(history, with))
-            error = $"The cluster was linked with {with.Name} before. What was deleted since on one side returns from the other, unless one "
-                + "of them has begun empty. Force it if one has, or if you accept that.";
+            error = $"The cluster was linked with {with.Name} before. Keys deleted on one side since then will reappear, "
+                + "unless one cluster has been emptied. Force the link if one has, or if you accept that.";
         if (error.Length > 0) return false;
         Changes = Changes.Add(change);
         if (force) _forced.UnionWith(change.Names);
@@ -72,7 +72,7 @@ public sealed class StagedChanges
     {
         foreach (var name in change.Names)
             if (Changes.FirstOrDefault(staged => staged.Names.Contains(name)) is { } other)
-                return $"A change of {name} is staged already: {other}.";
+                return $"A change for {name} is already staged: {other}.";
         return "";
     }
 }

@@ -234,7 +234,7 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         if (key._bucketUtf8.Length == MaxBucketBytes)
             error = $"The bucket has {MaxBucketBytes} bytes; with data types at most {MaxBucketBytes - 1} are allowed.";
         else if (name.Length > MaxDataNameBytes)
-            error = $"The key has {name.Length} bytes; that of a data type at most {MaxDataNameBytes}.";
+            error = $"The key has {name.Length} bytes; with data types at most {MaxDataNameBytes} are allowed.";
         if (error.Length == 0) key = key.ToData();
         return error.Length == 0;
     }

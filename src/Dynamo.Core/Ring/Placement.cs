@@ -58,7 +58,7 @@ public static class Placement
     {
         ArgumentNullException.ThrowIfNull(members);
         if (!PartitionId.IsValidCount(q))
-            throw new ArgumentException($"Q is {q}, which is no power of two in 8..65536.");
+            throw new ArgumentException($"Q is {q}; it must be a power of two in 8..65536.");
         if (members.Count == 0) throw new ArgumentException("A ring needs at least one node.");
         var names = new SortedSet<NodeId>();
         foreach (var member in members)
@@ -67,7 +67,7 @@ public static class Placement
                 throw new ArgumentException(
                     $"{member.Node} has weight {member.Weight}, outside 1..{RingMember.MaxWeight}.");
             if (member.Node.IsNone || !names.Add(member.Node))
-                throw new ArgumentException($"The node {member.Node} is named twice or not at all.");
+                throw new ArgumentException($"The node {member.Node} is listed twice or has no name.");
         }
     }
 }
