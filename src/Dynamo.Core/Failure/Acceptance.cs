@@ -72,16 +72,19 @@ public sealed class Acceptance(NodeId self)
         var since = rejections.Min(static r => r.Value.At);
         // A member that has just started may reject until it learns the membership; the others accept within seconds.
         if (_responses.Values.Any(w => !w.IsRejection && (w.At >= since || now - w.At < YesHolds))) return "";
-        if (_wasAccepted && rejections.TrueForAll(static r => r.Value.IsMutual) && rejections.Count * 2 <= _peerCount + 1) return "";
+        if (_wasAccepted && rejections.TrueForAll(static r => r.Value.IsMutual)
+            && rejections.Count * 2 <= _peerCount + 1) return "";
         var why = rejections[0].Value.Why;
         return $"{self} is rejected by {Names(rejections.Where(r => r.Value.Why == why).Select(static r => r.Key))}: {why.TrimEnd('.')}.";
     }
 
     /// <summary>Returns whether members accept connections but no response, not even a rejection, arrives.</summary>
     /// <remarks>The responses then go to another process, whose connections this node's messages disrupt.</remarks>
-    public bool GetsNoWord(Instant now) => !_hasReceivedHandshake && !_responses.Values.Any(static w => w.IsRejection) && UnresponsiveMembers(now).Any();
+    public bool GetsNoWord(Instant now) =>
+        !_hasReceivedHandshake && !_responses.Values.Any(static w => w.IsRejection) && UnresponsiveMembers(now).Any();
 
-    private IEnumerable<NodeId> UnresponsiveMembers(Instant now) => _connected.Where(c => now - c.Value >= Deafness).Select(static c => c.Key);
+    private IEnumerable<NodeId> UnresponsiveMembers(Instant now) =>
+        _connected.Where(c => now - c.Value >= Deafness).Select(static c => c.Key);
 
     private static string Names(IEnumerable<NodeId> nodes) => string.Join(", ", nodes);
 

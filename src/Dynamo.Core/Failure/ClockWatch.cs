@@ -42,7 +42,8 @@ public sealed class ClockWatch
     public ClockVerdict Verdict { get; private set; } = ClockVerdict.Trusted;
 
     /// <summary>The round-trip times to distant members; a new instance whenever they change.</summary>
-    public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get; private set; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
+    public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get; private set; } =
+        ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
     /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     public Instant Deadline { get; private set; }
@@ -70,10 +71,12 @@ public sealed class ClockWatch
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         if (message is ClockAsk ask) effects.Send(from, new ClockIs(ask.At, now));
-        if (message is not ClockIs response || response.Asked > now || !_members.TryGetValue(from, out var member)) return;
+        if (message is not ClockIs response || response.Asked > now || !_members.TryGetValue(from, out var member))
+            return;
         var (roundTrip, ahead) = (now - response.Asked, response.Shown - now);
         if (member.Distance.OnAnswer(roundTrip))
-            Ways = member.Distance.Length == TimeSpan.Zero ? Ways.Remove(from) : Ways.SetItem(from, member.Distance.Length);
+            Ways = member.Distance.Length == TimeSpan.Zero ? Ways.Remove(from)
+                : Ways.SetItem(from, member.Distance.Length);
         // A slow response is too imprecise to use; the member will be queried again.
         if (roundTrip > _maxSkew / 2) return;
         var wasSkewed = member.IsOff;
@@ -91,7 +94,8 @@ public sealed class ClockWatch
         Deadline = now + _settings.GossipEvery;
         _round++;
         if (!IsEnabled) return;
-        foreach (var (node, member) in _members.Where(m => m.Value.NextQueryRound <= _round).OrderBy(static m => m.Value.NextQueryRound).Take(MaxQueriesPerRound).ToList())
+        foreach (var (node, member) in _members.Where(m => m.Value.NextQueryRound <= _round)
+            .OrderBy(static m => m.Value.NextQueryRound).Take(MaxQueriesPerRound).ToList())
         {
             member.NextQueryRound = _round + Math.Min(++member.QueryCount, RoundsBetweenQueries);
             effects.Send(node, new ClockAsk(now));
@@ -103,15 +107,18 @@ public sealed class ClockWatch
     private void UpdateVerdict()
     {
         var all = _members.Count + 1;
-        List<KeyValuePair<NodeId, Member>> skewed = [.. _members.Where(static m => m.Value.IsOff).OrderBy(static m => m.Value.Ahead)];
+        List<KeyValuePair<NodeId, Member>> skewed =
+            [.. _members.Where(static m => m.Value.IsOff).OrderBy(static m => m.Value.Ahead)];
         var inSync = _members.Values.Count(static member => member is { Ahead: not null, IsOff: false });
         var isTrusted = !IsEnabled || (inSync + 1) * 2 > all;
         var others = isTrusted ? [] : LargestAgreeingGroup(skewed);
         var isWrong = others.Count * 2 > all;
         // Offsets jitter with every sample, so they alone do not cause a new verdict.
-        if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong && skewed.Select(static m => m.Key).SequenceEqual(_skewedNodes)) return;
+        if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong
+            && skewed.Select(static m => m.Key).SequenceEqual(_skewedNodes)) return;
         _skewedNodes = [.. skewed.Select(static m => m.Key)];
-        Verdict = new ClockVerdict(isTrusted, isWrong, isWrong ? DescribeSkew(_self, -others[others.Count / 2].Value.Ahead!.Value)
+        Verdict = new ClockVerdict(isTrusted, isWrong,
+            isWrong ? DescribeSkew(_self, -others[others.Count / 2].Value.Ahead!.Value)
             : skewed.Count == 0 ? ""
             : isTrusted ? string.Join(' ', skewed.Select(static m => DescribeSkew(m.Key, m.Value.Ahead!.Value)))
             : $"The clocks of {string.Join(" and ", _skewedNodes.Append(_self).Order())} differ by {FormatDuration(skewed.Max(static m => m.Value.Ahead!.Value.Duration()))}.");
@@ -133,7 +140,8 @@ public sealed class ClockWatch
     private static string DescribeSkew(NodeId node, TimeSpan ahead) =>
         $"{node}'s clock is {FormatDuration(ahead.Duration())} {(ahead > TimeSpan.Zero ? "ahead of" : "behind")} most members'.";
 
-    private static string FormatDuration(TimeSpan span) => span.TotalMinutes < 2 ? $"{span.TotalSeconds:0} s" : $"{span.TotalMinutes:0} min";
+    private static string FormatDuration(TimeSpan span) =>
+        span.TotalMinutes < 2 ? $"{span.TotalSeconds:0} s" : $"{span.TotalMinutes:0} min";
 
     private sealed class Member
     {
@@ -192,7 +200,8 @@ internal sealed class Way
         if (_samples.Count > MaxSamples) _samples.Dequeue();
         if (!IsKnown) return false;
         var min = _samples.Min() is var shortest && shortest < MaxRoundTrip ? shortest : MaxRoundTrip;
-        if (Length == TimeSpan.Zero ? min <= Near : min >= Length / Hysteresis && min <= Length * Hysteresis) return false;
+        if (Length == TimeSpan.Zero ? min <= Near : min >= Length / Hysteresis && min <= Length * Hysteresis)
+            return false;
         Length = min <= Near ? TimeSpan.Zero : min;
         return true;
     }

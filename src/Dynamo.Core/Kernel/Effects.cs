@@ -9,7 +9,8 @@ namespace Dynamo.Core;
 public sealed class Effects
 {
     // Cached, because every replica read and write emits one.
-    private static readonly Effect.Observe Read = new(Observation.ReplicaRead.Instance), Written = new(Observation.ReplicaWritten.Instance);
+    private static readonly Effect.Observe Read = new(Observation.ReplicaRead.Instance), Written =
+        new(Observation.ReplicaWritten.Instance);
 
     private readonly List<Effect> _list = [];
 
@@ -23,7 +24,8 @@ public sealed class Effects
     public void Reply(RequestId request, Outcome outcome) => _list.Add(new Effect.Reply(request, outcome));
 
     /// <summary>Applies changes to the local store atomically; <c>OnWritten(id)</c> reports the result.</summary>
-    public void Write(WriteId id, params IReadOnlyList<StoreChange> changes) => _list.Add(new Effect.Write(id, changes));
+    public void Write(WriteId id, params IReadOnlyList<StoreChange> changes) =>
+        _list.Add(new Effect.Write(id, changes));
 
     /// <summary>Reports an event for metrics and logs.</summary>
     public void Observe(Observation observation) => _list.Add(observation switch

@@ -18,7 +18,8 @@ public sealed class Histogram
     public Histogram(ImmutableArray<double> bounds)
     {
         for (var i = 1; i < bounds.Length; i++)
-            if (bounds[i] <= bounds[i - 1]) throw new ArgumentException("The bounds of a histogram must be strictly increasing.", nameof(bounds));
+            if (bounds[i] <= bounds[i - 1])
+                throw new ArgumentException("The bounds of a histogram must be strictly increasing.", nameof(bounds));
         _bounds = bounds;
         _counts = new long[bounds.Length + 1];
     }
@@ -71,7 +72,8 @@ public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableA
     public double Mean => Count is > 0 and var count ? Sum / count : 0;
 
     /// <summary>Returns an empty snapshot with the given bounds.</summary>
-    public static HistogramSnapshot Empty(ImmutableArray<double> bounds) => new(bounds, [.. new long[bounds.Length + 1]], 0);
+    public static HistogramSnapshot Empty(ImmutableArray<double> bounds) =>
+        new(bounds, [.. new long[bounds.Length + 1]], 0);
 
     /// <summary>Estimates a quantile by linear interpolation within its bucket, as Prometheus does.</summary>
     /// <param name="share">The quantile, 0..1; 1 gives the upper bound of the highest non-empty bucket.</param>
@@ -100,7 +102,8 @@ public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableA
     public HistogramSnapshot Since(HistogramSnapshot? earlier)
     {
         if (earlier is null || earlier.Counts.Length != Counts.Length || earlier.Count > Count) return this;
-        return new HistogramSnapshot(Bounds, [.. Counts.Zip(earlier.Counts, static (a, b) => Math.Max(0, a - b))], Math.Max(0, Sum - earlier.Sum));
+        return new HistogramSnapshot(Bounds, [.. Counts.Zip(earlier.Counts, static (a, b) => Math.Max(0, a - b))],
+            Math.Max(0, Sum - earlier.Sum));
     }
 
     /// <summary>Returns the sum of two snapshots, which must have the same bounds.</summary>
@@ -134,7 +137,8 @@ public sealed class RequestHistograms
         var all = ImmutableArray.CreateBuilder<RequestTimes>();
         for (var i = 0; i < Operations.Length; i++)
             for (var j = 0; j < OutcomeNames.All.Length; j++)
-                if (_latencies[i, j] is { } histogram) all.Add(new RequestTimes(Operations[i], OutcomeNames.All[j], histogram.Snapshot()));
+                if (_latencies[i, j] is { } histogram)
+                    all.Add(new RequestTimes(Operations[i], OutcomeNames.All[j], histogram.Snapshot()));
         return all.ToImmutable();
     }
 

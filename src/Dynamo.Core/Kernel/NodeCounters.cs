@@ -47,7 +47,8 @@ public sealed class NodeCounters
     public int TransfersLeft { get; private set; }
 
     /// <summary>Each member's last measured clock offset; positive if it is ahead of this node.</summary>
-    public ImmutableSortedDictionary<NodeId, TimeSpan> ClocksAhead { get; private set; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
+    public ImmutableSortedDictionary<NodeId, TimeSpan> ClocksAhead { get; private set; } =
+        ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
     /// <summary>Counts one observation.</summary>
     public void Count(Observation observation)

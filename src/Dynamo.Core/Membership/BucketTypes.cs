@@ -23,7 +23,8 @@ public static class BucketTypes
         ImmutableSortedDictionary.Create<string, BucketType>(StringComparer.Ordinal);
 
     /// <summary>Derives the types from the property entries, excluding <see cref="TypedBucket.Default"/>.</summary>
-    internal static ImmutableSortedDictionary<string, BucketType> Of(ImmutableSortedDictionary<string, PropertyEntry> properties)
+    internal static ImmutableSortedDictionary<string, BucketType> Of(
+        ImmutableSortedDictionary<string, PropertyEntry> properties)
     {
         var types = None;
         foreach (var name in properties.Keys)
@@ -49,7 +50,8 @@ public static class BucketTypes
     /// <param name="known">The existing types.</param>
     public static string RefuseNew(string type, ImmutableSortedDictionary<string, BucketType> known) =>
         TypedBucket.CheckType(type) is { Length: > 0 } error ? error
-        : type == TypedBucket.Default || known.GetValueOrDefault(type) is { IsActive: true } ? $"{type} is already an active bucket type."
+        : type == TypedBucket.Default || known.GetValueOrDefault(type) is { IsActive: true }
+            ? $"{type} is already an active bucket type."
         : "";
 
     /// <summary>Returns a rejection if the request names a type that is not active, or null otherwise.</summary>
@@ -92,12 +94,15 @@ public static class BucketTypes
                 : properties?.DataType is not null ? DataTypes.IsOfTypes : null;
         }
 
-        if (TypedBucket.IsActivation(bucket)) return known.ContainsKey(TypedBucket.OfType(type)) ? null : $"{type} is not an existing bucket type.";
+        if (TypedBucket.IsActivation(bucket))
+            return known.ContainsKey(TypedBucket.OfType(type)) ? null : $"{type} is not an existing bucket type.";
         if (TypedBucket.IsType(bucket))
         {
-            return properties is null ? $"The bucket type {type} cannot be reset or deleted; change its properties instead."
+            return properties is null
+                ? $"The bucket type {type} cannot be reset or deleted; change its properties instead."
                 : properties.DataType is not null && DataTypes.NotYet(rings) is { } notYet ? notYet
-                : IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType ? $"The data type of {type} cannot be changed after activation."
+                : IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType
+                    ? $"The data type of {type} cannot be changed after activation."
                 : null;
         }
 

@@ -50,7 +50,8 @@ public static class ClusterFormation
     /// <param name="waited">The time since the node started listening.</param>
     /// <param name="belonging">The node's status in the ring that it knows.</param>
     /// <returns>The action and, for <see cref="Step.Join"/>, the peer to contact.</returns>
-    public static (Step Step, NodeId Contact) Decide(NodeId self, IReadOnlyCollection<Peer> peers, TimeSpan waited, Belonging belonging)
+    public static (Step Step, NodeId Contact) Decide(
+        NodeId self, IReadOnlyCollection<Peer> peers, TimeSpan waited, Belonging belonging)
     {
         if (belonging == Belonging.Newcomer) return (Step.Wait, default);
         var island = Largest(peers.Where(static p => p.Reachable).Select(static p => p.Island));

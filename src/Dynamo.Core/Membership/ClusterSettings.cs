@@ -27,7 +27,8 @@ internal static class ClusterSettings
     private const int Level = 1;
 
     /// <summary>Returns an error if this is the settings bucket and the protocol level is too low, or null.</summary>
-    public static string? Refuse(string bucket, RingState rings) => bucket != Bucket || rings.FormatLevel >= Level ? null
+    public static string? Refuse(string bucket, RingState rings) =>
+        bucket != Bucket || rings.FormatLevel >= Level ? null
         : $"Cluster settings cannot be changed until every member runs a version that supports them{rings.UnsaidSuffix}";
 
     /// <summary>Decodes the meaning of '+' from the properties of the settings bucket.</summary>

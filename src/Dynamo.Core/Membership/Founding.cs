@@ -141,7 +141,8 @@ internal sealed record RingRecipe(
 
     /// <summary>Returns the inputs for the initial ring.</summary>
     public static RingRecipe Of(Founding founding) =>
-        new(founding, founding.Members.ToImmutableSortedDictionary(static m => m.Node, static m => m), [], SharesChanged: true);
+        new(founding, founding.Members.ToImmutableSortedDictionary(static m => m.Node, static m => m), [],
+            SharesChanged: true);
 
     /// <summary>Computes the ring from its predecessor, which is null for the initial ring.</summary>
     public PlacedRing Place(Ring? before)

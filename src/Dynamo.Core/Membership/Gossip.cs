@@ -101,7 +101,8 @@ public sealed class Gossip
             case GossipDigest { ClusterId: "" } query:
                 return OnSettingsQuery(from, query, effects);
             case GossipDigest digest when digest.ClusterId == _founding.ClusterId:
-                if (digest.Digest != Digest) effects.Send(from, ComparesParts ? Digests(wantsReply: true) : State(wantsReply: true));
+                if (digest.Digest != Digest)
+                    effects.Send(from, ComparesParts ? Digests(wantsReply: true) : State(wantsReply: true));
                 return false;
             case PropertyDigests digests when digests.ClusterId == _founding.ClusterId:
                 Compare(from, digests, effects);
@@ -160,7 +161,8 @@ public sealed class Gossip
     private OwnProperties OverridesOf(string bucket, BucketProperties? properties)
     {
         if (!TypedBucket.IsTyped(bucket) || TypedBucket.IsType(bucket) || properties is null) return OwnProperties.All;
-        var type = Properties.GetValueOrDefault(TypedBucket.OfType(TypedBucket.TypeOf(bucket)))?.Properties ?? BucketProperties.Standard;
+        var type = Properties.GetValueOrDefault(TypedBucket.OfType(TypedBucket.TypeOf(bucket)))?.Properties
+            ?? BucketProperties.Standard;
         var before = Properties.GetValueOrDefault(bucket);
         return (before?.Properties is null ? OwnProperties.None : before.Own)
             | Inheritance.Differing(properties, Inheritance.Of(before, type));
@@ -211,7 +213,8 @@ public sealed class Gossip
         }
 
         if (theirs.Digests.Length != PropertyParts.Count) return;
-        List<int> differing = [.. Enumerable.Range(0, PropertyParts.Count).Where(part => theirs.Digests[part] != _parts.Digests[part])];
+        List<int> differing =
+            [.. Enumerable.Range(0, PropertyParts.Count).Where(part => theirs.Digests[part] != _parts.Digests[part])];
         if (differing.Count == 0) return;
         SendEntries([peer], differing.SelectMany(_parts.BucketsOf), effects);
         if (theirs.WantsReply) effects.Send(peer, Digests(wantsReply: false));
@@ -227,7 +230,8 @@ public sealed class Gossip
     }
 
     private ImmutableSortedDictionary<string, PropertyEntry> EntriesOf(IEnumerable<string> buckets) =>
-        buckets.ToImmutableSortedDictionary(static bucket => bucket, bucket => Properties[bucket], StringComparer.Ordinal);
+        buckets.ToImmutableSortedDictionary(static bucket => bucket, bucket => Properties[bucket],
+            StringComparer.Ordinal);
 
     // Storage: one metadata entry per part (PropertyParts), so that a change rewrites only its part. Below
     // LevelOfParts the whole map is one entry, as older releases expect. If a bucket is in both, the newer one wins.
@@ -326,9 +330,11 @@ public sealed class Gossip
     // Adds the settings of an existing cluster if the store has records but no settings.
     private static ImmutableSortedDictionary<string, PropertyEntry> WithSettings(
         INodeStore store, ImmutableSortedDictionary<string, PropertyEntry> properties) =>
-        properties.ContainsKey(ClusterSettings.Bucket) || (store.Partitions().Count == 0 && store.HintOwners().Count == 0)
+        properties.ContainsKey(ClusterSettings.Bucket)
+            || (store.Partitions().Count == 0 && store.HintOwners().Count == 0)
             ? properties
-            : properties.Add(ClusterSettings.Bucket, new PropertyEntry(ExistingClusterStamp, default, ClusterSettings.Of(PlusInKeys.Literal)));
+            : properties.Add(ClusterSettings.Bucket,
+                new PropertyEntry(ExistingClusterStamp, default, ClusterSettings.Of(PlusInKeys.Literal)));
 
     // Records the rounds in which a peer gossiped without having responded to the settings query.
     private void OnOrdinaryGossip(NodeId peer)
@@ -371,8 +377,10 @@ public sealed class Gossip
     {
         if (_legacyCandidates.Values.Any(static seen => seen.Last - seen.First >= RoundsUntilLegacy))
             return AdoptSettings(ExistingClusterStamp, PlusInKeys.Literal, effects);
-        var mustWait = _round <= RoundsUntilAbsent || _legacyCandidates.Values.Any(seen => _round - seen.Last <= RoundsUntilLegacy);
-        return IsInitialMember && (!mustWait || _peers.All(_newPeers.Contains)) && AdoptSettings(NewClusterStamp, PlusInKeys.Blank, effects);
+        var mustWait = _round <= RoundsUntilAbsent
+            || _legacyCandidates.Values.Any(seen => _round - seen.Last <= RoundsUntilLegacy);
+        return IsInitialMember && (!mustWait || _peers.All(_newPeers.Contains))
+            && AdoptSettings(NewClusterStamp, PlusInKeys.Blank, effects);
     }
 
     private bool AdoptSettings(ulong stamp, PlusInKeys plus, Effects effects)

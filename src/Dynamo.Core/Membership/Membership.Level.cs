@@ -56,7 +56,8 @@ public sealed partial class Membership
         // Level 0 proves nothing, because the sender may have lost its disk too.
         var isFirst = !_knowsLevel && announcement.Begun > 0;
         _knowsLevel |= isFirst;
-        return CheckLevels(effects) | ((isFirst || isChanged || _isSelfOutdated || State.SpokenLevel < WireLevel) && Advance(effects));
+        return CheckLevels(effects) | ((isFirst || isChanged || _isSelfOutdated || State.SpokenLevel < WireLevel)
+            && Advance(effects));
     }
 
     // The first release responds about rings but not about levels, so enough such responses imply level 0. A lack of
@@ -69,8 +70,10 @@ public sealed partial class Membership
     }
 
     // Only recent announcements count, because a node may have been downgraded.
-    private ImmutableArray<NodeId> PeersSupportingVersionAsk() => WireLevel >= VersionAsk.Level || _settings.FormatLevel < VersionAsk.Level
-        ? [] : [.. _levels.Where(node => node.Value.Announcement.Known >= VersionAsk.Level && _round - node.Value.Round <= RecentRounds).Select(static node => node.Key)];
+    private ImmutableArray<NodeId> PeersSupportingVersionAsk() =>
+        WireLevel >= VersionAsk.Level || _settings.FormatLevel < VersionAsk.Level
+        ? [] : [.. _levels.Where(node => node.Value.Announcement.Known >= VersionAsk.Level
+            && _round - node.Value.Round <= RecentRounds).Select(static node => node.Key)];
 
     private int WireLevel => Math.Min(_wireLevel, _settings.FormatLevel);
 
@@ -83,7 +86,8 @@ public sealed partial class Membership
         if (!result.Ok || level <= _level) return false;
         _level = level;
         _knowsLevel = true;
-        State = State with { FormatLevel = Math.Min(level, _settings.FormatLevel), SpokenLevel = WireLevel, KnowsLevel = true };
+        State = State with { FormatLevel = Math.Min(level, _settings.FormatLevel), SpokenLevel = WireLevel,
+            KnowsLevel = true };
         return true;
     }
 
@@ -135,7 +139,8 @@ public sealed partial class Membership
         level == 0 || (_levels.TryGetValue(node, out var latest) && latest.Announcement.Known >= level);
 
     private int RecentLevelOf(NodeId node) =>
-        _levels.TryGetValue(node, out var latest) && _round - latest.Round <= RecentRounds && latest.Announcement.History == FormatLevel.MarkOf(History)
+        _levels.TryGetValue(node, out var latest) && _round - latest.Round <= RecentRounds
+            && latest.Announcement.History == FormatLevel.MarkOf(History)
             ? latest.Announcement.Known : 0;
 
     private MembershipDigest LevelAnnouncement(bool wantsReply) =>

@@ -9,7 +9,8 @@ public sealed partial class Membership
     private IEnumerable<NodeId> Participants => ParticipantsOf(State);
 
     private IEnumerable<NodeId> ParticipantsOf(RingState state) =>
-        MembersOf(History.Fold().Versions[state.Settled.Number..]).Union(state.Leaving).Where(node => !state.Gone.Contains(node)).Order();
+        MembersOf(History.Fold().Versions[state.Settled.Number..]).Union(state.Leaving)
+            .Where(node => !state.Gone.Contains(node)).Order();
 
     private static IEnumerable<NodeId> MembersOf(ImmutableArray<RingVersion> versions) =>
         versions.SelectMany(static version => version.Members.Select(static m => m.Node)).Distinct().Order();
@@ -63,13 +64,15 @@ public sealed partial class Membership
         var last = history.Fold().Steps.Last(step => step.IsEffective && step.After.Digest == version.Digest).Commit;
         var orphans = history.Commits.Where(commit => commit.CompareTo(last) > 0).ToList();
         var leaving = progress.LeavingAt(settled);
-        if (orphans.Count == 0 || orphans.Exists(commit => version.HasMember(commit.Author) || leaving.Contains(commit.Author)))
+        if (orphans.Count == 0
+            || orphans.Exists(commit => version.HasMember(commit.Author) || leaving.Contains(commit.Author)))
             return history;
         return history.Commits[..^orphans.Count].Aggregate(
             MembershipHistory.Of(history.Founding), static (kept, commit) => kept.Add(commit));
     }
 
-    private bool IsRingInUse(ulong digest) => _statuses.Values.Append(_ownStatus).Any(s => s.Switched == digest || s.Settled == digest);
+    private bool IsRingInUse(ulong digest) =>
+        _statuses.Values.Append(_ownStatus).Any(s => s.Switched == digest || s.Settled == digest);
 
     // Advances through every phase that the known statuses allow; returns whether the ring state changed.
     private bool Advance(Effects effects)
@@ -101,7 +104,8 @@ public sealed partial class Membership
             mine = mine with { Departed = progress.Versions[leftAt].Digest };
         if (State is { Next: { } next, MayTransfer: true })
         {
-            if (_completedTransfers?.Digest == next.Digest && _completedTransfers.NVals.Covers(nVals)) mine = mine with { Confirmed = next.Digest };
+            if (_completedTransfers?.Digest == next.Digest && _completedTransfers.NVals.Covers(nVals))
+                mine = mine with { Confirmed = next.Digest };
             if (progress.Gainers(next.Number, nVals).All(node => progress.HasConfirmed(node, next.Number, nVals)))
                 mine = mine with { Switched = next.Digest };
         }
@@ -122,7 +126,8 @@ public sealed partial class Membership
         if (State.Gone.SequenceEqual(before.Gone)) State = State with { Gone = before.Gone };
         if (State.Leaving.SequenceEqual(before.Leaving)) State = State with { Leaving = before.Leaving };
         if (State.Newcomers.SequenceEqual(before.Newcomers)) State = State with { Newcomers = before.Newcomers };
-        if (State.NamesVersions.SequenceEqual(before.NamesVersions)) State = State with { NamesVersions = before.NamesVersions };
+        if (State.NamesVersions.SequenceEqual(before.NamesVersions))
+            State = State with { NamesVersions = before.NamesVersions };
         return State != before;
     }
 
@@ -134,7 +139,8 @@ public sealed partial class Membership
         var settled = progress.IndexOf(_ownStatus.Settled);
         // A node settles only after all participants have switched, so another node's settled ring can be adopted.
         foreach (var status in _statuses.Values) settled = Math.Max(settled, progress.IndexOf(status.Settled));
-        while (settled + 1 < progress.Versions.Length && progress.Participants(settled + 1).All(node => progress.HasSwitched(node, settled + 1)))
+        while (settled + 1 < progress.Versions.Length
+            && progress.Participants(settled + 1).All(node => progress.HasSwitched(node, settled + 1)))
             settled++;
         var version = settled + 1;
         var next = version < progress.Versions.Length ? progress.Versions[version] : null;
@@ -145,7 +151,8 @@ public sealed partial class Membership
         var state = new RingState(
             progress.Versions[settled], next,
             ReadsNext: next is not null && progress.IndexOf(_ownStatus.Switched) >= version,
-            MayTransfer: next is not null && progress.Participants(version).All(node => progress.HasAcked(node, version)),
+            MayTransfer: next is not null
+                && progress.Participants(version).All(node => progress.HasAcked(node, version)),
             dead, leaving,
             IsSealed: leftAt > 0 && !mayReturn && progress.Versions[settled].Members.All(
                 member => dead.Contains(member.Node) || progress.HasSettled(member.Node, leftAt)),
@@ -155,10 +162,12 @@ public sealed partial class Membership
         var isOver = takesPart && !leaving.Contains(_self) && _epoch.IsOver(History.Fold(), settled);
         return state with
         {
-            Newcomers = [.. ParticipantsOf(state).Where(node => !state.Settled.HasMember(node) && !leaving.Contains(node)
+            Newcomers = [.. ParticipantsOf(state)
+                .Where(node => !state.Settled.HasMember(node) && !leaving.Contains(node)
                 && !progress.HasAcked(node, progress.NextWith(node, settled)))],
             IsOver = isOver,
-            IsAsking = !(_knowsMembership && (_knowsLevel || _round > RecentRounds)) && !_queryTimedOut && ParticipantsOf(state).Any(node => node != _self),
+            IsAsking = !(_knowsMembership && (_knowsLevel || _round > RecentRounds)) && !_queryTimedOut
+                && ParticipantsOf(state).Any(node => node != _self),
             IsUnfilled = _isUnfilled,
             TakesPart = takesPart && !isOver,
             FormatLevel = Math.Min(_level, _settings.FormatLevel),
@@ -168,7 +177,8 @@ public sealed partial class Membership
             Unsaid = _blockingNodes,
             HasDeparted = isOver || (!takesPart && (History.Fold().Knows(_self) || _epoch.Begun != 0)),
             Absence = isOver ? $"{_self} is rejoining the cluster and must first discard its old data."
-                : _isSelfOutdated ? $"{_self} runs an older version than its cluster and cannot read its data: upgrade it."
+                : _isSelfOutdated
+                    ? $"{_self} runs an older version than its cluster and cannot read its data: upgrade it."
                 : takesPart && (state.ReadsNext ? state.Next! : state.Settled).HasMember(_self) ? ""
                 : NotServingReason(takesPart),
         };
@@ -176,7 +186,8 @@ public sealed partial class Membership
 
     private string NotServingReason(bool takesPart) => History.Fold().LatestOf(_self) switch
     {
-        MembershipChange.Join => $"{_self} is joining the cluster and will accept requests once its partitions have been transferred.",
+        MembershipChange.Join =>
+            $"{_self} is joining the cluster and will accept requests once its partitions have been transferred.",
         MembershipChange.Replace replace when replace.New == _self =>
             $"{_self} is replacing {replace.Old} and will accept requests once its partitions have been transferred.",
         _ when takesPart => $"{_self} is leaving the cluster.",

@@ -91,7 +91,8 @@ public sealed partial class Membership
     public IEnumerable<NodeId> Peers => Participants.Where(node => node != _self);
 
     /// <summary>Former members, whose messages are ignored except for membership queries.</summary>
-    public IEnumerable<NodeId> Departed => MembersOf(History.Fold().Versions).Where(node => node != _self).Except(Participants);
+    public IEnumerable<NodeId> Departed =>
+        MembersOf(History.Fold().Versions).Where(node => node != _self).Except(Participants);
 
     /// <summary>The last known status of each node.</summary>
     public IEnumerable<Standing> Standings => _statuses.Values;
@@ -101,7 +102,8 @@ public sealed partial class Membership
     {
         var versions = History.Fold().Versions;
         return versions[..State.Settled.Number].Any(version => version.HasMember(node))
-            && versions[State.Settled.Number..].All(version => !version.HasMember(node)) && !State.Leaving.Contains(node);
+            && versions[State.Settled.Number..].All(version => !version.HasMember(node))
+            && !State.Leaving.Contains(node);
     }
 
     /// <summary>Returns whether a write id is in the range reserved for this state machine.</summary>
@@ -244,7 +246,8 @@ public sealed partial class Membership
         if (_settings.FormatLevel > 0 && !State.Settled.HasMember(_self))
             foreach (var peer in Peers) effects.Send(peer, LevelAnnouncement(wantsReply: false));
         foreach (var peer in Peers)
-            effects.Send(peer, StateMessage(wantsReply: false, _statuses.GetValueOrDefault(peer)?.Settled != _durableStatus.Settled));
+            effects.Send(peer,
+                StateMessage(wantsReply: false, _statuses.GetValueOrDefault(peer)?.Settled != _durableStatus.Settled));
         return Advance(effects);
     }
 
@@ -265,7 +268,8 @@ public sealed partial class Membership
         // A departed node keeps gossiping until it learns that the change that removed it has finished.
         if (peers.Count > 0 && !(State is { HasDeparted: true, Next: null }))
             // An inverted digest forces a response, even from the first release.
-            effects.Send(peers[_random.Below(peers.Count)], new MembershipDigest(History.Founding.ClusterId, _knowsLevel ? Digest : ~Digest));
+            effects.Send(peers[_random.Below(peers.Count)],
+                new MembershipDigest(History.Founding.ClusterId, _knowsLevel ? Digest : ~Digest));
         return CheckLevels(effects) | Advance(effects);
     }
 
@@ -368,7 +372,8 @@ public sealed partial class Membership
         var settled = rest is { Failed: false, Remaining: > 0 } ? RingOwners.Read(ref rest) : null;
 
         // State that is unreadable or belongs to another cluster is recovered by gossip.
-        if (reader.Failed || history is null || !history.Founding.Equals(History.Founding) || mine.Node != _self) return false;
+        if (reader.Failed || history is null || !history.Founding.Equals(History.Founding) || mine.Node != _self)
+            return false;
         History = history;
         settled?.AdoptInto(history);
         _ownStatus = mine;

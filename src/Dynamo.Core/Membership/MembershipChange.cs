@@ -240,7 +240,8 @@ public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
             return $"The {fieldName} must have at most {MaxTextBytes} bytes.";
         // An unpaired surrogate enumerates as the replacement character, and would not round-trip through UTF-8.
         foreach (var rune in text.EnumerateRunes())
-            if (Rune.IsControl(rune) || rune == Rune.ReplacementChar) return $"The {fieldName} contains control characters or invalid Unicode.";
+            if (Rune.IsControl(rune) || rune == Rune.ReplacementChar)
+                return $"The {fieldName} contains control characters or invalid Unicode.";
         return "";
     }
 }

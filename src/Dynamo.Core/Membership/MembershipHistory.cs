@@ -60,7 +60,8 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     /// <param name="other">A history with the same bootstrap configuration, which the caller must check.</param>
     public MembershipHistory Merge(MembershipHistory other)
     {
-        Invariant.Holds(Founding.Equals(other.Founding), "Merged histories must have the same bootstrap configuration.");
+        Invariant.Holds(Founding.Equals(other.Founding),
+            "Merged histories must have the same bootstrap configuration.");
         var merged = Union(other.Commits.AsSpan());
         if (ReferenceEquals(merged, this)) return this;
         if (merged.Commits.Length == other.Commits.Length) merged = other;
@@ -344,7 +345,8 @@ public sealed class MembershipFold
     {
         for (var i = Steps.Length - 1; i >= 0; i--)
             foreach (var change in Steps[i].Commit.Changes.Reverse())
-                if (change is not MembershipChange.Weigh && change.Names.Contains(node) && HasEffect(Steps[i], change)) return change;
+                if (change is not MembershipChange.Weigh && change.Names.Contains(node) && HasEffect(Steps[i], change))
+                    return change;
         return null;
     }
 

@@ -54,7 +54,8 @@ internal sealed class MembershipLedger
     /// <summary>Returns whether a node has received its new partitions for a version, or has moved past it.</summary>
     public bool HasConfirmed(NodeId node, int version, NValSet nVals) =>
         _standings.TryGetValue(node, out var standing)
-        && (IndexOf(standing.Switched) >= version || (IndexOf(standing.Confirmed) >= version && standing.NVals.Covers(nVals)));
+        && (IndexOf(standing.Switched) >= version
+            || (IndexOf(standing.Confirmed) >= version && standing.NVals.Covers(nVals)));
 
     /// <summary>Returns whether a node has stopped writing to all rings before this version.</summary>
     public bool HasSettled(NodeId node, int version) =>

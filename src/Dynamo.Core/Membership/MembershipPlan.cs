@@ -177,7 +177,8 @@ internal sealed class MembershipRoll
                 if (with.ClusterId == _founding.ClusterId)
                     return $"{with.Name} has the same bootstrap configuration as this cluster, so the two cannot "
                         + "be told apart: create one of them with a different name.";
-                if (Link is { } linked && linked.Id != with.Id) return $"{with.Name} cannot be linked: this cluster is already linked with {linked.Name}, "
+                if (Link is { } linked && linked.Id != with.Id)
+                    return $"{with.Name} cannot be linked: this cluster is already linked with {linked.Name}, "
                         + "and can have only one link.";
                 if (with.Equals(Link)) return $"{with.Name} is already linked with this cluster.";
                 Link = with;
@@ -339,9 +340,11 @@ internal static class PlanTable
     // Each zone holds the same number of replicas, so nodes in a small zone own more partitions.
     private static string UnevenZonesWarning(ImmutableArray<PlannedNode> nodes)
     {
-        var remaining = nodes.Where(static row => row.WeightAfter > 0).OrderBy(static row => (double)row.After / row.WeightAfter).ToList();
+        var remaining = nodes.Where(static row => row.WeightAfter > 0)
+            .OrderBy(static row => (double)row.After / row.WeightAfter).ToList();
         var (least, most) = (remaining[0], remaining[^1]);
-        if (least.Zone == most.Zone || (long)most.After * least.WeightAfter * 2 < (long)least.After * most.WeightAfter * 3) return "";
+        if (least.Zone == most.Zone
+            || (long)most.After * least.WeightAfter * 2 < (long)least.After * most.WeightAfter * 3) return "";
         var (few, many) = (InZone(most), InZone(least));
         return few >= many ? "" : $"Zone {most.Zone} has {Count(few, "node")} and zone {least.Zone} has {many}: {most.Node} will own {Count(most.After, "partition")}, "
             + $"and {least.Node} {least.After}. With equal zones each node owns its share.";
@@ -349,7 +352,8 @@ internal static class PlanTable
         int InZone(PlannedNode node) => remaining.Count(row => row.Zone == node.Zone);
     }
 
-    private static SortedSet<NodeId> Dead(ImmutableArray<MembershipChange> changes) => [.. changes.Select(static change => change.Dead)];
+    private static SortedSet<NodeId> Dead(ImmutableArray<MembershipChange> changes) =>
+        [.. changes.Select(static change => change.Dead)];
 
     private static string Count(int count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 }

@@ -18,7 +18,8 @@ internal sealed class PropertyTable
     {
         (Entries, Types, _bucketsPerNVal) = (entries, types, bucketsPerNVal);
         // Untyped buckets inherit from the default type, if that has been changed.
-        _defaults = entries.GetValueOrDefault(TypedBucket.OfType(TypedBucket.Default))?.Properties ?? BucketProperties.Standard;
+        _defaults = entries.GetValueOrDefault(TypedBucket.OfType(TypedBucket.Default))?.Properties
+            ?? BucketProperties.Standard;
         NVals = NValSet.Of(BucketProperties.Standard.NVal);
         for (var n = 1; n < bucketsPerNVal.Length; n++)
             if (bucketsPerNVal[n] > 0) NVals |= NValSet.Of(n);
@@ -34,7 +35,8 @@ internal sealed class PropertyTable
     public NValSet NVals { get; }
 
     /// <summary>Whether any bucket is excluded from cross-cluster replication.</summary>
-    public bool HasHome => _hasUnreplicated ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
+    public bool HasHome =>
+        _hasUnreplicated ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
 
     public static PropertyTable Of(ImmutableSortedDictionary<string, PropertyEntry> entries)
     {
@@ -48,16 +50,19 @@ internal sealed class PropertyTable
     public PropertyTable With(string bucket, PropertyEntry entry)
     {
         var entries = Entries.SetItem(bucket, entry);
-        var types = TypedBucket.IsType(bucket) || TypedBucket.IsActivation(bucket) ? BucketTypes.With(Types, entries, TypedBucket.TypeOf(bucket)) : Types;
+        var types = TypedBucket.IsType(bucket) || TypedBucket.IsActivation(bucket)
+            ? BucketTypes.With(Types, entries, TypedBucket.TypeOf(bucket)) : Types;
         int[] bucketsPerNVal = [.. _bucketsPerNVal];
         if (Entries.TryGetValue(bucket, out var before)) bucketsPerNVal[before.Properties?.NVal ?? 0]--;
         bucketsPerNVal[entry.Properties?.NVal ?? 0]++;
         var table = new PropertyTable(entries, types, bucketsPerNVal) { _treeChanges = _treeChanges };
-        if (ChangesMerkleTree(table.PropertiesOf(bucket), PropertiesOf(bucket))) table._treeChanges = _treeChanges.With(bucket);
+        if (ChangesMerkleTree(table.PropertiesOf(bucket), PropertiesOf(bucket)))
+            table._treeChanges = _treeChanges.With(bucket);
         return table;
     }
 
-    private static bool ChangesMerkleTree(BucketProperties after, BucketProperties before) => after.NVal != before.NVal || after.Replicate != before.Replicate;
+    private static bool ChangesMerkleTree(BucketProperties after, BucketProperties before) =>
+        after.NVal != before.NVal || after.Replicate != before.Replicate;
 
     /// <summary>Returns a bucket's effective properties, including inherited ones.</summary>
     public BucketProperties PropertiesOf(string bucket) =>
@@ -79,7 +84,8 @@ internal sealed class PropertyTable
     {
         private const int MaxRecent = 64;
 
-        public TreeChangeLog With(string bucket) => new(Lineage, (Recent.Length < MaxRecent ? Recent : Recent.RemoveAt(0)).Add(bucket), Total + 1);
+        public TreeChangeLog With(string bucket) =>
+            new(Lineage, (Recent.Length < MaxRecent ? Recent : Recent.RemoveAt(0)).Add(bucket), Total + 1);
 
         public ImmutableArray<string>? Since(TreeChangeLog earlier)
         {
@@ -96,7 +102,8 @@ internal sealed class PropertyTable
 /// <param name="Lamport">A Lamport time, above every entry its writer had seen.</param>
 /// <param name="Author">The node on which it was set, which breaks ties.</param>
 /// <param name="Properties">The properties, or null if the bucket was reset to the defaults.</param>
-public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketProperties? Properties) : IComparable<PropertyEntry>
+public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketProperties? Properties)
+    : IComparable<PropertyEntry>
 {
     /// <summary>The properties that override those of the type; all of them for an untyped bucket.</summary>
     internal OwnProperties Own { get; init; } = OwnProperties.All;
@@ -109,7 +116,8 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
         var byTime = Lamport.CompareTo(other.Lamport);
         if (byTime != 0) return byTime;
         var byAuthor = Author.CompareTo(other.Author);
-        return byAuthor != 0 ? byAuthor : this == other ? 0 : WireCodec.DigestOf(this).CompareTo(WireCodec.DigestOf(other));
+        return byAuthor != 0 ? byAuthor : this == other ? 0
+            : WireCodec.DigestOf(this).CompareTo(WireCodec.DigestOf(other));
     }
 }
 
@@ -123,18 +131,21 @@ internal static class PropertyChange
 
     /// <summary>Returns why the properties (null for a reset) cannot be set, or null if they can.</summary>
     public static string? Refuse(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
-        Expiry.Refuse(properties, rings) ?? CheckReplicate(bucket, properties, rings, known) ?? ClusterSettings.Refuse(bucket, rings)
+        Expiry.Refuse(properties, rings) ?? CheckReplicate(bucket, properties, rings, known)
+            ?? ClusterSettings.Refuse(bucket, rings)
             ?? CheckRw(properties, rings) ?? BucketTypes.Refuse(bucket, properties, rings, known.Entries);
 
     /// <summary>Returns whether a rejection is permanent, so that a retry cannot succeed.</summary>
     public static bool IsFinal(string error) => error.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
 
     // The remote cluster may hold values that were deleted here while the bucket was not replicated.
-    private static string? CheckReplicate(string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
+    private static string? CheckReplicate(
+        string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
     {
         if (properties is { Replicate: false } && rings.FormatLevel < ClusterLink.Level)
             return $"replicate cannot be set until every member runs a version that supports it{rings.UnsaidSuffix}";
-        if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate) return null;
+        if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate)
+            return null;
         var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.OfType(bucket));
         return after.Replicate
             ? $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. {RemoveLinkFirst}" : null;

@@ -32,7 +32,8 @@ public sealed record RingState(
     public string Absence { get; init; } = "";
 
     /// <summary>Returns the state with the given reason for rejecting requests, unless it already has one.</summary>
-    internal RingState OrAbsent(string reason) => reason.Length == 0 || Absence.Length > 0 ? this : this with { Absence = reason };
+    internal RingState OrAbsent(string reason) =>
+        reason.Length == 0 || Absence.Length > 0 ? this : this with { Absence = reason };
 
     /// <summary>Returns a state that holds requests while a refilling member lacks the bucket properties.</summary>
     /// <remarks>With the default n_val it would read from non-owners and refill the wrong replicas.</remarks>
@@ -43,7 +44,8 @@ public sealed record RingState(
     public bool IsAsking { get; init; }
 
     /// <summary>Returns the error message for a request to a node in the <see cref="IsAsking"/> state.</summary>
-    public static string AskingSentence(NodeId node) => $"{node} has no stored cluster state and has not yet received it from another member.";
+    public static string AskingSentence(NodeId node) =>
+        $"{node} has no stored cluster state and has not yet received it from another member.";
 
     /// <summary>Whether the store started empty and has not yet been synchronized with the other owners.</summary>
     /// <remarks>A key missing here may exist elsewhere, as after a disk loss or briefly in a new cluster.</remarks>
@@ -113,7 +115,8 @@ public sealed class RingTransition
     public RingTransition(Ring from, Ring to, int nVal)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nVal);
-        Invariant.Holds(from.PartitionCount == to.PartitionCount, "Both rings must have the same number of partitions.");
+        Invariant.Holds(from.PartitionCount == to.PartitionCount,
+            "Both rings must have the same number of partitions.");
         (From, To, NVal) = (from, to, nVal);
         var changed = ImmutableArray.CreateBuilder<PartitionId>();
         for (var p = 0; p < from.PartitionCount; p++)

@@ -127,7 +127,8 @@ public sealed class RingOwners
     /// <param name="history">The history. A version whose owners are already computed keeps them.</param>
     public bool AdoptInto(MembershipHistory history)
     {
-        if (history.Founding.PartitionCount != _owners.Length || history.Fold().Find(Digest) is not { } version) return false;
+        if (history.Founding.PartitionCount != _owners.Length || history.Fold().Find(Digest) is not { } version)
+            return false;
         if (version.IsPlaced) return true;
         var members = version.Members;
         foreach (var owner in _owners)

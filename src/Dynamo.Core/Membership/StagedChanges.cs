@@ -49,10 +49,12 @@ public sealed class StagedChanges
             error = history.Fold().Leavers.Contains(node)
                 ? $"{node} is reachable and is handing over its data: let it finish, or force its removal."
                 : $"{node} is reachable: let it leave, so that it hands over its data, or force its removal.";
-        if (error.Length == 0 && change is MembershipChange.Replace { HandsOver: false, Old: var old } && isReachable && !force)
+        if (error.Length == 0 && change is MembershipChange.Replace { HandsOver: false, Old: var old } && isReachable
+            && !force)
             error = $"{old} is reachable, but cannot hand over its data until every node runs this version: "
                 + $"upgrade them first, or force the replacement and lose the data stored only on {old}.";
-        if (error.Length == 0 && change is MembershipChange.Link { With: var with } && !force && ClusterLink.WasLinked(history, with))
+        if (error.Length == 0 && change is MembershipChange.Link { With: var with } && !force
+            && ClusterLink.WasLinked(history, with))
             error = $"The cluster was linked with {with.Name} before. Keys deleted on one side since then will reappear, "
                 + "unless one cluster has been emptied. Force the link if one has, or if you accept that.";
         if (error.Length > 0) return false;

@@ -29,7 +29,8 @@ public sealed class ClusterView
     }
 
     /// <summary>Creates a view that shares a property table, in time independent of the number of buckets.</summary>
-    internal ClusterView(NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, RingState? rings)
+    internal ClusterView(
+        NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, RingState? rings)
     {
         Rings = rings;
         if (rings?.Other is { } other) Other = new ClusterView(self, other, isReachable, buckets, this);
@@ -42,7 +43,8 @@ public sealed class ClusterView
         for (var i = 0; i < _reachable.Length; i++) _reachable[i] = i == SelfIndex || isReachable(ring.Nodes[i]);
     }
 
-    private ClusterView(NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, ClusterView primary)
+    private ClusterView(
+        NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, ClusterView primary)
         : this(self, ring, isReachable, buckets, rings: null) => _primary = primary;
 
     private ClusterView(ClusterView from, IReadOnlyCollection<NodeId> silent)
@@ -93,7 +95,8 @@ public sealed class ClusterView
     public bool IsCutOff { get => _primary?.IsCutOff ?? field; init; }
 
     /// <summary>The round-trip times to distant members; see <see cref="ClockWatch.Ways"/>.</summary>
-    public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get => _primary?.Ways ?? field; init; } = ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
+    public ImmutableSortedDictionary<NodeId, TimeSpan> Ways { get => _primary?.Ways ?? field; init; } =
+        ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
     /// <summary>Returns the round-trip time to a member, or zero if it is nearby.</summary>
     public TimeSpan WayTo(NodeId node) => Ways.GetValueOrDefault(node);
@@ -146,7 +149,8 @@ public sealed class ClusterView
         if (IsCutOff) return ReplicaTargets.Choose(Without([.. Everybody]), partition, n);
         if (_cachedTargets is null) return ReplicaTargets.Choose(this, partition, n);
         ref var slot = ref _cachedTargets[partition.Index % _cachedTargets.Length];
-        if (slot is not { } targets || targets.Partition != partition || targets.N != n) slot = targets = ReplicaTargets.Choose(this, partition, n);
+        if (slot is not { } targets || targets.Partition != partition || targets.N != n)
+            slot = targets = ReplicaTargets.Choose(this, partition, n);
         return targets.Copy();
     }
 }

@@ -185,7 +185,8 @@ public sealed class DynamoNode
         var isPeer = from == Self || _cluster.Peers.Contains(from);
         if (!FenceGate.MaySpeak(message, isPeer, isContact: true)) return;
         // Bypass the mailbox: the failure detector would mistake a queued message for silence.
-        if (isPeer && from != Self && !_cluster.HasHeard(from)) Step(_ring, (_, _, e) => _cluster.OnHeard(from, e), now, effects);
+        if (isPeer && from != Self && !_cluster.HasHeard(from))
+            Step(_ring, (_, _, e) => _cluster.OnHeard(from, e), now, effects);
         Enqueue(_gate, (_, _, e) =>
         {
             if (_fences.Admits(from, message, e)) _machines.Deliver(from, message, _router);
@@ -241,7 +242,8 @@ public sealed class DynamoNode
     public void Stop(Instant now, Effects effects)
     {
         Step(_coordinator, (_, at, e) => _requests.Stop(at, e), now, effects);
-        List<StoreChange> seals = [.. _replicas.Values.Select(static replica => ((Replica)replica.Machine).Seal()).OfType<StoreChange>()];
+        List<StoreChange> seals =
+            [.. _replicas.Values.Select(static replica => ((Replica)replica.Machine).Seal()).OfType<StoreChange>()];
         if (seals.Count > 0) effects.Write(new WriteId(++_nextWrite), seals);
     }
 
@@ -366,7 +368,8 @@ public sealed class DynamoNode
                     break;
                 default:
                     effects.Add(effect);
-                    if (effect is Effect.Observe { Observation: var observation }) NodeMachines.OnObserved(observation, _router);
+                    if (effect is Effect.Observe { Observation: var observation })
+                        NodeMachines.OnObserved(observation, _router);
                     break;
             }
         }
@@ -387,13 +390,15 @@ public sealed class DynamoNode
     {
         public void TellReplica(PartitionId partition, NodeId from, Message message)
         {
-            if (node.ReplicaOf(partition) is { } replica) node.Enqueue(replica, (machine, now, effects) => machine.OnMessage(from, message, now, effects));
+            if (node.ReplicaOf(partition) is { } replica)
+                node.Enqueue(replica, (machine, now, effects) => machine.OnMessage(from, message, now, effects));
         }
 
         public void Tell(Machine machine, NodeId from, Message message)
         {
             var mailbox = machine == Machine.HintMailbox ? node._hintMailboxes.GetValueOrDefault(from) : Of(machine);
-            if (mailbox is not null) node.Enqueue(mailbox, (m, now, effects) => m.OnMessage(from, message, now, effects));
+            if (mailbox is not null)
+                node.Enqueue(mailbox, (m, now, effects) => m.OnMessage(from, message, now, effects));
         }
 
         public void Tell(Machine machine, ClusterView view)
@@ -403,7 +408,8 @@ public sealed class DynamoNode
         }
 
         public void TellOfHint(Machine machine, NodeId owner) => node.Enqueue(
-            machine == Machine.HintMailbox ? node.HintMailboxOf(owner) : Of(machine), (m, now, effects) => m.OnHint(owner, now, effects));
+            machine == Machine.HintMailbox ? node.HintMailboxOf(owner) : Of(machine), (m, now, effects) =>
+                m.OnHint(owner, now, effects));
 
         private Mailbox Of(Machine machine) => machine switch
         {

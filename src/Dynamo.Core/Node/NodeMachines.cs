@@ -11,7 +11,8 @@ namespace Dynamo.Core;
 /// mailbox is FIFO. State machines run concurrently, with no ordering between different mailboxes.
 /// <c>entropy</c> supplies a random seed for each state machine, and must differ on each start.
 /// </remarks>
-internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
+internal sealed class NodeMachines(
+    NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
 {
     /// <summary>The source of the latest cluster view, which is null until the first one is published.</summary>
     public required Func<ClusterView?> View { private get; init; }
@@ -34,7 +35,8 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
     public HandoffSender HintMailbox(NodeId owner) => new(owner, store, settings, entropy(), Share);
 
     /// <summary>Creates the anti-entropy worker, which also restores from <paramref name="backup"/> if given.</summary>
-    public SyncWorker Sync(INodeStore? backup, Func<ContextCodec> contexts) => new(self, settings, entropy(), backup, Share, store, contexts);
+    public SyncWorker Sync(INodeStore? backup, Func<ContextCodec> contexts) =>
+        new(self, settings, entropy(), backup, Share, store, contexts);
 
     public HintRehoming Rehoming() => new(store, settings, entropy(), Share);
 
@@ -75,7 +77,8 @@ internal sealed class NodeMachines(NodeId self, Founding founding, INodeStore st
 
     /// <summary>Returns the local id of a sender in the linked cluster, or none if the message is rejected.</summary>
     public NodeId Admit(ulong link, NodeId from, Message message) =>
-        View()?.Rings?.Link is { } ours && ours.Id == link && Abroad.MayCross(message) ? Abroad.NameOf(ours, from) : default;
+        View()?.Rings?.Link is { } ours && ours.Id == link && Abroad.MayCross(message) ? Abroad.NameOf(ours, from)
+            : default;
 
     /// <summary>Sends a new cluster view to the state machines that need it.</summary>
     public static void Publish(ClusterView view, IMailboxes to)

@@ -61,7 +61,8 @@ internal sealed class RingKeeper : INodeMachine
     /// <inheritdoc/>
     public Instant Deadline => Instant.Min(
         _pendingChanges.Count == 0 ? Instant.Never : _gossip.TellsFrom,
-        Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline), Instant.Min(_detector.Deadline, _gossip.Deadline)));
+        Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline),
+            Instant.Min(_detector.Deadline, _gossip.Deadline)));
 
     // The reason for not serving comes from the membership, else from a rejection by the members, else from the clock.
     private RingState Rings =>

@@ -80,10 +80,12 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     /// <summary>Attempts to decode a key from its stored bytes; returns false if they are corrupt.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out Key key)
     {
-        if (bucket is not [>= DataBucket.MarkByte, ..]) return TryCreate(Encoding.UTF8.GetString(bucket), name, out key, out _);
+        if (bucket is not [>= DataBucket.MarkByte, ..])
+            return TryCreate(Encoding.UTF8.GetString(bucket), name, out key, out _);
         key = null!;
         // A name that ends with the marker denotes a bucket type, which has no keys.
-        if (bucket[^1] == TypedBucket.MarkByte || KnownName.OfBucket(bucket) is not { } known || !IsName(bucket, name)) return false;
+        if (bucket[^1] == TypedBucket.MarkByte || KnownName.OfBucket(bucket) is not { } known || !IsName(bucket, name))
+            return false;
         if (bucket[0] != DataBucket.MarkByte) return TryCreate(known.Utf8, known.Text, name, out key, out _);
         key = OfRow(known, name);
         return name.Length <= MaxNameBytes;
@@ -91,7 +93,8 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
 
     /// <summary>Attempts to create a key from an encoded bucket name, which may include a type.</summary>
     public static bool TryIn(string bucket, ReadOnlySpan<byte> name, out Key key) =>
-        TypedBucket.IsTyped(bucket) || DataBucket.Is(bucket) ? TryRead(TypedBucket.Utf8(bucket), name, out key) : TryCreate(bucket, name, out key, out _);
+        TypedBucket.IsTyped(bucket) || DataBucket.Is(bucket) ? TryRead(TypedBucket.Utf8(bucket), name, out key)
+            : TryCreate(bucket, name, out key, out _);
 
     /// <summary>Attempts to create a key; <paramref name="error"/> explains a failure.</summary>
     public static bool TryCreate(string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
@@ -116,7 +119,8 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
 
     /// <summary>Creates a key from a bucket (1..255 bytes) and name (1..4096) that the caller has validated.</summary>
     internal static Key OfChecked(KnownName bucket, ReadOnlySpan<byte> name) =>
-        Recent.Find(bucket.Utf8, name, out var hash) ?? Recent.Keep(new Key(bucket.Text, bucket.Utf8, name.ToArray()), hash);
+        Recent.Find(bucket.Utf8, name, out var hash)
+            ?? Recent.Keep(new Key(bucket.Text, bucket.Utf8, name.ToArray()), hash);
 
     /// <summary>Like <see cref="OfChecked"/>, but uses a position computed by another node of the cluster.</summary>
     /// <remarks>Bypasses the cache: with nothing to hash, a lookup costs more than creating the key.</remarks>
@@ -262,7 +266,8 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
 
     /// <summary>Returns whether the bytes are a well-formed key name for the bucket.</summary>
     internal static bool IsName(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name) =>
-        name.Length > 0 && (bucket is not [DataBucket.MarkByte, ..] || (name.Length > LengthBytes && UserNameLength(name) > 0
+        name.Length > 0
+            && (bucket is not [DataBucket.MarkByte, ..] || (name.Length > LengthBytes && UserNameLength(name) > 0
             && BinaryPrimitives.ReadUInt16BigEndian(name) == UserNameLength(name)));
 
     // The rows of a CRDT are read consecutively and share a position, so only the first one is hashed.

@@ -92,7 +92,8 @@ internal sealed class PlacementRepair
 
     private void FillVacant()
     {
-        var receivers = Enumerable.Range(0, _problem.Nodes.Length).Where(i => IsBelowShare(i, BalanceMode.Target)).ToList();
+        var receivers = Enumerable.Range(0, _problem.Nodes.Length).Where(i => IsBelowShare(i, BalanceMode.Target))
+            .ToList();
         for (var p = 0; p < _problem.Q && receivers.Count > 0; p++)
         {
             if (_board[p] >= 0) continue;
@@ -124,7 +125,8 @@ internal sealed class PlacementRepair
             for (var r = 0; r < run; r++)
             {
                 if (!IsBelowShare(node, BalanceMode.Target)) return;
-                if (_board[p] >= 0 && IsAboveShare(_board[p], BalanceMode.Target) && _board.Fits(p, node)) _board.Put(p, node);
+                if (_board[p] >= 0 && IsAboveShare(_board[p], BalanceMode.Target) && _board.Fits(p, node))
+                    _board.Put(p, node);
                 p = _problem.Wrap(p + _problem.N);
             }
 
@@ -219,7 +221,8 @@ internal sealed class PlacementRepair
             seen++;
             _conflictChecks += receivers.Count + movers.Count;
             foreach (var receiver in receivers)
-                if (_board[p] != receiver && _board.Obstacle(p, receiver) == PlacementBoard.Free && Apply(from, p, receiver))
+                if (_board[p] != receiver && _board.Obstacle(p, receiver) == PlacementBoard.Free
+                    && Apply(from, p, receiver))
                     return true;
             for (var m = movers.Count - 1; m >= 0; m--)
             {
@@ -330,7 +333,8 @@ internal static class PlacementChange
     }
 
     /// <summary>Returns whether capped shares are met closely enough not to justify a fresh placement.</summary>
-    private static bool IsCloseToCappedShares(PlacementProblem problem, PlacementShares shares, PlacementAudit.Score score) =>
+    private static bool IsCloseToCappedShares(
+        PlacementProblem problem, PlacementShares shares, PlacementAudit.Score score) =>
         shares.AreCut && score.Clashes == 0 && score.ZonesLost == 0 && score.Shares <= Math.Max(2, problem.Q / 64);
 
     /// <summary>Assigns each remaining vacancy to the node with the lowest cost.</summary>

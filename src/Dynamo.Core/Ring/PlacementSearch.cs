@@ -109,7 +109,8 @@ internal static class PlacementAnneal
 
     /// <summary>Returns the cheapest placement found, starting from a complete assignment.</summary>
     /// <remarks>A starting temperature of 2.5 reshuffles the ring; 0.7 only relocates moved partitions.</remarks>
-    public static int[] Improve(PlacementProblem problem, PlacementShares shares, int[] owners, int steps, double temperature)
+    public static int[] Improve(
+        PlacementProblem problem, PlacementShares shares, int[] owners, int steps, double temperature)
     {
         var prng = new Prng(1);
         var board = new PlacementBoard(problem, owners);
@@ -279,7 +280,8 @@ internal static class PlacementCycle
         for (var row = 0; row < size; row++)
         {
             var before = problem.Previous[At(row)];
-            if (!placed[row] && before >= 0 && Array.IndexOf(nodes, before) >= 0 && remaining[before] > 0) Put(row, before);
+            if (!placed[row] && before >= 0 && Array.IndexOf(nodes, before) >= 0 && remaining[before] > 0)
+                Put(row, before);
         }
 
         // Shuffle, so that a node has many different neighbours to share its load when it is down.

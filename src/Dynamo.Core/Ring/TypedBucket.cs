@@ -32,7 +32,8 @@ public static class TypedBucket
         if (string.IsNullOrEmpty(type)) return $"The type is empty; a bucket type has 1 to {MaxTypeBytes} bytes.";
         var utf8 = Encoding.UTF8.GetBytes(type);
         if (Encoding.UTF8.GetString(utf8) != type) return "The type is not valid UTF-8 text.";
-        return utf8.Length > MaxTypeBytes ? $"The type has {utf8.Length} bytes; at most {MaxTypeBytes} are allowed." : "";
+        return utf8.Length > MaxTypeBytes ? $"The type has {utf8.Length} bytes; at most {MaxTypeBytes} are allowed."
+            : "";
     }
 
     /// <summary>Attempts to encode a type and a bucket; returns an error message, or "" on success.</summary>
@@ -69,7 +70,8 @@ public static class TypedBucket
     public static string BucketOf(string name) => IsTyped(name) ? name[TypePart(name).Length..] : name;
 
     /// <summary>Formats an encoded name for display: <c>carts</c> or <c>kv/carts</c>.</summary>
-    public static string Show(string name) => DataBucket.Is(name) ? Show(DataBucket.Bare(name)) : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
+    public static string Show(string name) =>
+        DataBucket.Is(name) ? Show(DataBucket.Bare(name)) : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
 
     /// <summary>Returns the name of the property entry whose presence marks a type as active.</summary>
     public static string ActivationOf(string type) => $"{OfType(type)}{Mark}";
@@ -109,7 +111,8 @@ public static class TypedBucket
     internal static string? Read(ReadOnlySpan<byte> utf8)
     {
         if (utf8 is [DataBucket.MarkByte, _, ..]) return ReadBare(utf8[1..]) is { } bare ? DataBucket.Of(bare) : null;
-        if (utf8 is not [MarkByte, ..] || utf8[1..].IndexOf(MarkByte) is not (> 0 and <= MaxTypeBytes and var length)) return null;
+        if (utf8 is not [MarkByte, ..] || utf8[1..].IndexOf(MarkByte) is not (> 0 and <= MaxTypeBytes and var length))
+            return null;
         var type = utf8.Slice(1, length);
         var rest = utf8[(length + 2)..];
         if (!Utf8Encoding.IsValid(type)) return null;
