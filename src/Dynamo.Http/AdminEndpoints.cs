@@ -4,15 +4,15 @@ using Dynamo.Platform;
 
 namespace Dynamo.Http;
 
-/// <summary>What the command line and the console ask of a node, as JSON.</summary>
+/// <summary>The JSON endpoints under <c>/admin</c> that the CLI and the console use.</summary>
 internal static class AdminEndpoints
 {
-    public static async Task Cluster(Exchange x)
+    public static async Task Cluster(Exchange ctx)
     {
-        var status = await x.Node.Status().ConfigureAwait(false);
-        var membership = (await x.Node.Membership().ConfigureAwait(false)).Value;
-        var (node, ring) = (x.Node, x.Node.Ring);
-        await Answer.Json(x, json =>
+        var status = await ctx.Node.Status().ConfigureAwait(false);
+        var membership = (await ctx.Node.Membership().ConfigureAwait(false)).Value;
+        var (node, ring) = (ctx.Node, ctx.Node.Ring);
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("name", node.Founding.ClusterName);
@@ -23,15 +23,15 @@ internal static class AdminEndpoints
             json.WriteStartArray("members");
             foreach (var member in ring.Members)
             {
-                var seen = status.Nodes.FirstOrDefault(n => n.Node == member.Node);
+                var reachability = status.Nodes.FirstOrDefault(n => n.Node == member.Node);
                 json.WriteStartObject();
                 json.WriteString("name", member.Node.Name);
                 json.WriteNumber("weight", member.Weight);
                 json.WriteString("zone", member.Zone);
                 json.WriteNumber("share", ring.Share(member.Node));
-                json.WriteBoolean("reachable", IsReachable(x, status, member.Node));
-                MembershipJson.WriteRoundTrip(json, seen);
-                json.WriteString("url", seen?.Url ?? "");
+                json.WriteBoolean("reachable", IsReachable(ctx, status, member.Node));
+                MembershipJson.WriteRoundTrip(json, reachability);
+                json.WriteString("url", reachability?.Url ?? "");
                 json.WriteEndObject();
             }
 
@@ -43,21 +43,21 @@ internal static class AdminEndpoints
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Who owns each partition, and what is about to change.</summary>
-    public static async Task Ring(Exchange x)
+    /// <summary>Returns the owner of each partition and any pending ownership changes.</summary>
+    public static async Task Ring(Exchange ctx)
     {
-        var membership = (await x.Node.Membership().ConfigureAwait(false)).Value;
-        var ring = x.Node.Ring;
-        await Answer.Json(x, json => RingJson.Write(json, ring, x.Node.Founding.TargetNVal, membership)).ConfigureAwait(false);
+        var membership = (await ctx.Node.Membership().ConfigureAwait(false)).Value;
+        var ring = ctx.Node.Ring;
+        await Answer.Json(ctx, json => RingJson.Write(json, ring, ctx.Node.Founding.TargetNVal, membership)).ConfigureAwait(false);
     }
 
-    public static async Task Node(Exchange x)
+    public static async Task Node(Exchange ctx)
     {
-        var status = await x.Node.Status().ConfigureAwait(false);
-        await Answer.Json(x, json =>
+        var status = await ctx.Node.Status().ConfigureAwait(false);
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            json.WriteString("name", x.Node.Self.Name);
+            json.WriteString("name", ctx.Node.Self.Name);
             json.WriteNumber("pid", status.ProcessId);
             json.WriteBoolean("serving", status.Absence.Length == 0);
             json.WriteString("absence", status.Absence.Length == 0 ? null : status.Absence);
@@ -76,14 +76,14 @@ internal static class AdminEndpoints
             json.WriteEndObject();
             json.WriteNumber("requests_in_flight", status.RequestsInFlight);
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));
-            if (x.Node.Link?.Progress is { Problem.Length: > 0 } link) json.WriteString("link_problem", $"Writes wait for {link.Name}. {link.Problem}");
+            if (ctx.Node.Link?.Progress is { Problem.Length: > 0 } link) json.WriteString("link_problem", $"Replication to {link.Name} is delayed. {link.Problem}");
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
             json.WriteString("clock_doubt", status.ClockDoubt.Length == 0 ? null : status.ClockDoubt);
             json.WriteString("store_id", status.Store.Id);
             json.WriteBoolean("refilling", status.Store.IsRefilling);
             if (OpenFiles.Limit is { } files) json.WriteNumber("max_open_files", files);
-            var reading = x.Node.Reading();
+            var reading = ctx.Node.Reading();
             json.WriteNumber("protocol_level", FormatLevel.Newest);
             json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
             json.WriteStartArray("certificates");
@@ -112,21 +112,21 @@ internal static class AdminEndpoints
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Begins a repair, or says how anti-entropy stands.</summary>
-    public static async Task Repair(Exchange x)
+    /// <summary>Starts a repair (POST) or returns the anti-entropy progress (GET).</summary>
+    public static async Task Repair(Exchange ctx)
     {
-        var begins = x.IsMethod("POST");
-        var progress = await (begins ? x.Node.Repair() : x.Node.RepairProgress()).ConfigureAwait(false);
+        var isStart = ctx.IsMethod("POST");
+        var progress = await (isStart ? ctx.Node.Repair() : ctx.Node.RepairProgress()).ConfigureAwait(false);
         if (progress is null)
         {
-            await Answer.Text(x, 503, $"{x.Node.Self} is down.").ConfigureAwait(false);
+            await Answer.Text(ctx, 503, $"{ctx.Node.Self} is down.").ConfigureAwait(false);
             return;
         }
 
-        await Answer.Json(x, json =>
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            json.WriteString("name", x.Node.Self.Name);
+            json.WriteString("name", ctx.Node.Self.Name);
             json.WriteNumber("pairs", progress.Pairs);
             json.WriteNumber("pairs_of_repair", progress.PairsOfRepair);
             json.WriteNumber("pairs_left", progress.PairsLeft);
@@ -134,24 +134,24 @@ internal static class AdminEndpoints
             json.WriteNumber("failed", progress.Failed);
             json.WriteNumber("keys_repaired", progress.KeysRepaired);
             json.WriteEndObject();
-        }, begins ? 202 : 200).ConfigureAwait(false);
+        }, isStart ? 202 : 200).ConfigureAwait(false);
     }
 
-    public static async Task PreferenceList(Exchange x)
+    public static async Task PreferenceList(Exchange ctx)
     {
-        var status = await x.Node.Status().ConfigureAwait(false);
-        var ring = x.Node.Ring;
-        var n = x.Node.Properties(x.Bucket).NVal;
-        var partition = ring.PartitionOf(x.Key);
+        var status = await ctx.Node.Status().ConfigureAwait(false);
+        var ring = ctx.Node.Ring;
+        var n = ctx.Node.Properties(ctx.Bucket).NVal;
+        var partition = ring.PartitionOf(ctx.Key);
         var list = ring.PreferenceList(partition, ring.Nodes.Length);
-        await Answer.Json(x, json =>
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            json.WriteString("bucket", TypedBucket.BucketOf(x.Bucket));
-            json.WriteString("key", KeyText.Of(x.Key.Name));
+            json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
+            json.WriteString("key", KeyText.Of(ctx.Key.Name));
             json.WriteNumber("n_val", n);
             json.WriteNumber("partition", partition.Index);
-            json.WriteString("position", x.Key.Position.ToString());
+            json.WriteString("position", ctx.Key.Position.ToString());
             WriteNodes("primaries", list.Take(n));
             WriteNodes("fallbacks", list.Skip(n));
             json.WriteEndObject();
@@ -163,7 +163,7 @@ internal static class AdminEndpoints
                 {
                     json.WriteStartObject();
                     json.WriteString("node", node.Name);
-                    json.WriteBoolean("reachable", IsReachable(x, status, node));
+                    json.WriteBoolean("reachable", IsReachable(ctx, status, node));
                     json.WriteEndObject();
                 }
 
@@ -172,22 +172,22 @@ internal static class AdminEndpoints
         }).ConfigureAwait(false);
     }
 
-    /// <summary>What this node's own store holds for a key, asked of nobody else.</summary>
-    public static async Task Local(Exchange x)
+    /// <summary>Returns the key's record and hints from the local store, without querying other replicas.</summary>
+    public static async Task Local(Exchange ctx)
     {
-        if (await x.Node.Local(x.Key).ConfigureAwait(false) is not { } local)
+        if (await ctx.Node.Local(ctx.Key).ConfigureAwait(false) is not { } local)
         {
-            await Answer.NotFound(x).ConfigureAwait(false);
+            await Answer.NotFound(ctx).ConfigureAwait(false);
             return;
         }
 
-        await Answer.Json(x, json =>
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            json.WriteString("node", x.Node.Self.Name);
-            json.WriteString("bucket", TypedBucket.BucketOf(x.Bucket));
-            json.WriteString("key", KeyText.Of(x.Key.Name));
-            json.WriteNumber("partition", x.Node.Ring.PartitionOf(x.Key).Index);
+            json.WriteString("node", ctx.Node.Self.Name);
+            json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
+            json.WriteString("key", KeyText.Of(ctx.Key.Name));
+            json.WriteNumber("partition", ctx.Node.Ring.PartitionOf(ctx.Key).Index);
             json.WriteString("status", local.Status.ToString().ToLowerInvariant());
             json.WritePropertyName("record");
             if (local.Record is null) json.WriteNullValue();
@@ -207,6 +207,6 @@ internal static class AdminEndpoints
         }).ConfigureAwait(false);
     }
 
-    private static bool IsReachable(Exchange x, NodeStatus status, NodeId node) =>
-        node == x.Node.Self || status.Nodes.Any(n => n.Node == node && n.Reachable);
+    private static bool IsReachable(Exchange ctx, NodeStatus status, NodeId node) =>
+        node == ctx.Node.Self || status.Nodes.Any(n => n.Node == node && n.Reachable);
 }

@@ -7,49 +7,49 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary><c>/admin/backup</c>: begins a backup of this node, or says how the last one, and a restoration, stand.</summary>
+/// <summary><c>/admin/backup</c>: starts a backup of this node, or returns backup and restore progress.</summary>
 internal static class BackupEndpoint
 {
     private const int MaxBytes = 8 * 1024;
 
-    public static async Task Run(Exchange x)
+    public static async Task Run(Exchange ctx)
     {
-        if (x.IsMethod("POST"))
+        if (ctx.IsMethod("POST"))
         {
-            if (await BodyReader.Read(x.Request, MaxBytes, x.Aborted).ConfigureAwait(false) is not { } bytes)
+            if (await BodyReader.Read(ctx.Request, MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } bytes)
             {
-                await Answer.Text(x, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
+                await Answer.Text(ctx, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
                 return;
             }
 
-            // A page that a browser shows cannot send this type without being asked first.
-            if (x.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase) != true)
+            // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
+            if (ctx.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase) != true)
             {
-                await Answer.Text(x, 415, "A backup is asked for as application/json.").ConfigureAwait(false);
+                await Answer.Text(ctx, 415, "A backup request must have Content-Type application/json.").ConfigureAwait(false);
                 return;
             }
 
-            if (Read(bytes, out var folder, out var rate) is { Length: > 0 } wrong)
+            if (Read(bytes, out var folder, out var rate) is { Length: > 0 } error)
             {
-                await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+                await Answer.Text(ctx, 400, error).ConfigureAwait(false);
                 return;
             }
 
-            if (!await RefillGuard.Admit(x).ConfigureAwait(false)) return;
-            if (await x.Node.Backup(folder, rate).ConfigureAwait(false) is { Length: > 0 } refusal)
+            if (!await RefillGuard.Admit(ctx).ConfigureAwait(false)) return;
+            if (await ctx.Node.Backup(folder, rate).ConfigureAwait(false) is { Length: > 0 } rejection)
             {
-                await Answer.Text(x, 409, refusal).ConfigureAwait(false);
+                await Answer.Text(ctx, 409, rejection).ConfigureAwait(false);
                 return;
             }
         }
 
-        var restore = await x.Node.Restore().ConfigureAwait(false);
-        await Answer.Json(x, json =>
+        var restore = await ctx.Node.Restore().ConfigureAwait(false);
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            json.WriteString("name", x.Node.Self.Name);
+            json.WriteString("name", ctx.Node.Self.Name);
             json.WritePropertyName("backup");
-            if (x.Node.LastBackup is { } backup)
+            if (ctx.Node.LastBackup is { } backup)
             {
                 json.WriteStartObject();
                 json.WriteString("folder", backup.Folder);
@@ -76,12 +76,12 @@ internal static class BackupEndpoint
             else json.WriteNullValue();
 
             json.WriteEndObject();
-        }, x.IsMethod("POST") ? 202 : 200).ConfigureAwait(false);
+        }, ctx.IsMethod("POST") ? 202 : 200).ConfigureAwait(false);
     }
 
     private static string Read(ReadOnlyMemory<byte> bytes, out string folder, out long? rate)
     {
-        const string shape = "The body must be a JSON object with \"folder\", a text, and perhaps \"rate\", bytes a second.";
+        const string usage = "The body must be a JSON object with \"folder\" (a string) and optionally \"rate\" (bytes per second).";
         (folder, rate) = ("", null);
         try
         {
@@ -90,118 +90,120 @@ internal static class BackupEndpoint
             {
                 if (property.Name == "folder") folder = property.Value.GetString() ?? "";
                 else if (property.Name == "rate") rate = property.Value.GetInt64();
-                else return shape;
+                else return usage;
             }
 
-            return folder.Length == 0 ? shape : "";
+            return folder.Length == 0 ? usage : "";
         }
-        catch (Exception fault) when (fault is JsonException or InvalidOperationException or FormatException)
+        catch (Exception ex) when (ex is JsonException or InvalidOperationException or FormatException)
         {
-            return shape;
+            return usage;
         }
     }
 }
 
-/// <summary><c>POST /admin/backup/image</c>: this node's database as it stands, but for what the asker has already; see <see cref="ImageForm"/>.</summary>
+/// <summary>
+/// <c>POST /admin/backup/image</c>: streams a snapshot of the node's database, skipping chunks that the client already
+/// has. See <see cref="ImageForm"/>.
+/// </summary>
 internal static class ImageEndpoint
 {
-    private const long StandardRate = 64 << 20;
+    private const long DefaultBytesPerSecond = 64 << 20;
 
-    // Whoever waits sees that it goes on.
-    private const int MostSameBytes = 16 << 20;
+    // Report runs of unchanged chunks at least this often, so that the client sees progress.
+    private const int MaxUnchangedBytes = 16 << 20;
 
-    public static async Task Read(Exchange x)
+    public static async Task Read(Exchange ctx)
     {
-        if (x.Request.ContentType != ImageForm.ContentType)
+        if (ctx.Request.ContentType != ImageForm.ContentType)
         {
-            await Answer.Text(x, 415, $"A database is asked for as {ImageForm.ContentType}; 'dynamo backup --all' does it.").ConfigureAwait(false);
+            await Answer.Text(ctx, 415, $"Content-Type must be {ImageForm.ContentType}. Use 'dynamo backup --all'.").ConfigureAwait(false);
             return;
         }
 
-        if (await BodyReader.Read(x.Request, ImageForm.MaxBytes, x.Aborted).ConfigureAwait(false) is not { } known)
+        if (await BodyReader.Read(ctx.Request, ImageForm.MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } knownHashes)
         {
-            await Answer.Text(x, 413, $"The body has more than {ImageForm.MaxBytes} bytes.").ConfigureAwait(false);
+            await Answer.Text(ctx, 413, $"The body has more than {ImageForm.MaxBytes} bytes.").ConfigureAwait(false);
             return;
         }
 
-        var rate = StandardRate;
-        var chunk = known.Length < 4 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(known);
-        if (chunk is < ImageForm.SmallestChunk or > ImageForm.LargestChunk || (known.Length - 4) % ImageForm.HashBytes != 0
-            || (x.Target.Query("rate") is { } asked && (!long.TryParse(asked, NumberStyles.None, CultureInfo.InvariantCulture, out rate) || rate < 1)))
+        var rate = DefaultBytesPerSecond;
+        var chunk = knownHashes.Length < 4 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(knownHashes);
+        if (chunk is < ImageForm.SmallestChunk or > ImageForm.LargestChunk || (knownHashes.Length - 4) % ImageForm.HashBytes != 0
+            || (ctx.Target.Query("rate") is { } rateText && (!long.TryParse(rateText, NumberStyles.None, CultureInfo.InvariantCulture, out rate) || rate < 1)))
         {
-            await Answer.Text(x, 400, "The chunks or the rate, bytes a second, cannot be.").ConfigureAwait(false);
+            await Answer.Text(ctx, 400, "Invalid chunk size, chunk hashes or rate (bytes per second).").ConfigureAwait(false);
             return;
         }
 
-        if (!await RefillGuard.Admit(x).ConfigureAwait(false)) return;
-        var (image, refusal) = await x.Node.OpenImage().ConfigureAwait(false);
+        if (!await RefillGuard.Admit(ctx).ConfigureAwait(false)) return;
+        var (image, rejection) = await ctx.Node.OpenImage().ConfigureAwait(false);
         if (image is null)
         {
-            await Answer.Text(x, 409, refusal).ConfigureAwait(false);
+            await Answer.Text(ctx, 409, rejection).ConfigureAwait(false);
             return;
         }
 
         using (image)
         {
-            x.Response.ContentType = ImageForm.ContentType;
-            if (await Send(x, ImageForm.WriteHead(image)).ConfigureAwait(false) && await SendDatabase(x, image, known.AsMemory(4), chunk, rate).ConfigureAwait(false))
-                await Send(x, ImageForm.Frame(ImageForm.End, 0)).ConfigureAwait(false);
+            ctx.Response.ContentType = ImageForm.ContentType;
+            if (await Send(ctx, ImageForm.WriteHead(image)).ConfigureAwait(false) && await SendDatabase(ctx, image, knownHashes.AsMemory(4), chunk, rate).ConfigureAwait(false))
+                await Send(ctx, ImageForm.Frame(ImageForm.End, 0)).ConfigureAwait(false);
         }
     }
 
-    private static async Task<bool> SendDatabase(Exchange x, IStoreImage image, ReadOnlyMemory<byte> known, int chunk, long rate)
+    private static async Task<bool> SendDatabase(Exchange ctx, IStoreImage image, ReadOnlyMemory<byte> knownHashes, int chunk, long rate)
     {
-        var (begun, same) = (Stopwatch.GetTimestamp(), 0);
+        var (started, unchanged) = (Stopwatch.GetTimestamp(), 0);
         var hash = new byte[ImageForm.HashBytes];
         for (var at = 0L; at < image.Bytes; at += chunk)
         {
             var bytes = image.Read(at, (int)Math.Min(chunk, image.Bytes - at));
             ImageForm.Hash(bytes.Span, hash);
-            var place = at / chunk * ImageForm.HashBytes;
-            var isKnown = place < known.Length && known.Span.Slice((int)place, ImageForm.HashBytes).SequenceEqual(hash);
-            if (isKnown) same++;
-            if (same > 0 && (!isKnown || same * chunk >= MostSameBytes))
+            var hashOffset = at / chunk * ImageForm.HashBytes;
+            var isKnown = hashOffset < knownHashes.Length && knownHashes.Span.Slice((int)hashOffset, ImageForm.HashBytes).SequenceEqual(hash);
+            if (isKnown) unchanged++;
+            if (unchanged > 0 && (!isKnown || unchanged * chunk >= MaxUnchangedBytes))
             {
-                if (!await Send(x, ImageForm.Frame(ImageForm.Same, same)).ConfigureAwait(false)) return false;
-                same = 0;
+                if (!await Send(ctx, ImageForm.Frame(ImageForm.Same, unchanged)).ConfigureAwait(false)) return false;
+                unchanged = 0;
             }
 
-            if (!isKnown && !await Send(x, ImageForm.Frame(ImageForm.Chunk, bytes.Length, bytes.Span)).ConfigureAwait(false)) return false;
-            var early = TimeSpan.FromSeconds((double)(at + chunk) / rate) - Stopwatch.GetElapsedTime(begun);
-            if (early > TimeSpan.FromMilliseconds(10)) await Task.Delay(early, x.Aborted).ConfigureAwait(false);
+            if (!isKnown && !await Send(ctx, ImageForm.Frame(ImageForm.Chunk, bytes.Length, bytes.Span)).ConfigureAwait(false)) return false;
+            var delay = TimeSpan.FromSeconds((double)(at + chunk) / rate) - Stopwatch.GetElapsedTime(started);
+            if (delay > TimeSpan.FromMilliseconds(10)) await Task.Delay(delay, ctx.Aborted).ConfigureAwait(false);
         }
 
-        return same == 0 || await Send(x, ImageForm.Frame(ImageForm.Same, same)).ConfigureAwait(false);
+        return unchanged == 0 || await Send(ctx, ImageForm.Frame(ImageForm.Same, unchanged)).ConfigureAwait(false);
     }
 
-    private static Task<bool> Send(Exchange x, ReadOnlyMemory<byte> frame) => SlowReaders.Send(x, frame);
+    private static Task<bool> Send(Exchange ctx, ReadOnlyMemory<byte> frame) => SlowReaders.Send(ctx, frame);
 }
 
-/// <summary>How a node's database travels to whoever gathers backups: what he has already is not sent.</summary>
+/// <summary>The wire format of an incremental database image transfer.</summary>
 /// <remarks>
 /// <code>
-///   request    chunk bytes (4), then a hash (16) for each chunk that he has, in order
-///   answer     frames: kind (1), number (4), and for those with bytes so many of them
-///     H  head: mark, runtime, length of the database          S  so many chunks as he has them
-///     C  a chunk's bytes                                      E  the end
+///   request    chunk size (4), then a hash (16) for each chunk that the client has, in order
+///   response   frames: kind (1), number (4), and for H and C that many payload bytes
+///     H  header: backup mark, runtime, database length        S  number of unchanged chunks
+///     C  chunk data                                           E  end of image
 /// </code>
-/// All numbers are little-endian. What has no end has broken off.
+/// All numbers are little-endian. A response without an E frame is truncated.
 /// </remarks>
 internal static class ImageForm
 {
     public const string ContentType = "application/vnd.dynamo.image";
 
-    /// <summary>The longest request, in bytes.</summary>
+    /// <summary>The maximum request size, in bytes.</summary>
     public const int MaxBytes = 64 << 20;
 
     public const int HashBytes = 16, HeadBytes = 5, SmallestChunk = 64 << 10, LargestChunk = 1 << 20;
 
-    /// <summary>How many chunks can be known; those behind them are sent.</summary>
+    /// <summary>The maximum number of hashes in a request. Chunks beyond that are always sent.</summary>
     public const int MostChunks = (MaxBytes / HashBytes) - 1;
 
     public const byte Head = (byte)'H', Same = (byte)'S', Chunk = (byte)'C', End = (byte)'E';
 
-    /// <summary>The hash of a chunk.</summary>
     public static void Hash(ReadOnlySpan<byte> chunk, Span<byte> into)
     {
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
@@ -209,7 +211,10 @@ internal static class ImageForm
         digest[..HashBytes].CopyTo(into);
     }
 
-    /// <summary>The size of chunks for a database of so many bytes: small ones bring less that is not new, and have more hashes.</summary>
+    /// <summary>
+    /// Returns the smallest chunk size whose hashes fit comfortably in a request. Smaller chunks resend less unchanged
+    /// data.
+    /// </summary>
     public static int ChunkFor(long bytes)
     {
         var chunk = SmallestChunk;
@@ -235,13 +240,13 @@ internal static class ImageForm
         return Frame(Head, to.Written.Length, to.Written);
     }
 
-    /// <summary>Reads the head; null when it is none.</summary>
+    /// <summary>Reads the header frame's payload. Returns null if it is invalid.</summary>
     public static (BackupMark Mark, string Runtime, long Bytes)? ReadHead(ReadOnlySpan<byte> bytes)
     {
-        const int longest = 4096;
+        const int maxLength = 4096;
         var from = new WireReader(bytes);
-        var mark = BackupMark.Read(from.Bytes(longest));
-        var head = (mark!, from.Text(longest), (long)from.Number());
+        var mark = BackupMark.Read(from.Bytes(maxLength));
+        var head = (mark!, from.Text(maxLength), (long)from.Number());
         return from.Failed || mark is null ? null : head;
     }
 }

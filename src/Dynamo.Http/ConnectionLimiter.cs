@@ -7,127 +7,127 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Http;
 
-/// <summary>Takes the connections of clients in while there are files for them, and leaves some for the store, for threads and for other nodes.</summary>
+/// <summary>Limits client connections to keep file descriptors free for storage, threads and peers.</summary>
 /// <remarks>
-/// When files are scarce, the connection that has been silent for longest makes room: one that has not asked anything yet, or nothing that
-/// needs the token. When none is silent, the new one is refused. HTTP and protocol buffers share one room, as all nodes of a process do.
-/// Kestrel's own limit would come too late: it counts a connection when a thread has time for it, and takes hundreds until then.
+/// When descriptors run low, the oldest idle connections are evicted. Idle means that the connection has not yet sent a
+/// request, or none that needs a token. If none is idle, the new connection is rejected. The HTTP and Protocol Buffers
+/// listeners of all nodes in a process share one limiter. Kestrel's own limit applies too late: it counts a connection
+/// only when a thread picks it up, and accepts hundreds more in the meantime.
 /// </remarks>
-/// <param name="isFull">Whether a connection that has just been taken is one too many.</param>
+/// <param name="isFull">Returns whether the connection that was just accepted exceeds the limit.</param>
 internal sealed class ConnectionLimiter(Func<bool> isFull)
 {
-    // What is refused in words keeps its file for a moment.
-    private const int MostToldAtOnce = 16;
+    // A connection holds its descriptor while its rejection response is being written.
+    private const int MaxConcurrentRejections = 16;
 
-    // To look how many files are open takes a millisecond, so it is not done for each connection of a flood.
-    private const int MostEndedAtOnce = 32;
-    private readonly LinkedList<Place> _silent = [];
-    private int _hasSaid, _told, _places;
+    // Counting open descriptors takes a millisecond, so evict in batches instead of once per connection.
+    private const int EvictionBatchSize = 32;
+    private readonly LinkedList<Place> _idle = [];
+    private int _hasWarned, _rejectionsInFlight, _freeSlots;
 
-    /// <summary>That of this process.</summary>
+    /// <summary>The process-wide limiter.</summary>
     public static ConnectionLimiter OfProcess { get; } = new(new FileReserve(8).IsTouched);
 
-    /// <summary>Lets all that a transport takes through here first.</summary>
-    /// <param name="transport">The transport.</param>
-    /// <param name="log">Is told once that files are scarce.</param>
-    /// <param name="refusal">What a connection that is refused reads; nothing where it would expect TLS.</param>
-    public IConnectionListenerFactory Before(IConnectionListenerFactory transport, ILogger log, byte[] refusal) => new Transport(this, transport, log, refusal);
+    /// <summary>Wraps a transport so that every accepted connection passes through this limiter.</summary>
+    /// <param name="transport">The transport to wrap.</param>
+    /// <param name="log">Receives a single warning when descriptors first run low.</param>
+    /// <param name="rejection">The bytes sent to a rejected connection; empty if the client expects TLS.</param>
+    public IConnectionListenerFactory Before(IConnectionListenerFactory transport, ILogger log, byte[] rejection) => new Transport(this, transport, log, rejection);
 
-    private bool Admits(ConnectionContext connection, ILogger log, byte[] refusal)
+    private bool Admit(ConnectionContext connection, ILogger log, byte[] rejection)
     {
-        var hasPlace = Volatile.Read(ref _places) > 0 && Interlocked.Decrement(ref _places) >= 0;
-        if (!hasPlace && isFull() && !MakeRoom(log))
+        var hasSlot = Volatile.Read(ref _freeSlots) > 0 && Interlocked.Decrement(ref _freeSlots) >= 0;
+        if (!hasSlot && isFull() && !EvictIdle(log))
         {
-            _ = Refuse(connection, refusal);
+            _ = Reject(connection, rejection);
             return false;
         }
 
         if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket) LostPeer.Notice(socket);
-        var place = new Place(this, connection);
-        connection.Features.Set(place);
-        connection.ConnectionClosed.UnsafeRegister(static place => ((Place)place!).Leave(), place);
+        var slot = new Place(this, connection);
+        connection.Features.Set(slot);
+        connection.ConnectionClosed.UnsafeRegister(static slot => ((Place)slot!).Leave(), slot);
         return true;
     }
 
-    private async Task Refuse(ConnectionContext connection, byte[] refusal)
+    private async Task Reject(ConnectionContext connection, byte[] rejection)
     {
         try
         {
-            if (Interlocked.Increment(ref _told) > MostToldAtOnce || refusal.Length == 0) connection.Abort(new ConnectionAbortedException("Files are scarce."));
-            else await connection.Transport.Output.WriteAsync(refusal).ConfigureAwait(false);
+            if (Interlocked.Increment(ref _rejectionsInFlight) > MaxConcurrentRejections || rejection.Length == 0) connection.Abort(new ConnectionAbortedException("Too many open files."));
+            else await connection.Transport.Output.WriteAsync(rejection).ConfigureAwait(false);
             await connection.DisposeAsync().ConfigureAwait(false);
         }
         finally
         {
-            Interlocked.Decrement(ref _told);
+            Interlocked.Decrement(ref _rejectionsInFlight);
         }
     }
 
-    // False when nobody is silent.
-    private bool MakeRoom(ILogger log)
+    // Returns false if there is no idle connection to evict.
+    private bool EvictIdle(ILogger log)
     {
-        if (Interlocked.Exchange(ref _hasSaid, 1) == 0)
+        if (Interlocked.Exchange(ref _hasWarned, 1) == 0)
             log.Log(
                 LogLevel.Warning, new EventId(0, EventNames.ConnectionsRefused),
-                $"This process may open {OpenFiles.Limit} files, and few are left: connections that say nothing are ended, and new ones refused. Raise the limit (LimitNOFILE, ulimit -n).",
-                null, static (sentence, _) => sentence);
-        List<Place> longest = [];
-        lock (_silent)
+                $"The process is near its limit of {OpenFiles.Limit} open files: idle connections are closed and new ones are rejected. Raise the limit (LimitNOFILE, ulimit -n).",
+                null, static (message, _) => message);
+        List<Place> oldest = [];
+        lock (_idle)
         {
-            while (longest.Count < MostEndedAtOnce && _silent.First is { } first)
+            while (oldest.Count < EvictionBatchSize && _idle.First is { } first)
             {
-                longest.Add(first.Value);
-                _silent.RemoveFirst();
+                oldest.Add(first.Value);
+                _idle.RemoveFirst();
             }
         }
 
-        OpenFiles.CountRefused(Math.Max(longest.Count, 1));
-        longest.ForEach(static place => place.End());
-        Volatile.Write(ref _places, longest.Count - 1);
-        return longest.Count > 0;
+        OpenFiles.CountRefused(Math.Max(oldest.Count, 1));
+        oldest.ForEach(static slot => slot.End());
+        Volatile.Write(ref _freeSlots, oldest.Count - 1);
+        return oldest.Count > 0;
     }
 
-    /// <summary>A connection's place, silent at first.</summary>
+    /// <summary>A connection's slot in the limiter. It starts out idle and can be evicted.</summary>
     internal sealed class Place
     {
-        private readonly ConnectionLimiter _room;
+        private readonly ConnectionLimiter _limiter;
         private readonly ConnectionContext _connection;
-        private readonly LinkedListNode<Place> _silent;
-        private volatile bool _isKept;
+        private readonly LinkedListNode<Place> _entry;
+        private volatile bool _isActive;
 
-        /// <summary>The place of a new connection.</summary>
-        public Place(ConnectionLimiter room, ConnectionContext connection)
+        public Place(ConnectionLimiter limiter, ConnectionContext connection)
         {
-            (_room, _connection, _silent) = (room, connection, new LinkedListNode<Place>(this));
-            lock (room._silent) room._silent.AddLast(_silent);
+            (_limiter, _connection, _entry) = (limiter, connection, new LinkedListNode<Place>(this));
+            lock (limiter._idle) limiter._idle.AddLast(_entry);
         }
 
-        /// <summary>It has asked for something that it may have, and stays for as long as it likes.</summary>
+        /// <summary>Exempts the connection from eviction, after it has sent an authorized request.</summary>
         public void Keep()
         {
-            if (_isKept) return;
-            _isKept = true;
+            if (_isActive) return;
+            _isActive = true;
             Leave();
         }
 
-        /// <summary>Another one needs its file.</summary>
-        public void End() => _connection.Abort(new ConnectionAbortedException("It said nothing, and files are scarce."));
+        /// <summary>Aborts the connection to free its descriptor.</summary>
+        public void End() => _connection.Abort(new ConnectionAbortedException("Idle connection evicted: too many open files."));
 
-        /// <summary>It is silent no more, or has ended.</summary>
+        /// <summary>Removes the connection from the idle list.</summary>
         public void Leave()
         {
-            lock (_room._silent)
-                if (_silent.List is not null) _room._silent.Remove(_silent);
+            lock (_limiter._idle)
+                if (_entry.List is not null) _limiter._idle.Remove(_entry);
         }
     }
 
-    private sealed class Transport(ConnectionLimiter room, IConnectionListenerFactory inner, ILogger log, byte[] refusal) : IConnectionListenerFactory
+    private sealed class Transport(ConnectionLimiter limiter, IConnectionListenerFactory inner, ILogger log, byte[] rejection) : IConnectionListenerFactory
     {
         public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-            new Listener(room, await inner.BindAsync(endpoint, cancellationToken).ConfigureAwait(false), log, refusal);
+            new Listener(limiter, await inner.BindAsync(endpoint, cancellationToken).ConfigureAwait(false), log, rejection);
     }
 
-    private sealed class Listener(ConnectionLimiter room, IConnectionListener inner, ILogger log, byte[] refusal) : IConnectionListener
+    private sealed class Listener(ConnectionLimiter limiter, IConnectionListener inner, ILogger log, byte[] rejection) : IConnectionListener
     {
         private bool _isFailing;
 
@@ -149,20 +149,20 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
         {
             try
             {
-                var isAdmitted = room.Admits(connection, log, refusal);
+                var isAdmitted = limiter.Admit(connection, log, rejection);
                 _isFailing = false;
                 return isAdmitted;
             }
 #pragma warning disable CA1031 // Counting descriptors, for example, fails when none is left.
-            catch (Exception fault)
+            catch (Exception ex)
 #pragma warning restore CA1031
             {
                 OpenFiles.CountRefused();
-                await room.Refuse(connection, []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await limiter.Reject(connection, []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (!_isFailing)
                     log.Log(
                         LogLevel.Warning, new EventId(0, EventNames.ConnectionsRefused),
-                        $"A connection to {EndPoint} could not be accepted and was closed: {fault.Message}",
+                        $"A connection to {EndPoint} could not be accepted and was closed: {ex.Message}",
                         null, static (message, _) => message);
                 _isFailing = true;
                 return false;

@@ -3,46 +3,45 @@ using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.Http;
 
-/// <summary>The console's page, styles and scripts, which are compiled in: it needs no network and no build of its own.</summary>
-/// <remarks>None of it holds data, so it is served without the token, which the page then asks its reader for.</remarks>
+/// <summary>Serves the console's page, styles and scripts from embedded resources.</summary>
+/// <remarks>They contain no data, so they are served without a token. The page then prompts for one.</remarks>
 internal static class ConsoleFiles
 {
     private const string Folder = "console/";
 
-    // Scripts and styles come from here alone and nothing is inline; a text can never become markup (trusted types), no
-    // page may frame this one, and no form leads anywhere.
+    // Only same-origin scripts and styles, nothing inline, no string-to-markup conversion (trusted types), no framing
+    // and no form submission.
     private const string Policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; "
         + "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
     private static readonly SortedDictionary<string, ConsoleFile> Files = Load();
 
-    /// <summary>The names of all files.</summary>
     public static IEnumerable<string> Names => Files.Keys;
 
-    /// <summary>GET /console/{name}: one of the files.</summary>
-    public static Task Get(Exchange x)
+    /// <summary>Handles GET /console/{name}.</summary>
+    public static Task Get(Exchange ctx)
     {
-        if (!Files.TryGetValue(x.Target.Segments[1], out var file)) return Answer.Text(x, 404, "The console has no such file.");
-        x.Response.Headers.ETag = file.ETag;
-        return new Preconditions(x.Request.Headers).OnRead(file.ETag.Trim('"'), DateTimeOffset.MaxValue) == Verdict.NotModified
-            ? Answer.Empty(x, 304)
-            : Send(x, file);
+        if (!Files.TryGetValue(ctx.Target.Segments[1], out var file)) return Answer.Text(ctx, 404, "The console has no such file.");
+        ctx.Response.Headers.ETag = file.ETag;
+        return new Preconditions(ctx.Request.Headers).OnRead(file.ETag.Trim('"'), DateTimeOffset.MaxValue) == Verdict.NotModified
+            ? Answer.Empty(ctx, 304)
+            : Send(ctx, file);
     }
 
-    /// <summary>The page itself. It has no tag, as Riak's own page at / has none.</summary>
-    public static Task Page(Exchange x) => Send(x, Files["index.html"]);
+    /// <summary>Serves the console page. Like Riak's page at /, it has no ETag.</summary>
+    public static Task Page(Exchange ctx) => Send(ctx, Files["index.html"]);
 
-    private static Task Send(Exchange x, ConsoleFile file)
+    private static Task Send(Exchange ctx, ConsoleFile file)
     {
-        var headers = x.Response.Headers;
+        var headers = ctx.Response.Headers;
         headers.ContentSecurityPolicy = Policy;
         headers.XContentTypeOptions = "nosniff";
         headers.XFrameOptions = "DENY";
         headers["Referrer-Policy"] = "no-referrer";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
-        return Answer.Bytes(x.Http, 200, file.ContentType, file.Bytes);
+        return Answer.Bytes(ctx.Http, 200, file.ContentType, file.Bytes);
     }
 
     private static SortedDictionary<string, ConsoleFile> Load()
@@ -74,7 +73,7 @@ internal static class ConsoleFiles
     private sealed record ConsoleFile(string ContentType, byte[] Bytes, string ETag);
 }
 
-/// <summary>GET /: the resource list for programs, the console for people.</summary>
+/// <summary>GET /: the resource list for JSON clients, or the console for browsers.</summary>
 internal static class RootPage
 {
     private static readonly (string Name, string Path)[] Resources =
@@ -89,31 +88,31 @@ internal static class RootPage
         ("dynamo_admin_repair", "/admin/repair"),
     ];
 
-    /// <summary>Whether a request for the root is answered with the console, which holds no data.</summary>
-    public static bool IsForPeople(HttpRequest request) => Best(request) == "text/html";
+    /// <summary>Returns whether a request for / negotiates the console page.</summary>
+    public static bool IsForPeople(HttpRequest request) => Negotiate(request) == "text/html";
 
-    public static Task Get(Exchange x)
+    public static Task Get(Exchange ctx)
     {
-        x.Response.Headers.Vary = "Accept";
-        switch (Best(x.Request))
+        ctx.Response.Headers.Vary = "Accept";
+        switch (Negotiate(ctx.Request))
         {
             case "application/json":
-                x.Response.Headers.Link = string.Join(
+                ctx.Response.Headers.Link = string.Join(
                     ", ", Resources.Select(static r => $"<{r.Path}>; rel=\"{r.Name}\""));
-                return Answer.Json(x, static json =>
+                return Answer.Json(ctx, static json =>
                 {
-                    // Riak repeats names in this object, and its clients read it so.
+                    // Riak repeats property names in this object, and its clients expect that.
                     json.WriteStartObject();
                     foreach (var (name, path) in Resources) json.WriteString(name, path);
                     json.WriteEndObject();
                 });
             case "text/html":
-                return ConsoleFiles.Page(x);
+                return ConsoleFiles.Page(ctx);
             default:
-                return Answer.Text(x, 406, "This is text/html or application/json, which the Accept header excludes.");
+                return Answer.Text(ctx, 406, "This resource is available as text/html or application/json, which the Accept header excludes.");
         }
     }
 
-    private static string? Best(HttpRequest request) =>
+    private static string? Negotiate(HttpRequest request) =>
         Accepted.Best(request.Headers.Accept, "text/html", "application/json");
 }

@@ -4,67 +4,67 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>GET, HEAD and POST of a counter, as in Riak 1.4: the value as a text, and what to add as a text.</summary>
+/// <summary>GET, HEAD and POST of a Riak 1.4 counter. The value and the increment are decimal text.</summary>
 /// <remarks>
-/// Deleting one is deleting the key. What is said of increments that end as failures holds here too: a 503 that says that the
-/// write may still take effect leaves open whether it counts, and sending it again may count twice.
+/// To delete a counter, delete its key. Increments are not idempotent: after a 503 that reports that the write may
+/// still take effect, a retry may count twice.
 /// </remarks>
 internal static class CounterEndpoint
 {
-    // The lowest long has 20 characters; blanks around the number are forgiven.
+    // long.MinValue has 20 characters; the rest allows for surrounding whitespace.
     private const int MaxBodyBytes = 64;
 
-    public static async Task Get(Exchange x)
+    public static async Task Get(Exchange ctx)
     {
-        if (Refuse(x, out var query) is { } refused)
+        if (Validate(ctx, out var query) is { } rejection)
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        var outcome = await x.Node.Execute(new GetRequest(x.Key, query.Get)).ConfigureAwait(false);
-        await (outcome is not Found found ? Answer.Failure(x, outcome)
-            : Counter.ValueOf(found.Siblings) is { } value ? Show(x, value)
-            : Answer.NotFound(x)).ConfigureAwait(false);
+        var outcome = await ctx.Node.Execute(new GetRequest(ctx.Key, query.Get)).ConfigureAwait(false);
+        await (outcome is not Found found ? Answer.Failure(ctx, outcome)
+            : Counter.ValueOf(found.Siblings) is { } value ? WriteValue(ctx, value)
+            : Answer.NotFound(ctx)).ConfigureAwait(false);
     }
 
-    public static async Task Add(Exchange x)
+    public static async Task Add(Exchange ctx)
     {
-        if (Refuse(x, out var query) is { } refused)
+        if (Validate(ctx, out var query) is { } rejection)
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        if (await BodyReader.Read(x.Request, MaxBodyBytes, x.Aborted).ConfigureAwait(false) is not { } body || !TryRead(body, out var delta))
+        if (await BodyReader.Read(ctx.Request, MaxBodyBytes, ctx.Aborted).ConfigureAwait(false) is not { } body || !TryRead(body, out var delta))
         {
             await Answer.Text(
-                x, 400, "The body must be a whole number of 64 bits to add to the counter, such as 1 or -5.").ConfigureAwait(false);
+                ctx, 400, "The body must be a 64-bit integer to add to the counter, such as 1 or -5.").ConfigureAwait(false);
             return;
         }
 
-        var shows = OperationQuery.ReadFlag(x.Target.Query("returnvalue")) == true;
-        var outcome = await x.Node.Execute(new IncrementRequest(x.Key, delta, query.Put with { ReturnBody = shows })).ConfigureAwait(false);
-        // The coordinator may know properties that have not come here yet.
-        await (outcome is BadRequest { Reason: IncrementRequest.NeedsSiblings } ? Answer.Text(x, 409, outcome.Sentence)
-            : outcome is not Stored stored ? Answer.Failure(x, outcome)
-            : shows ? Show(x, Counter.ValueOf(stored.Siblings) ?? 0)
-            : Answer.Done(x, "text/plain")).ConfigureAwait(false);
+        var returnValue = OperationQuery.ReadFlag(ctx.Target.Query("returnvalue")) == true;
+        var outcome = await ctx.Node.Execute(new IncrementRequest(ctx.Key, delta, query.Put with { ReturnBody = returnValue })).ConfigureAwait(false);
+        // The coordinator may have newer bucket properties than this node.
+        await (outcome is BadRequest { Reason: IncrementRequest.NeedsSiblings } ? Answer.Text(ctx, 409, outcome.Sentence)
+            : outcome is not Stored stored ? Answer.Failure(ctx, outcome)
+            : returnValue ? WriteValue(ctx, Counter.ValueOf(stored.Siblings) ?? 0)
+            : Answer.Done(ctx, "text/plain")).ConfigureAwait(false);
     }
 
-    // In a bucket that shows the latest version alone a counter would be one entry of several, so it is refused there.
-    private static Task? Refuse(Exchange x, out OperationQuery query)
+    // Rejects last-write-wins buckets, where a read would return only one of the counter's entries.
+    private static Task? Validate(Exchange ctx, out OperationQuery query)
     {
-        var bucket = x.Node.Properties(x.Bucket);
-        var wrong = OperationQuery.ReadWrite(x.Target, bucket, out query);
-        if (wrong.Length > 0) return Answer.Text(x, 400, wrong);
-        return bucket.IsLastWriteWins ? Answer.Text(x, 409, IncrementRequest.NeedsSiblings) : null;
+        var bucket = ctx.Node.Properties(ctx.Bucket);
+        var error = OperationQuery.ReadWrite(ctx.Target, bucket, out query);
+        if (error.Length > 0) return Answer.Text(ctx, 400, error);
+        return bucket.IsLastWriteWins ? Answer.Text(ctx, 409, IncrementRequest.NeedsSiblings) : null;
     }
 
     private static bool TryRead(byte[] body, out long delta) => long.TryParse(
         Encoding.Latin1.GetString(body).AsSpan().Trim(" \t\r\n"), NumberStyles.AllowLeadingSign,
         CultureInfo.InvariantCulture, out delta);
 
-    private static Task Show(Exchange x, Int128 value) => Answer.Bytes(
-        x.Http, 200, "text/plain", Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture)));
+    private static Task WriteValue(Exchange ctx, Int128 value) => Answer.Bytes(
+        ctx.Http, 200, "text/plain", Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture)));
 }

@@ -4,11 +4,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>Data types as Riak writes them in JSON: what they hold, and what is asked of them.</summary>
-/// <remarks>Elements, names and registers are bytes; as text they are told like keys (<see cref="KeyText"/>).</remarks>
+/// <summary>Parses CRDT operations in Riak's JSON format.</summary>
+/// <remarks>Elements, field names and registers are bytes, escaped like keys (<see cref="KeyText"/>).</remarks>
 internal static class DataForm
 {
-    /// <summary>Which kind an operation is for where the bucket does not say; null when it could be several.</summary>
+    /// <summary>Infers the data type from an operation's shape. Returns null if it is ambiguous.</summary>
     public static DataKind? KindOf(JsonElement body)
     {
         if (body.ValueKind != JsonValueKind.Object) return DataKind.Counter;
@@ -23,182 +23,180 @@ internal static class DataForm
         bool Has(string name) => body.TryGetProperty(name, out _);
     }
 
-    /// <summary>Reads an operation; "" when it is one for that kind, else one sentence.</summary>
-    /// <exception cref="InvalidOperationException">A text has half a surrogate pair.</exception>
+    /// <summary>Parses an operation on the given data type. Returns an error message, or "".</summary>
+    /// <exception cref="InvalidOperationException">A string contains an unpaired surrogate.</exception>
     public static string Read(JsonElement body, DataKind kind, out DataOperation operation)
     {
         var update = new DataUpdate(kind);
         var delta = 0L;
         var hasContext = body.ValueKind == JsonValueKind.Object && body.TryGetProperty("context", out var context)
             && context is { ValueKind: JsonValueKind.String } && !context.ValueEquals("");
-        var wrong = kind != DataKind.Counter ? Apply(update, update.Root, body, hasContext)
+        var error = kind != DataKind.Counter ? Apply(update, update.Root, body, hasContext)
             : TryDelta(body, out delta) ? "" : Invalid(kind, body);
-        if (wrong.Length == 0 && update.Count > DataUpdate.MaxChanges)
-            wrong = $"The update makes {update.Count} changes; at most {DataUpdate.MaxChanges} are taken at once.";
+        if (error.Length == 0 && update.Count > DataUpdate.MaxChanges)
+            error = $"The update makes {update.Count} changes; the limit is {DataUpdate.MaxChanges}.";
         operation = new DataOperation(kind, kind == DataKind.Counter ? null : update, delta);
-        return wrong;
+        return error;
     }
 
-    /// <summary>Adds to a set and removes from it at once, one after the other.</summary>
-    /// <param name="to">The update.</param>
-    /// <param name="set">The set, or what only grows or counts.</param>
-    /// <param name="changes">What is asked for, in its order.</param>
-    /// <param name="hasContext">
-    /// Whether the client says what it has seen: that is all that its removes take, and what comes with them stays, whichever stands first.
-    /// </param>
-    public static void Change(DataUpdate to, DataPath set, IEnumerable<ElementChange> changes, bool hasContext)
+    /// <summary>Appends additions to and removals from a set, grow-only set or HyperLogLog to an update.</summary>
+    /// <remarks>
+    /// Without a context, changes apply in request order. With one, removals cover only what the client has observed,
+    /// so they go first and additions in the same request survive.
+    /// </remarks>
+    public static void Change(DataUpdate target, DataPath set, IEnumerable<ElementChange> changes, bool hasContext)
     {
         foreach (var (element, removes) in hasContext ? changes.OrderByDescending(static change => change.Removes) : changes)
-            if (removes) to.Remove(set, element.Span);
-            else to.Add(set, element.Span);
+            if (removes) target.Remove(set, element.Span);
+            else target.Add(set, element.Span);
     }
 
-    /// <summary>Reads the context that an operation brings; "" or one sentence.</summary>
+    /// <summary>Reads an operation's causal context. Returns an error message, or "".</summary>
     public static string ReadContext(JsonElement body, out byte[] context)
     {
         context = [];
-        if (body.ValueKind != JsonValueKind.Object || !body.TryGetProperty("context", out var written)
-            || written.ValueKind == JsonValueKind.Null) return "";
-        if (written.ValueKind == JsonValueKind.String && written.TryGetBytesFromBase64(out var bytes)) context = bytes;
-        else return "The context is not base64: it must be given back as it was received.";
+        if (body.ValueKind != JsonValueKind.Object || !body.TryGetProperty("context", out var raw)
+            || raw.ValueKind == JsonValueKind.Null) return "";
+        if (raw.ValueKind == JsonValueKind.String && raw.TryGetBytesFromBase64(out var bytes)) context = bytes;
+        else return "The context is not base64: send it back exactly as it was received.";
         return "";
     }
 
-    private static string Apply(DataUpdate to, DataPath path, JsonElement asked, bool hasContext)
+    private static string Apply(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
     {
         switch (path.Kind)
         {
             case DataKind.Map:
-                return Map(to, path, asked, hasContext);
-            case DataKind.Counter when TryDelta(asked, out var delta):
-                return TryAdd(to, path, delta);
-            case DataKind.Register when Bytes(Assigned(asked)) is { } bytes:
-                to.Assign(path, bytes);
+                return Map(target, path, json, hasContext);
+            case DataKind.Counter when TryDelta(json, out var delta):
+                return TryAdd(target, path, delta);
+            case DataKind.Register when Bytes(Assigned(json)) is { } bytes:
+                target.Assign(path, bytes);
                 return "";
-            case DataKind.Flag when IsOn(asked) is { } isOn:
-                to.Switch(path, isOn);
+            case DataKind.Flag when IsOn(json) is { } isOn:
+                target.Switch(path, isOn);
                 return "";
             case DataKind.Set or DataKind.GrowOnlySet or DataKind.HyperLogLog:
-                return Set(to, path, asked, hasContext);
+                return ApplyToSet(target, path, json, hasContext);
             default:
-                return Invalid(path.Kind, asked);
+                return Invalid(path.Kind, json);
         }
     }
 
-    // Whoever asks for nothing gets an empty one.
-    private static string Set(DataUpdate to, DataPath path, JsonElement asked, bool hasContext)
+    // An empty operation creates an empty set.
+    private static string ApplyToSet(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
     {
-        if (asked.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, asked);
+        if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, json);
         List<ElementChange> changes = [];
-        foreach (var part in Parts(asked))
+        foreach (var part in Parts(json))
         {
             var removes = part.Name is "remove" or "remove_all";
             if (removes ? path.Kind != DataKind.Set : part.Name is not ("add" or "add_all"))
-                return Invalid(path.Kind, asked);
+                return Invalid(path.Kind, json);
             foreach (var element in Items(part.Value))
             {
                 if (Bytes(element) is not { } bytes)
-                    return $"An element is a text in quotation marks, and {Cut(element)} is none.";
+                    return $"An element must be a JSON string, but got {Truncate(element)}.";
                 changes.Add(new ElementChange(bytes, removes));
             }
         }
 
-        if (changes.Count == 0) to.Create(path);
-        Change(to, path, changes, hasContext);
+        if (changes.Count == 0) target.Create(path);
+        Change(target, path, changes, hasContext);
         return "";
     }
 
-    // What is removed and changed at once is removed before, whichever stands first.
-    private static string Map(DataUpdate to, DataPath path, JsonElement asked, bool hasContext)
+    // Removals apply before updates, regardless of their order in the request.
+    private static string Map(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
     {
-        if (asked.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, asked);
-        var before = to.Count;
-        foreach (var part in Parts(asked).OrderBy(static part => part.Name == "remove" ? 0 : 1))
+        if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, json);
+        var before = target.Count;
+        foreach (var part in Parts(json).OrderBy(static part => part.Name == "remove" ? 0 : 1))
         {
             if (part.Name == "remove")
             {
                 foreach (var name in Items(part.Value))
                 {
-                    if (name.ValueKind != JsonValueKind.String || !TryField(path, name.GetString()!, out var gone))
-                        return NoField(Cut(name));
-                    to.Remove(gone);
+                    if (name.ValueKind != JsonValueKind.String || !TryField(path, name.GetString()!, out var removed))
+                        return InvalidField(Truncate(name));
+                    target.Remove(removed);
                 }
             }
             else if (part is { Name: "update", Value.ValueKind: JsonValueKind.Object })
             {
                 foreach (var field in part.Value.EnumerateObject())
                 {
-                    if (!TryField(path, field.Name, out var below)) return NoField($"\"{field.Name}\"");
-                    if (Apply(to, below, field.Value, hasContext) is { Length: > 0 } wrong) return wrong;
+                    if (!TryField(path, field.Name, out var child)) return InvalidField($"\"{field.Name}\"");
+                    if (Apply(target, child, field.Value, hasContext) is { Length: > 0 } error) return error;
                 }
             }
             else
                 return $"Invalid operation on datatype 'map': \"{part.Name}\"";
         }
 
-        if (to.Count == before) to.Create(path);
+        if (target.Count == before) target.Create(path);
         return "";
     }
 
-    /// <summary>Counts on in a map; "" or one sentence.</summary>
-    public static string TryAdd(DataUpdate to, DataPath counter, long delta)
+    /// <summary>Increments a counter field of a map. Returns an error message, or "".</summary>
+    public static string TryAdd(DataUpdate target, DataPath counter, long delta)
     {
         try
         {
-            to.Increment(counter, delta);
+            target.Increment(counter, delta);
             return "";
         }
         catch (OverflowException)
         {
-            return "A counter is counted on by more than 64 bits at once.";
+            return "The total increment of a counter in one update exceeds 64 bits.";
         }
     }
 
-    /// <summary>The field of a map that a name stands for, which ends with its kind, as in visits_counter; false when it stands for none.</summary>
-    public static bool TryField(DataPath map, string written, out DataPath path)
+    /// <summary>Attempts to resolve a field name with a type suffix, such as <c>visits_counter</c>.</summary>
+    public static bool TryField(DataPath map, string raw, out DataPath path)
     {
         path = default;
-        var end = written.LastIndexOf('_');
-        if (end < 0 || !DataKinds.TryParse(written[(end + 1)..], out var kind)) return false;
-        var name = KeyText.Bytes(Encoding.UTF8.GetBytes(written[..end]));
+        var end = raw.LastIndexOf('_');
+        if (end < 0 || !DataKinds.TryParse(raw[(end + 1)..], out var kind)) return false;
+        var name = KeyText.Bytes(Encoding.UTF8.GetBytes(raw[..end]));
         if (name.Length > DataPath.MaxNameBytes) return false;
         path = map.Field(kind, name);
         return true;
     }
 
-    private static string NoField(string written) =>
-        $"{written} names no field: that is 0 to {DataPath.MaxNameBytes} bytes, an underscore, and one "
+    private static string InvalidField(string raw) =>
+        $"{raw} is not a valid field name: expected 0 to {DataPath.MaxNameBytes} bytes, an underscore, and one "
         + "of counter, set, register, flag, map, hll and gset.";
 
-    // What goes with an operation and is none.
-    private static IEnumerable<JsonProperty> Parts(JsonElement asked) =>
-        asked.EnumerateObject().Where(static part => part.Name is not ("context" or "type"));
+    // Skips the properties that accompany an operation but are not part of it.
+    private static IEnumerable<JsonProperty> Parts(JsonElement json) =>
+        json.EnumerateObject().Where(static part => part.Name is not ("context" or "type"));
 
-    // "Ann", {"assign":"Ann"}.
-    private static JsonElement Assigned(JsonElement asked) =>
-        asked.ValueKind == JsonValueKind.Object && asked.TryGetProperty("assign", out var text) ? text : asked;
+    // Accepts "Ann" and {"assign":"Ann"}.
+    private static JsonElement Assigned(JsonElement json) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty("assign", out var text) ? text : json;
 
-    private static List<JsonElement> Items(JsonElement one) =>
-        one.ValueKind == JsonValueKind.Array ? [.. one.EnumerateArray()] : [one];
+    private static List<JsonElement> Items(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray()] : [value];
 
     private static byte[]? Bytes(JsonElement text) =>
         text.ValueKind == JsonValueKind.String ? KeyText.Bytes(Encoding.UTF8.GetBytes(text.GetString()!)) : null;
 
-    private static bool? IsOn(JsonElement asked) => asked.ValueKind switch
+    private static bool? IsOn(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.True => true,
         JsonValueKind.False => false,
-        JsonValueKind.String => asked.GetString() switch { "enable" => true, "disable" => false, _ => null },
+        JsonValueKind.String => json.GetString() switch { "enable" => true, "disable" => false, _ => null },
         _ => null,
     };
 
-    // 5, {"increment":5}, {"decrement":5}, "increment", "decrement".
-    private static bool TryDelta(JsonElement asked, out long delta)
+    // Accepts 5, {"increment":5}, {"decrement":5}, "increment" and "decrement".
+    private static bool TryDelta(JsonElement json, out long delta)
     {
         delta = 1;
-        if (asked.ValueKind == JsonValueKind.String) return TrySign(asked.GetString()!, ref delta);
-        if (asked.ValueKind != JsonValueKind.Object) return TryWhole(asked, out delta);
-        return Parts(asked).ToList() is [var part] && TryWhole(part.Value, out delta) && TrySign(part.Name, ref delta);
+        if (json.ValueKind == JsonValueKind.String) return TrySign(json.GetString()!, ref delta);
+        if (json.ValueKind != JsonValueKind.Object) return TryReadInteger(json, out delta);
+        return Parts(json).ToList() is [var part] && TryReadInteger(part.Value, out delta) && TrySign(part.Name, ref delta);
     }
 
     private static bool TrySign(string word, ref long delta)
@@ -208,28 +206,28 @@ internal static class DataForm
         return true;
     }
 
-    // 5 and 5.0: some languages have but one kind of number.
-    private static bool TryWhole(JsonElement written, out long number)
+    // Accepts 5.0 as well as 5, because some languages have only one number type.
+    private static bool TryReadInteger(JsonElement raw, out long number)
     {
         number = 0;
-        if (written.ValueKind != JsonValueKind.Number) return false;
-        if (written.TryGetInt64(out number)) return true;
-        if (!written.TryGetDecimal(out var exact) || exact != decimal.Truncate(exact)
+        if (raw.ValueKind != JsonValueKind.Number) return false;
+        if (raw.TryGetInt64(out number)) return true;
+        if (!raw.TryGetDecimal(out var exact) || exact != decimal.Truncate(exact)
             || exact < long.MinValue || exact > long.MaxValue) return false;
         number = (long)exact;
         return true;
     }
 
-    private static string Invalid(DataKind kind, JsonElement asked) =>
-        $"Invalid operation on datatype '{DataKinds.NameOf(kind)}': {Cut(asked)}";
+    private static string Invalid(DataKind kind, JsonElement json) =>
+        $"Invalid operation on datatype '{DataKinds.NameOf(kind)}': {Truncate(json)}";
 
-    private static string Cut(JsonElement written)
+    private static string Truncate(JsonElement raw)
     {
-        const int most = 200;
-        var text = written.GetRawText();
-        return text.Length <= most ? text : text[..most] + "…";
+        const int maxLength = 200;
+        var text = raw.GetRawText();
+        return text.Length <= maxLength ? text : text[..maxLength] + "…";
     }
 }
 
-/// <summary>An element of a set that is added or removed.</summary>
+/// <summary>The addition or removal of one set element.</summary>
 internal readonly record struct ElementChange(ReadOnlyMemory<byte> Element, bool Removes = false);

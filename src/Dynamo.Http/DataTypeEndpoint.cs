@@ -6,171 +6,172 @@ using Dynamo.Platform;
 
 namespace Dynamo.Http;
 
-/// <summary>Sets, maps and all other data types: <c>/types/{type}/buckets/{bucket}/datatypes/{key}</c>.</summary>
+/// <summary>Endpoints for CRDTs: <c>/types/{type}/buckets/{bucket}/datatypes/{key}</c>.</summary>
 internal static class DataTypeEndpoint
 {
-    public static async Task Get(Exchange x)
+    public static async Task Get(Exchange ctx)
     {
-        if (Refuse(x, out var target, out var query) is { } refused)
+        if (Validate(ctx, out var target, out var query) is { } rejection)
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        var answer = x.Target.Query("element") is { } element
+        var result = ctx.Target.Query("element") is { } element
             ? await target.Find(KeyText.Bytes(Encoding.UTF8.GetBytes(element)), query.Get).ConfigureAwait(false)
                 : await target.Read(query.Get).ConfigureAwait(false);
-        await (answer.Value is not null ? Show(x, answer)
-            : answer.Outcome is not NotFound ? Failure(x, answer.Outcome)
-            : Answer.Json(x, json => WriteMissing(json, target.Kind), 404)).ConfigureAwait(false);
+        await (result.Value is not null ? WriteResult(ctx, result)
+            : result.Outcome is not NotFound ? Failure(ctx, result.Outcome)
+            : Answer.Json(ctx, json => WriteMissing(json, target.Kind), 404)).ConfigureAwait(false);
     }
 
-    public static Task Update(Exchange x) => Update(x, created: false);
+    public static Task Update(Exchange ctx) => Update(ctx, created: false);
 
-    /// <summary>An update of a new one, whose key is made here.</summary>
-    public static Task Create(Exchange x)
+    /// <summary>Applies an update under a new, server-generated key.</summary>
+    public static Task Create(Exchange ctx)
     {
-        x.NamedKey = Key.Of(x.Type, TypedBucket.BucketOf(x.Bucket), Vtag.Random());
-        return Update(x, created: true);
+        ctx.NamedKey = Key.Of(ctx.Type, TypedBucket.BucketOf(ctx.Bucket), Vtag.Random());
+        return Update(ctx, created: true);
     }
 
-    public static async Task Delete(Exchange x)
+    public static async Task Delete(Exchange ctx)
     {
-        if (Refuse(x, out var target, out var query) is { } refused)
+        if (Validate(ctx, out var target, out var query) is { } rejection)
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        if (await BodyReader.Read(x.Request, x.Options.MaxValueBytes + Base64(DataContext.MaxTokenBytes), x.Aborted).ConfigureAwait(false) is not { } body)
+        if (await BodyReader.Read(ctx.Request, ctx.Options.MaxValueBytes + Base64Length(DataContext.MaxTokenBytes), ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
-            await Answer.Text(x, 413, "The body has more bytes than any context.").ConfigureAwait(false);
+            await Answer.Text(ctx, 413, "The body is larger than the maximum context size.").ConfigureAwait(false);
             return;
         }
 
-        var (wrong, context) = ReadContext(x, body);
-        if (wrong.Length > 0)
+        var (error, context) = ReadContext(ctx, body);
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        query = query.ForDelete(x.Node.Properties(x.Bucket));
+        query = query.ForDelete(ctx.Node.Properties(ctx.Bucket));
         var outcome = await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
-        await (outcome is Stored ? Answer.Done(x, "application/json") : Failure(x, outcome)).ConfigureAwait(false);
+        await (outcome is Stored ? Answer.Done(ctx, "application/json") : Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static async Task Update(Exchange x, bool created)
+    private static async Task Update(Exchange ctx, bool created)
     {
-        if (Refuse(x, out var target, out var query) is { } refused)
+        if (Validate(ctx, out var target, out var query) is { } rejection)
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        // The context of many elements is longer than what is done to one of them.
-        var limit = x.Options.MaxValueBytes;
-        if (await BodyReader.Read(x.Request, limit + Base64(DataContext.MaxTokenBytes), x.Aborted).ConfigureAwait(false) is not { } body)
+        // The context of a large set can be much longer than the operation, so it does not count toward the limit.
+        var limit = ctx.Options.MaxValueBytes;
+        if (await BodyReader.Read(ctx.Request, limit + Base64Length(DataContext.MaxTokenBytes), ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
-            await Answer.Text(x, 413, $"The update has more than {limit} bytes, the limit.").ConfigureAwait(false);
+            await Answer.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
             return;
         }
 
-        var (wrong, operation, context) = await Read(target, query, body).ConfigureAwait(false);
-        if (wrong.Length == 0 && body.Length - Base64(context.Length) > limit)
+        var (error, operation, context) = await Read(target, query, body).ConfigureAwait(false);
+        if (error.Length == 0 && body.Length - Base64Length(context.Length) > limit)
         {
-            await Answer.Text(x, 413, $"The update has more than {limit} bytes, the limit.").ConfigureAwait(false);
+            await Answer.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
             return;
         }
 
-        if (wrong.Length > 0)
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var answer = await target.Update(operation, context, query.Put).ConfigureAwait(false);
-        if (answer.Outcome is not Stored)
+        var result = await target.Update(operation, context, query.Put).ConfigureAwait(false);
+        if (result.Outcome is not Stored)
         {
-            await Failure(x, answer.Outcome).ConfigureAwait(false);
+            await Failure(ctx, result.Outcome).ConfigureAwait(false);
             return;
         }
 
-        // Riak's clients read the key out of a path of keys, and where a type says what it holds it can be read there.
-        if (created) x.Response.Headers.Location = x.KeyPath(x.Key, target.Kind is null ? "datatypes" : "keys");
+        // Riak clients parse the key from a /keys/ path, which is readable if the bucket type has a datatype.
+        if (created) ctx.Response.Headers.Location = ctx.KeyPath(ctx.Key, target.Kind is null ? "datatypes" : "keys");
         if (query.Put.ReturnBody)
         {
-            await Show(x, answer with { Value = answer.Value ?? DataValue.Plain(operation.Kind) }, created ? 201 : 200).ConfigureAwait(false);
+            await WriteResult(ctx, result with { Value = result.Value ?? DataValue.Plain(operation.Kind) }, created ? 201 : 200).ConfigureAwait(false);
             return;
         }
 
-        if (created) x.Response.ContentLength = 0;
-        await Answer.Done(x, "application/json", created ? 201 : 204).ConfigureAwait(false);
+        if (created) ctx.Response.ContentLength = 0;
+        await Answer.Done(ctx, "application/json", created ? 201 : 204).ConfigureAwait(false);
     }
 
-    // In the body, as with an update, or in the header that deletes of values have; that of many elements is too long for one.
-    private static (string Wrong, ReadOnlyMemory<byte> Context) ReadContext(Exchange x, byte[] body)
+    // Accepts the context in the body, as updates do, or in the header, as plain deletes do. A large set's context does
+    // not fit in a header.
+    private static (string Error, ReadOnlyMemory<byte> Context) ReadContext(Exchange ctx, byte[] body)
     {
-        var wrong = WriteEndpoints.ReadContext(x.Request, "X-Riak-Vclock", out var seen);
-        if (wrong.Length > 0 || string.IsNullOrWhiteSpace(SavedText.Decode(body))) return (wrong, seen);
+        var error = WriteEndpoints.ReadContext(ctx.Request, "X-Riak-Vclock", out var seen);
+        if (error.Length > 0 || string.IsNullOrWhiteSpace(SavedText.Decode(body))) return (error, seen);
         try
         {
             using var document = BodyReader.Json(body);
-            wrong = DataForm.ReadContext(document.RootElement, out var context);
-            return (wrong, context.Length > 0 ? context : seen);
+            error = DataForm.ReadContext(document.RootElement, out var context);
+            return (error, context.Length > 0 ? context : seen);
         }
-        catch (JsonException fault)
+        catch (JsonException ex)
         {
-            return ($"A delete takes JSON like {{\"context\":\"…\"}}, or nothing. {BodyReader.Cause(body, fault)}", default);
+            return ($"A delete takes JSON like {{\"context\":\"…\"}}, or nothing. {BodyReader.Cause(body, ex)}", default);
         }
     }
 
-    private static int Base64(int bytes) => (bytes + 2) / 3 * 4;
+    private static int Base64Length(int bytes) => (bytes + 2) / 3 * 4;
 
-    private static async Task<(string Wrong, DataOperation Operation, byte[] Context)> Read(
+    private static async Task<(string Error, DataOperation Operation, byte[] Context)> Read(
         DataTarget target, OperationQuery query, byte[] body)
     {
         try
         {
             using var document = BodyReader.Json(body);
-            // A remove alone is one of whatever is there.
+            // A lone "remove" is ambiguous, so use the type of the stored value.
             var kind = target.Kind ?? DataForm.KindOf(document.RootElement)
                 ?? (await target.Read(query.Get).ConfigureAwait(false)).Value?.Kind ?? DataKind.Set;
-            var wrong = DataKinds.IsOfBuckets(kind) ? DataForm.Read(document.RootElement, kind, out var operation)
-                : Nothing(out operation, "Registers and flags are fields of maps.");
+            var error = DataKinds.IsOfBuckets(kind) ? DataForm.Read(document.RootElement, kind, out var operation)
+                : Invalid(out operation, "Registers and flags can only be fields of maps.");
             byte[] context = [];
-            if (wrong.Length == 0) wrong = DataForm.ReadContext(document.RootElement, out context);
-            return (wrong, operation, context);
+            if (error.Length == 0) error = DataForm.ReadContext(document.RootElement, out context);
+            return (error, operation, context);
         }
-        catch (JsonException fault)
+        catch (JsonException ex)
         {
-            return ($"The update must be JSON like {{\"add\":\"milk\"}}. {BodyReader.Cause(body, fault)}", default, []);
+            return ($"The update must be JSON like {{\"add\":\"milk\"}}. {BodyReader.Cause(body, ex)}", default, []);
         }
         catch (InvalidOperationException)
         {
-            return ("The update has half a surrogate pair, which is no text.", default, []);
+            return ("The update contains an unpaired UTF-16 surrogate.", default, []);
         }
 
-        static string Nothing(out DataOperation operation, string wrong)
+        static string Invalid(out DataOperation operation, string error)
         {
             operation = default;
-            return wrong;
+            return error;
         }
     }
 
-    private static Task? Refuse(Exchange x, out DataTarget target, out OperationQuery query)
+    private static Task? Validate(Exchange ctx, out DataTarget target, out OperationQuery query)
     {
         target = null!;
-        var wrong = OperationQuery.ReadWrite(x.Target, x.Node.Properties(x.Bucket), out query);
-        if (wrong.Length == 0) wrong = DataTarget.TryName(x.Node, x.Key, out target);
-        if (wrong.Length == 0 && DataKinds.TryParse(x.Target.Query("type"), out var kind)) target = target.OfKind(kind);
-        return wrong.Length > 0 ? Answer.Text(x, 400, wrong) : null;
+        var error = OperationQuery.ReadWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query);
+        if (error.Length == 0) error = DataTarget.TryName(ctx.Node, ctx.Key, out target);
+        if (error.Length == 0 && DataKinds.TryParse(ctx.Target.Query("type"), out var kind)) target = target.OfKind(kind);
+        return error.Length > 0 ? Answer.Text(ctx, 400, error) : null;
     }
 
-    private static Task Show(Exchange x, DataAnswer answer, int status = 200)
+    private static Task WriteResult(Exchange ctx, DataAnswer result, int status = 200)
     {
-        var withContext = OperationQuery.ReadFlag(x.Target.Query("include_context")) != false;
-        return Answer.Json(x, json => DataJson.Write(json, answer.Value!, withContext ? answer.Context : default),
+        var withContext = OperationQuery.ReadFlag(ctx.Target.Query("include_context")) != false;
+        return Answer.Json(ctx, json => DataJson.Write(json, result.Value!, withContext ? result.Context : default),
             status);
     }
 
@@ -182,49 +183,49 @@ internal static class DataTypeEndpoint
         json.WriteEndObject();
     }
 
-    private static Task Failure(Exchange x, Outcome outcome) =>
+    private static Task Failure(Exchange ctx, Outcome outcome) =>
         outcome is BadRequest { Reason: DataTypes.NeedsSiblings or IncrementRequest.NeedsSiblings }
-            ? Answer.Text(x, 409, outcome.Sentence) : Answer.Failure(x, outcome);
+            ? Answer.Text(ctx, 409, outcome.Sentence) : Answer.Failure(ctx, outcome);
 }
 
-/// <summary>A data type that a request names, of either of Riak's dialects, and what can be done with it.</summary>
-/// <remarks>A counter that is no map's field is a plain key; all else has a key of its own beside that.</remarks>
+/// <summary>The CRDT that an HTTP or Protocol Buffers request addresses, and its operations.</summary>
+/// <remarks>A top-level counter is stored under the plain key; other CRDTs use a separate data key.</remarks>
 internal sealed class DataTarget
 {
     private readonly INodePort _node;
     private readonly Key _plain, _data;
 
-    // Whoever writes a plain value where a type has data types gets it beside them, under the same name.
-    private readonly bool _hasPlainBeside;
+    // In a bucket with a datatype, a plain put stores its value next to the CRDT, under the same name.
+    private readonly bool _mayHavePlainValue;
 
-    private DataTarget(INodePort node, Key plain, Key data, DataKind? kind, bool hasPlainBeside)
+    private DataTarget(INodePort node, Key plain, Key data, DataKind? kind, bool mayHavePlainValue)
     {
         _node = node;
         _plain = plain;
         _data = data;
-        _hasPlainBeside = hasPlainBeside;
+        _mayHavePlainValue = mayHavePlainValue;
         Kind = kind;
     }
 
-    /// <summary>What all keys of the bucket are; null where each may be what it likes.</summary>
+    /// <summary>The bucket's datatype, or null if each key may have any type.</summary>
     public DataKind? Kind { get; }
 
-    /// <summary>Checks a key; "" when a data type can have it, else one sentence.</summary>
+    /// <summary>Creates the target for a key. Returns an error message, or "".</summary>
     public static string TryName(INodePort node, Key key, out DataTarget target)
     {
-        var isOne = Key.TryCreateData(
+        var isValid = Key.TryCreateData(
             TypedBucket.TypeOf(key.Bucket), TypedBucket.BucketOf(key.Bucket), key.Name, out var data, out var error);
         var kind = node.Properties(key.Bucket).DataType;
-        target = isOne ? new DataTarget(node, key, data, kind, kind is not (null or DataKind.Counter)) : null!;
+        target = isValid ? new DataTarget(node, key, data, kind, kind is not (null or DataKind.Counter)) : null!;
         return error;
     }
 
     /// <summary>
-    /// The one of a kind, where the bucket does not say which; there a set and a map of one name are two.
+    /// Narrows the target to one type if the bucket has no datatype. In such a bucket, a set and a map with the same
+    /// name are distinct.
     /// </summary>
     public DataTarget OfKind(DataKind kind) => Kind is null ? new DataTarget(_node, _plain, _data, kind, false) : this;
 
-    /// <summary>What is there.</summary>
     public async Task<DataAnswer> Read(GetOptions options)
     {
         if (Kind != DataKind.Counter)
@@ -240,9 +241,7 @@ internal sealed class DataTarget
             : new DataAnswer(NotFound.Nothing);
     }
 
-    /// <summary>
-    /// The set with one of its elements alone, which is all that is read; nothing where that is not in it.
-    /// </summary>
+    /// <summary>Reads a single element of a set. The result has no value if the element is absent.</summary>
     public async Task<DataAnswer> Find(byte[] element, GetOptions options)
     {
         var kind = Kind ?? DataKind.Set;
@@ -253,13 +252,14 @@ internal sealed class DataTarget
     }
 
     /// <summary>
-    /// What is there as whoever reads keys sees it: its JSON as a value, and plain values beside it as siblings. Counters are values anyway.
+    /// Reads a key as the object API shows it: a CRDT as a JSON value, with any plain values as its siblings. Counters
+    /// are already plain values.
     /// </summary>
     public static Task<Outcome> ReadValue(INodePort node, Key key, GetOptions options) =>
         node.Properties(key.Bucket).DataType is null or DataKind.Counter
             ? node.Execute(new GetRequest(key, options)) : ReadAsValue(node, key, options);
 
-    /// <summary>Carries out an operation; what is there then is shown when the options ask for it.</summary>
+    /// <summary>Applies an operation. The result includes the new value if ReturnBody is set.</summary>
     public async Task<DataAnswer> Update(DataOperation operation, ReadOnlyMemory<byte> context, PutOptions options)
     {
         ClientRequest request = operation.Update is { } update
@@ -271,12 +271,12 @@ internal sealed class DataTarget
             : DataAnswer.Of(stored.Siblings, operation.Kind, stored.Context, outcome);
     }
 
-    /// <summary>Deletes what a read shows, or what a context covers of it.</summary>
+    /// <summary>Deletes what the context covers or, without a context, what a read returns.</summary>
     public async Task<Outcome> Delete(ReadOnlyMemory<byte> context, GetOptions get, PutOptions put)
     {
         var outcome = await DeleteData(context, get, put).ConfigureAwait(false);
-        // A context is of one of the two.
-        if (!_hasPlainBeside || (outcome is not (BadContext or NotFound) && !(outcome is Stored && context.IsEmpty))) return outcome;
+        // A context belongs to either the CRDT or the plain value, never to both.
+        if (!_mayHavePlainValue || (outcome is not (BadContext or NotFound) && !(outcome is Stored && context.IsEmpty))) return outcome;
         var plain = await _node.Execute(new DeleteRequest(_plain, context, put, get)).ConfigureAwait(false);
         return plain is NotFound || (plain is BadContext && outcome is NotFound) ? outcome : plain;
     }
@@ -291,40 +291,40 @@ internal sealed class DataTarget
 
     private static async Task<Outcome> ReadAsValue(INodePort node, Key key, GetOptions options)
     {
-        if (TryName(node, key, out var target) is { Length: > 0 } wrong) return new BadRequest(wrong);
+        if (TryName(node, key, out var target) is { Length: > 0 } error) return new BadRequest(error);
         var outcome = await node.Execute(new GetRequest(target._data, options)).ConfigureAwait(false);
         if (outcome is not (Found or NotFound)) return outcome;
-        var beside = await node.Execute(new GetRequest(key, options)).ConfigureAwait(false);
-        if (beside is not (Found or NotFound)) return beside;
+        var plainOutcome = await node.Execute(new GetRequest(key, options)).ConfigureAwait(false);
+        if (plainOutcome is not (Found or NotFound)) return plainOutcome;
         if (outcome is not Found found || DataValue.Of(found.Siblings, target.Kind!.Value) is not { } value)
-            return beside is Found ? beside : outcome;
+            return plainOutcome is Found ? plainOutcome : outcome;
         var body = Answer.JsonBytes(json => DataJson.Write(json, value, default));
         var latest = found.Siblings[0];
-        // Its tag tells one content from another, also where something was removed.
+        // Derive the tag from the content, so that it also changes when an element is removed.
         var tag = new Dot(latest.Dot.Replica, StableHash.Of(body.Span));
-        var shown = latest with { Dot = tag, Value = new Value { ContentType = "application/json", Body = body } };
-        return beside is Found plain ? new Found([shown, .. plain.Siblings], plain.Context) : new Found([shown], found.Context);
+        var visible = latest with { Dot = tag, Value = new Value { ContentType = "application/json", Body = body } };
+        return plainOutcome is Found plain ? new Found([visible, .. plain.Siblings], plain.Context) : new Found([visible], found.Context);
     }
 }
 
-/// <summary>One change of a data type as its client asked for it.</summary>
-/// <param name="Kind">What is changed.</param>
-/// <param name="Update">The changes; null for a counter that is no map's field.</param>
-/// <param name="Delta">What is added to that.</param>
+/// <summary>A client's operation on a CRDT.</summary>
+/// <param name="Kind">The CRDT type.</param>
+/// <param name="Update">The changes, or null for a top-level counter.</param>
+/// <param name="Delta">The increment of a top-level counter.</param>
 internal readonly record struct DataOperation(DataKind Kind, DataUpdate? Update, long Delta = 0);
 
-/// <summary>How a request about a data type has ended.</summary>
+/// <summary>The result of a CRDT request.</summary>
 /// <param name="Outcome">The outcome.</param>
-/// <param name="Value">What is there; null when nothing is, or when nobody asked.</param>
-/// <param name="Context">Its context, for removes; empty where there is none, as with counters.</param>
+/// <param name="Value">The value, or null if it does not exist or was not requested.</param>
+/// <param name="Context">The causal context for removals; empty for types without one, such as counters.</param>
 internal readonly record struct DataAnswer(
     Outcome Outcome, DataValue? Value = null, ReadOnlyMemory<byte> Context = default)
 {
-    /// <summary>What was shown of one, of a kind where that is known.</summary>
+    /// <summary>Builds a result from siblings, inferring the type if it is null.</summary>
     public static DataAnswer Of(
-        ImmutableArray<Sibling> shown, DataKind? kind, ReadOnlyMemory<byte> context, Outcome? outcome = null)
+        ImmutableArray<Sibling> visible, DataKind? kind, ReadOnlyMemory<byte> context, Outcome? outcome = null)
     {
-        var value = kind is { } known ? DataValue.Of(shown, known) : DataValue.Of(shown);
+        var value = kind is { } known ? DataValue.Of(visible, known) : DataValue.Of(visible);
         var hasContext = value?.Kind is DataKind.Set or DataKind.Map;
         return new DataAnswer(outcome ?? NotFound.Nothing, value, hasContext ? context : default);
     }

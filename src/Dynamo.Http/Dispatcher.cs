@@ -4,16 +4,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Http;
 
-/// <summary>Takes each request through limits, the token, its route and its names; nothing it meets escapes.</summary>
+/// <summary>The request pipeline: limits, authentication, routing and error handling.</summary>
 internal sealed class Dispatcher : IAsyncDisposable
 {
-    private static readonly TimeSpan DrainCheckEvery = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
     private readonly INodePort _node;
     private readonly HttpOptions _options;
     private readonly Routes _routes;
     private readonly MinuteWindow _window;
     private readonly Secrets _secrets;
-    private volatile string _stopping = "";
+    private volatile string _shutdownMessage = "";
     private int _inFlight;
 
     public Dispatcher(INodePort node, HttpOptions options, Secrets secrets)
@@ -30,56 +30,54 @@ internal sealed class Dispatcher : IAsyncDisposable
         try
         {
             http.Response.Headers.CacheControl = Answer.NoCache;
-            var place = http.Features.Get<ConnectionLimiter.Place>();
+            var slot = http.Features.Get<ConnectionLimiter.Place>();
             var raw = http.Features.Get<RequestLines>()?.Target ?? http.Features.Get<IHttpRequestFeature>()!.RawTarget;
             var target = RequestTarget.Parse(raw);
-            // Where no token is asked for, whoever asks anything may stay.
-            if (!_secrets.AsksForToken) place?.Keep();
-            if (_stopping.Length > 0) http.Response.Headers.Connection = "close";
-            if (_stopping.Length > 0 && target.Segments is not (["ping"] or ["health", "live"] or ["metrics"]))
+            // Without authentication, any request exempts the connection from eviction.
+            if (!_secrets.AsksForToken) slot?.Keep();
+            if (_shutdownMessage.Length > 0) http.Response.Headers.Connection = "close";
+            if (_shutdownMessage.Length > 0 && target.Segments is not (["ping"] or ["health", "live"] or ["metrics"]))
             {
                 http.Response.Headers.RetryAfter = "1";
-                await Answer.Text(http, 503, _stopping).ConfigureAwait(false);
+                await Answer.Text(http, 503, _shutdownMessage).ConfigureAwait(false);
             }
-            else if (SingleHeaders.Tidy(http.Request.Headers) is { Length: > 0 } several)
-                await Answer.Text(http, 400, several).ConfigureAwait(false);
-            else if (MeantFor.Refuse(http.Request.Headers, _node) is { Length: > 0 } another)
-                await MeantFor.Respond(http, _node, another).ConfigureAwait(false);
+            else if (SingleHeaders.Tidy(http.Request.Headers) is { Length: > 0 } duplicateError)
+                await Answer.Text(http, 400, duplicateError).ConfigureAwait(false);
+            else if (MeantFor.Refuse(http.Request.Headers, _node) is { Length: > 0 } misdirected)
+                await MeantFor.Respond(http, _node, misdirected).ConfigureAwait(false);
             else if (target.Segments is ["ping"] or ["health", _])
                 await Run(http, target, Grant.Nothing).ConfigureAwait(false);
-            else if (SameOrigin.Check(http.Request, _options) is { Length: > 0 } foreign)
-                await Answer.Text(http, 403, foreign).ConfigureAwait(false);
+            else if (SameOrigin.Check(http.Request, _options) is { Length: > 0 } originError)
+                await Answer.Text(http, 403, originError).ConfigureAwait(false);
             else if ((IsConsole(http.Request, target) ? Grant.Page : Login.Of(http.Request, _secrets)) is { } grant)
             {
-                if (grant != Grant.Page) place?.Keep();
+                if (grant != Grant.Page) slot?.Keep();
                 await RunLimited(http, target, grant).ConfigureAwait(false);
             }
             else
                 await Login.Ask(http).ConfigureAwait(false);
         }
-        catch (BadHttpRequestException fault)
+        catch (BadHttpRequestException ex)
         {
-            await Refuse(http, fault.StatusCode, BodySentence(fault.StatusCode)).ConfigureAwait(false);
+            await WriteError(http, ex.StatusCode, BodyErrorMessage(ex.StatusCode)).ConfigureAwait(false);
         }
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
-            // The client has gone; there is nobody to answer.
+            // The client has disconnected.
         }
-        catch (Exception fault)
+        catch (Exception ex)
         {
-            _options.Log.LogError(fault, "{Method} {Path} failed.", http.Request.Method, http.Request.Path);
-            await Refuse(http, 500, "The node failed to answer because of a fault of its own, which its log describes.").ConfigureAwait(false);
+            _options.Log.LogError(ex, "{Method} {Path} failed.", http.Request.Method, http.Request.Path);
+            await WriteError(http, 500, "Internal error; see the node's log for details.").ConfigureAwait(false);
         }
     }
 
-    /// <summary>
-    /// Takes no more requests, and waits until those under way are answered, or until <paramref name="limit"/> says that it is enough.
-    /// </summary>
+    /// <summary>Rejects new requests and waits for in-flight ones to finish, or until cancelled.</summary>
     public async Task Drain(CancellationToken limit)
     {
-        _stopping = $"{_node.Self} is stopping; other nodes take requests.";
+        _shutdownMessage = $"{_node.Self} is stopping; other nodes take requests.";
         while (Volatile.Read(ref _inFlight) > 0 && !limit.IsCancellationRequested)
-            await Task.Delay(DrainCheckEvery, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(DrainPollInterval, CancellationToken.None).ConfigureAwait(false);
     }
 
     public ValueTask DisposeAsync() => _window.DisposeAsync();
@@ -109,29 +107,29 @@ internal sealed class Dispatcher : IAsyncDisposable
         if (route.Methods.Needs(http.Request.Method) is not { } needed)
         {
             http.Response.Headers.Allow = route.Methods.Allow;
-            return Answer.Text(http, 405, $"{Printable(http.Request.Method)} is not possible here; {route.Methods.Allow} are.");
+            return Answer.Text(http, 405, $"{Printable(http.Request.Method)} is not allowed here; use {route.Methods.Allow}.");
         }
 
-        if (grant.Refuse(needed) is { Length: > 0 } refusal) return Answer.Text(http, 403, refusal);
+        if (grant.Refuse(needed) is { Length: > 0 } rejection) return Answer.Text(http, 403, rejection);
 
         HttpTraces.Name(route, target.Segments);
-        // Before anything is read of what it brings.
+        // Shed load before reading the body.
         if (route.IsAboutKey && _node.Refusal() is { } overloaded) return Answer.Overloaded(http, overloaded.Sentence);
-        var exchange = new Exchange(http, _node, _options, target);
-        return PathNames.MustWait(exchange, route) ? RunLater(exchange, route) : RunNamed(exchange, route);
+        var ctx = new Exchange(http, _node, _options, target);
+        return PathNames.MustWait(ctx, route) ? RunAfterSettings(ctx, route) : DecodeAndRun(ctx, route);
     }
 
-    private static async Task RunLater(Exchange exchange, Route route)
+    private static async Task RunAfterSettings(Exchange ctx, Route route)
     {
-        await PathNames.Wait(exchange).ConfigureAwait(false);
-        await RunNamed(exchange, route).ConfigureAwait(false);
+        await PathNames.Wait(ctx).ConfigureAwait(false);
+        await DecodeAndRun(ctx, route).ConfigureAwait(false);
     }
 
-    private static Task RunNamed(Exchange exchange, Route route) =>
-        PathNames.ReadType(exchange, route) is { Length: > 0 } unknown ? Answer.Text(exchange, 404, unknown)
-        : PathNames.Read(exchange, route) is { Length: > 0 } wrong ? Answer.Text(exchange, 400, wrong) : route.Run(exchange);
+    private static Task DecodeAndRun(Exchange ctx, Route route) =>
+        PathNames.ReadType(ctx, route) is { Length: > 0 } unknown ? Answer.Text(ctx, 404, unknown)
+        : PathNames.Read(ctx, route) is { Length: > 0 } error ? Answer.Text(ctx, 400, error) : route.Run(ctx);
 
-    // The console holds no data: it asks its reader for the token, and sends it with everything that it asks for then.
+    // The console's files hold no data and need no token. The page sends one with its API requests.
     private static bool IsConsole(HttpRequest request, RequestTarget target) => target.Segments switch
     {
         [] => RootPage.IsForPeople(request),
@@ -139,7 +137,7 @@ internal sealed class Dispatcher : IAsyncDisposable
         _ => false,
     };
 
-    private static async Task Refuse(HttpContext http, int status, string sentence)
+    private static async Task WriteError(HttpContext http, int status, string message)
     {
         if (http.Response.HasStarted)
         {
@@ -151,17 +149,17 @@ internal sealed class Dispatcher : IAsyncDisposable
         {
             http.Response.Clear();
             http.Response.Headers.CacheControl = Answer.NoCache;
-            await Answer.Text(http, status, sentence).ConfigureAwait(false);
+            await Answer.Text(http, status, message).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is IOException or OperationCanceledException or InvalidOperationException)
+        catch (Exception ex) when (ex is IOException or OperationCanceledException or InvalidOperationException)
         {
             http.Abort();
         }
     }
 
-    private static string BodySentence(int status) => status switch
+    private static string BodyErrorMessage(int status) => status switch
     {
-        408 => "The body came too slowly.",
+        408 => "Timed out reading the request body.",
         413 => "The body is too large.",
         _ => BodyReader.CutShort,
     };

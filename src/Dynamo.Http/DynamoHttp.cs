@@ -16,26 +16,26 @@ using Microsoft.Extensions.Options;
 
 namespace Dynamo.Http;
 
-/// <summary>The running HTTP side of a node: Riak's dialect, administration and metrics. Disposing it stops it.</summary>
+/// <summary>A node's HTTP server: the Riak-compatible API, administration and metrics. Dispose it to stop it.</summary>
 /// <remarks>
-/// It is Kestrel without a host around it: no configuration files, no environment variables, no console logging and
-/// no handling of signals, all of which belong to the program that starts nodes.
+/// Runs Kestrel without a generic host. Configuration files, environment variables, console logging and signal handling
+/// are left to the application.
 /// </remarks>
 public sealed class DynamoHttp : IAsyncDisposable
 {
-    /// <summary>The most that a request's first line and its headers may have, in bytes, and the most headers.</summary>
+    /// <summary>Limits on the request line and total header size (in bytes), and on the header count.</summary>
     internal const int MaxRequestLineBytes = 32 * 1024, MaxHeaderBytes = 128 * 1024, MaxHeaders = 200;
 
-    private const string NoRoomSentence = "This node can have no more connections at the moment.\n";
+    private const string TooManyConnections = "This node has too many open connections.\n";
 
-    private static readonly byte[] NoConnectionLeft = Encoding.ASCII.GetBytes(
+    private static readonly byte[] RejectionResponse = Encoding.ASCII.GetBytes(
         "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: 1\r\nCache-Control: no-cache\r\n"
-        + $"Content-Type: text/plain\r\nContent-Length: {NoRoomSentence.Length}\r\n\r\n{NoRoomSentence}");
+        + $"Content-Type: text/plain\r\nContent-Length: {TooManyConnections.Length}\r\n\r\n{TooManyConnections}");
 
-    /// <summary>How long requests under way may take when the server stops.</summary>
-    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5);
+    /// <summary>The time that in-flight requests get to finish at shutdown.</summary>
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
-    // HTTPS asks a host for counters of its own, which only Kestrel's own registration can make; nothing of this host is ever started.
+    // HTTPS needs metrics services that only Kestrel's own registration can create. This host is never started.
     private static readonly Lazy<IServiceProvider> HttpsServices = new(static () =>
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -56,30 +56,31 @@ public sealed class DynamoHttp : IAsyncDisposable
     }
 
     /// <summary>
-    /// Where it listens, such as <c>http://127.0.0.1:8098</c>, or https with a certificate; a wildcard address appears as 127.0.0.1.
+    /// The base URL, such as <c>http://127.0.0.1:8098</c> (https with a certificate). A wildcard address is reported as
+    /// 127.0.0.1.
     /// </summary>
     public string Url { get; private set; } = "";
 
-    /// <summary>The port it listens on, the real one when any free port was asked for.</summary>
+    /// <summary>The bound port, which is the assigned one if port 0 was requested.</summary>
     public int Port { get; private set; }
 
-    /// <summary>Starts listening for a node.</summary>
-    /// <param name="node">The node to speak for; it is not disposed with the server.</param>
-    /// <param name="options">Where and how.</param>
-    /// <param name="cancel">Gives up starting.</param>
-    /// <exception cref="HttpStartException">The options are wrong or the port cannot be had: one sentence.</exception>
+    /// <summary>Starts an HTTP server for a node.</summary>
+    /// <param name="node">The node to serve. It is not disposed with the server.</param>
+    /// <param name="options">The server settings.</param>
+    /// <param name="cancel">Cancels startup.</param>
+    /// <exception cref="HttpStartException">The options are invalid or the port cannot be bound.</exception>
     public static async Task<DynamoHttp> StartAsync(INodePort node, HttpOptions options, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Check() is { Length: > 0 } wrong) throw new HttpStartException(wrong);
+        if (options.Check() is { Length: > 0 } error) throw new HttpStartException(error);
         var address = await Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The HTTP port");
         var hasTls = secrets.Tls is not null;
         var kestrel = new KestrelServerOptions { AddServerHeader = false };
         if (hasTls) kestrel.ApplicationServices = HttpsServices.Value;
         Limit(kestrel.Limits);
-        // Bytes in and out, a character for each: see HeaderText.
+        // Latin-1 maps each header byte to one character; see HeaderText.
         kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
         kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
         kestrel.Listen(address, options.Port, listen =>
@@ -90,21 +91,21 @@ public sealed class DynamoHttp : IAsyncDisposable
         });
 
         var transport = new SocketTransportFactory(
-            // No request waits on a thread here, so they are begun where their bytes were read: one hop through the thread pool less,
-            // which is most of what it costs to refuse one.
+            // Handlers never block, so they can run on the I/O thread. That saves a thread pool hop, which is most of
+            // the cost of rejecting a request.
             Options.Create(new SocketTransportOptions { UnsafePreferInlineScheduling = true }), NullLoggerFactory.Instance);
         var server = new KestrelServer(
-            Options.Create(kestrel), options.Connections.Before(transport, options.Log, options.Certificate is null ? NoConnectionLeft : []), NullLoggerFactory.Instance);
+            Options.Create(kestrel), options.Connections.Before(transport, options.Log, options.Certificate is null ? RejectionResponse : []), NullLoggerFactory.Instance);
         var started = new DynamoHttp(server, new Dispatcher(node, options, secrets), secrets);
         try
         {
             await server.StartAsync(new Application(started._dispatcher), cancel).ConfigureAwait(false);
         }
-        catch (Exception fault)
+        catch (Exception ex)
         {
             await started.DisposeAsync().ConfigureAwait(false);
-            if (fault is OperationCanceledException) throw;
-            throw new HttpStartException(WhyNot(options, fault), fault);
+            if (ex is OperationCanceledException) throw;
+            throw new HttpStartException(WhyNot(options, ex), ex);
         }
 
         var bound = new Uri(server.Features.Get<IServerAddressesFeature>()!.Addresses.First());
@@ -116,26 +117,26 @@ public sealed class DynamoHttp : IAsyncDisposable
     }
 
     /// <summary>
-    /// Answers everything new with 503, on connections that then close, and completes when the requests under way are answered or the limit is
-    /// reached. Disposing follows.
+    /// Rejects new requests with 503, closing their connections, and waits for in-flight requests. Call it before
+    /// disposing.
     /// </summary>
-    /// <param name="limit">Ends the waiting.</param>
+    /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => _dispatcher.Drain(limit);
 
-    /// <summary>Stops listening, lets requests under way end for up to five seconds, then cuts them off.</summary>
+    /// <summary>Stops listening, gives in-flight requests up to five seconds, then aborts them.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 1) return;
         await _dispatcher.DisposeAsync().ConfigureAwait(false);
-        using var deadline = new CancellationTokenSource(DrainTime);
+        using var deadline = new CancellationTokenSource(DrainTimeout);
         await _server.StopAsync(deadline.Token).ConfigureAwait(false);
         _server.Dispose();
         _secrets.Dispose();
     }
 
-    // The request line holds a key of 4 KiB with every byte written as %XX, the headers a context of 64 KiB in base64.
-    // A body's size is limited while it is read: Kestrel's own limit would close the connection before a client
-    // that is still sending could read its 413.
+    // The request line must fit a fully percent-encoded 4 KiB key, and the headers a 64 KiB context in base64. Body
+    // size is limited while reading: Kestrel's own limit would close the connection before a client that is still
+    // sending could read the 413.
     private static void Limit(KestrelServerLimits limits)
     {
         limits.MaxRequestLineSize = MaxRequestLineBytes;
@@ -154,28 +155,28 @@ public sealed class DynamoHttp : IAsyncDisposable
             var found = await Dns.GetHostAddressesAsync(options.Host).ConfigureAwait(false);
             if (found.Length > 0) return found[0];
         }
-        catch (Exception fault) when (fault is SocketException or ArgumentException)
+        catch (Exception ex) when (ex is SocketException or ArgumentException)
         {
             throw new HttpStartException(
-                $"Cannot listen on port {options.Port}: the host {options.Host} has no address.", fault);
+                $"Cannot listen on port {options.Port}: the host {options.Host} has no address.", ex);
         }
 
         throw new HttpStartException($"Cannot listen on port {options.Port}: the host {options.Host} has no address.");
     }
 
-    internal static string WhyNot(HttpOptions options, Exception fault)
+    internal static string WhyNot(HttpOptions options, Exception ex)
     {
-        for (var at = fault; at is not null; at = at.InnerException)
+        for (var cause = ex; cause is not null; cause = cause.InnerException)
         {
-            if (at is AddressInUseException or SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
+            if (cause is AddressInUseException or SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
                 return $"Port {options.Port} on {options.Host} is in use by another process.";
-            if (at is SocketException { SocketErrorCode: SocketError.AccessDenied })
+            if (cause is SocketException { SocketErrorCode: SocketError.AccessDenied })
                 return $"Port {options.Port} on {options.Host} may not be used by this user.";
-            if (at is SocketException { SocketErrorCode: SocketError.AddressNotAvailable })
+            if (cause is SocketException { SocketErrorCode: SocketError.AddressNotAvailable })
                 return $"Cannot listen on port {options.Port}: {options.Host} is not an address of this machine.";
         }
 
-        return $"Cannot listen on port {options.Port} of {options.Host}: {fault.Message}";
+        return $"Cannot listen on port {options.Port} of {options.Host}: {ex.Message}";
     }
 
     private sealed class Application(Dispatcher dispatcher) : IHttpApplication<HttpContext>

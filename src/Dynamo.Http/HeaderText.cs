@@ -5,16 +5,16 @@ using Microsoft.Extensions.Primitives;
 
 namespace Dynamo.Http;
 
-/// <summary>Texts in headers, which the server takes and gives as bytes: one character, U+0000 to U+00FF, for each.</summary>
+/// <summary>Converts between text and raw header values, which hold one byte per character.</summary>
 /// <remarks>
-/// HTTP says nothing about the encoding. Most programs send UTF-8; others, Python's own library among them, send and expect Latin-1, which is
-/// read as Windows-1252 as everywhere on the web.
+/// HTTP does not specify an encoding. Most clients send UTF-8; others, including Python's standard library, send and
+/// expect Latin-1, which is decoded as Windows-1252 as browsers do.
 /// </remarks>
 internal static class HeaderText
 {
-    /// <summary>The text of a header's bytes.</summary>
-    /// <param name="bytes">The bytes, a character for each.</param>
-    /// <param name="isLatin">Whether they were no UTF-8 and so read as Latin-1.</param>
+    /// <summary>Decodes a raw header value.</summary>
+    /// <param name="bytes">The raw value, one byte per character.</param>
+    /// <param name="isLatin">Whether it was invalid UTF-8 and was therefore decoded as Latin-1.</param>
     public static string Read(string bytes, out bool isLatin)
     {
         isLatin = false;
@@ -27,9 +27,9 @@ internal static class HeaderText
     /// <inheritdoc cref="Read(string, out bool)"/>
     public static string Read(string bytes) => Read(bytes, out _);
 
-    /// <summary>The bytes that carry a text, a character for each; what would begin another header becomes a blank.</summary>
-    /// <param name="text">The text, which nobody vouches for.</param>
-    /// <param name="asLatin">Whether to send Latin-1, as its writer did; what Latin-1 cannot say goes as UTF-8 all the same.</param>
+    /// <summary>Encodes a header value. Control characters become spaces, to prevent header injection.</summary>
+    /// <param name="text">The text, which may be untrusted.</param>
+    /// <param name="asLatin">Whether to use Latin-1; text that it cannot represent falls back to UTF-8.</param>
     public static string Write(string text, bool asLatin = false)
     {
         if (text.AsSpan().ContainsAnyInRange('\0', '\x1F') || text.Contains('\x7F'))
@@ -37,17 +37,20 @@ internal static class HeaderText
         return Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Bytes(text, asLatin));
     }
 
-    /// <summary>The very bytes that a text was read from.</summary>
+    /// <summary>Returns the original bytes that the text was decoded from.</summary>
     /// <inheritdoc cref="Write" path="/param"/>
     public static byte[] Bytes(string text, bool asLatin) => asLatin ? LatinText.BytesOf(text) : Encoding.UTF8.GetBytes(text);
 }
 
-/// <summary>Headers that have one value. Programs and proxies that each add theirs send it twice: equal values count once, others are refused.</summary>
+/// <summary>
+/// Normalizes single-valued headers. A client and a proxy may each add the same header, so equal duplicates are
+/// collapsed and conflicting ones are rejected.
+/// </summary>
 internal static class SingleHeaders
 {
     private const string ContentType = "Content-Type";
 
-    // With the commas that one value has; a login and a time may have any.
+    // Commas is the maximum number of unquoted commas in one valid value.
     private static readonly (string Name, int Commas)[] All =
     [
         (ContentType, 0), ("Authorization", int.MaxValue), ("If-Modified-Since", 1), ("If-Unmodified-Since", 1),
@@ -55,41 +58,41 @@ internal static class SingleHeaders
         (MeantFor.Node, 0), (MeantFor.Cluster, 0),
     ];
 
-    /// <summary>Leaves one value of each; "" or one sentence.</summary>
+    /// <summary>Reduces each of these headers to one value. Returns an error message, or "".</summary>
     public static string Tidy(IHeaderDictionary headers)
     {
         foreach (var (name, commas) in All)
         {
             if (!headers.TryGetValue(name, out var texts) || (texts is [var only] && only?.Contains(',') != true)) continue;
-            if (One(texts, commas, name == ContentType) is not { } one) return $"The request has several values for {name}, which can have one.";
-            headers[name] = one;
+            if (One(texts, commas, name == ContentType) is not { } single) return $"The request has several values for {name}; only one is allowed.";
+            headers[name] = single;
         }
 
         return "";
     }
 
-    /// <summary>What was told once, or several times alike, and has no comma; null when it is several.</summary>
+    /// <summary>Returns the single distinct, comma-free value, or null if there are several.</summary>
     public static string? One(StringValues texts) => One(texts, 0, isType: false);
 
-    /// <summary>A content type that was told once, or several times alike; null when it is several.</summary>
-    public static string? Type(string written) => written.Contains(',') ? One(written, 0, isType: true) : written;
+    /// <summary>Returns the single distinct content type, or null if there are several.</summary>
+    public static string? Type(string header) => header.Contains(',') ? One(header, 0, isType: true) : header;
 
     private static string? One(StringValues texts, int commas, bool isType)
     {
-        string? one = null;
+        string? single = null;
         foreach (var text in texts)
         {
             if (string.IsNullOrWhiteSpace(text)) continue;
-            var value = Once(text, isType);
-            if (one is not null && !IsSame(one, value, isType)) return null;
-            one ??= value;
+            var value = CollapseRepeats(text, isType);
+            if (single is not null && !IsSame(single, value, isType)) return null;
+            single ??= value;
         }
 
-        return one is null || Commas(one) <= commas ? one ?? "" : null;
+        return single is null || Commas(single) <= commas ? single ?? "" : null;
     }
 
-    // "a, a" is a. Dates have a comma themselves.
-    private static string Once(string text, bool isType)
+    // Collapses "a, a" to "a". The repeated value may itself contain a comma, as dates do.
+    private static string CollapseRepeats(string text, bool isType)
     {
         var parts = text.Split(',');
         for (var length = 1; length <= parts.Length / 2; length++)
@@ -98,7 +101,7 @@ internal static class SingleHeaders
         return text.Trim();
     }
 
-    // Blanks in a content type, and the case of its letters, say nothing.
+    // Spaces and letter case are not significant in a content type.
     private static bool IsSame(string a, string b, bool isType) => isType
         ? a.Replace(" ", "").Equals(b.Replace(" ", ""), StringComparison.OrdinalIgnoreCase)
         : a.AsSpan().Trim().SequenceEqual(b.AsSpan().Trim());

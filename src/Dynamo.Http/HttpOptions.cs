@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Dynamo.Http;
 
-/// <summary>Where and how a node speaks HTTP.</summary>
+/// <summary>Settings for a node's HTTP server.</summary>
 public sealed record HttpOptions
 {
     /// <summary>The largest <see cref="MaxValueBytes"/>: 16 MiB.</summary>
@@ -16,28 +16,28 @@ public sealed record HttpOptions
     /// <summary>The address to listen on: an IP address or a host name; 127.0.0.1 by default.</summary>
     public string Host { get; init; } = "127.0.0.1";
 
-    /// <summary>The port, 0..65535; 0, the default, takes any free one.</summary>
+    /// <summary>The port, 0 to 65535. The default, 0, picks a free port.</summary>
     public int Port { get; init; }
 
-    /// <summary>The largest value taken, in bytes, 1..16 MiB; 1 MiB by default.</summary>
+    /// <summary>The maximum value size in bytes, from 1 byte to 16 MiB; 1 MiB by default.</summary>
     public int MaxValueBytes { get; init; } = 1 << 20;
 
     /// <summary>
-    /// A token with every right. Where there is one, here or in <see cref="Tokens"/>, every request but /ping and the console's own files must
-    /// bear one as <c>Authorization: Bearer</c>; null by default.
+    /// A token with all permissions; null by default. If a token is set here or in <see cref="Tokens"/>, every request
+    /// except /ping, health probes and the console's files must send one as <c>Authorization: Bearer</c>.
     /// </summary>
     public string? BearerToken { get; init; }
 
-    /// <summary>More tokens, each with its right; none by default.</summary>
+    /// <summary>Additional tokens, each with its own permission level; none by default.</summary>
     public IReadOnlyList<AccessToken> Tokens { get; init; } = [];
 
     /// <summary>
-    /// A PKCS #12 file with a certificate and its private key: then HTTPS is spoken, and nothing else; null, the default, speaks HTTP. A renewed
-    /// one is shown within seconds.
+    /// The path of a PKCS #12 file with a certificate and private key, or null (the default) for plain HTTP. If set,
+    /// the port serves only HTTPS. A renewed file is picked up within seconds.
     /// </summary>
     public string? Certificate { get; init; }
 
-    /// <summary>The file's password; "" by default.</summary>
+    /// <summary>The certificate file's password; "" by default.</summary>
     public string CertificatePassword { get; init; } = "";
 
     /// <summary>
@@ -46,23 +46,25 @@ public sealed record HttpOptions
     /// </summary>
     public bool RequireStartTls { get; init; }
 
-    /// <summary>Requests served at once, 1..1,000,000; 1,024 by default. More are answered 503; /ping always passes.</summary>
+    /// <summary>
+    /// The maximum number of concurrent requests, 1 to 1,000,000; 1,024 by default. Excess requests get 503; /ping is
+    /// exempt.
+    /// </summary>
     public int MaxConcurrentRequests { get; init; } = 1024;
 
-    /// <summary>Where faults of the server itself are logged; nowhere by default.</summary>
+    /// <summary>The logger for server errors; discards them by default.</summary>
     public ILogger Log { get; init; } = NullLogger.Instance;
 
-    /// <summary>The clock behind the last-minute numbers of /stats, and behind how long protocol buffers wait for a client.</summary>
+    /// <summary>The clock for the one-minute window of /stats and for Protocol Buffers client timeouts.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Where connections are taken in.</summary>
     internal ConnectionLimiter Connections { get; init; } = ConnectionLimiter.OfProcess;
 
-    /// <summary>What to warn an operator of at the start: one sentence, "" when there is nothing.</summary>
-    /// <remarks>Beyond this machine a token and TLS are both needed: without TLS whoever is on the way reads the token.</remarks>
+    /// <summary>A security warning to log at startup, or "" if there is none.</summary>
+    /// <remarks>A non-loopback address needs both a token and TLS: without TLS, the token can be intercepted.</remarks>
     public string Warning => WarningFor(Host, AsksForToken, Certificate is not null);
 
-    /// <summary>Everything that is wrong with the options, in one sentence; "" when they can be used.</summary>
+    /// <summary>Validates the options. Returns a message that lists all errors, or "" if they are valid.</summary>
     public string Check()
     {
         var errors = new List<string>();
@@ -73,7 +75,7 @@ public sealed record HttpOptions
         if (MaxConcurrentRequests is < 1 or > 1_000_000)
             errors.Add($"the limit of concurrent requests is {MaxConcurrentRequests} and must be 1 to 1000000");
         if (BearerToken is not null && string.IsNullOrWhiteSpace(BearerToken)) errors.Add("the bearer token is empty");
-        errors.AddRange(Tokens.Select(static token => token.Check()).Where(static wrong => wrong.Length > 0));
+        errors.AddRange(Tokens.Select(static token => token.Check()).Where(static error => error.Length > 0));
         if (Certificate is not null && string.IsNullOrWhiteSpace(Certificate)) errors.Add("the certificate's file is empty");
         return errors.Count == 0 ? "" : $"The HTTP settings cannot be used: {string.Join("; ", errors)}.";
     }
@@ -96,7 +98,7 @@ public sealed record HttpOptions
         host == "localhost" || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));
 }
 
-/// <summary>The HTTP server could not start; the message is one sentence that names the port.</summary>
+/// <summary>The exception thrown when a server cannot start. The message names the port or setting.</summary>
 public sealed class HttpStartException : Exception
 {
     public HttpStartException(string message)
@@ -110,17 +112,17 @@ public sealed class HttpStartException : Exception
     }
 }
 
-/// <summary>Passes what the HTTP side logs, faults of its own and events that have a name, to the node's one log.</summary>
-/// <param name="say">The node's log.</param>
+/// <summary>An <see cref="ILogger"/> that forwards server errors and named events to the node's event log.</summary>
+/// <param name="say">Receives each event.</param>
 public sealed class HttpLog(Action<NodeEvent> say) : ILogger
 {
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
-    /// <summary>Logs an event: as it is where a node's log takes it, elsewhere as its sentence.</summary>
-    internal static void Write(ILogger log, NodeEvent said) => log.Log(
-        said.Level >= EventLevel.Warning ? LogLevel.Warning : LogLevel.Information, default, said, null, static (it, _) => it.Sentence);
+    /// <summary>Logs an event. An <see cref="HttpLog"/> receives it intact; other loggers get its message.</summary>
+    internal static void Write(ILogger log, NodeEvent nodeEvent) => log.Log(
+        nodeEvent.Level >= EventLevel.Warning ? LogLevel.Warning : LogLevel.Information, default, nodeEvent, null, static (it, _) => it.Sentence);
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
@@ -134,21 +136,21 @@ public sealed class HttpLog(Action<NodeEvent> say) : ILogger
             return;
         }
 
-        var fault = exception is null ? "" : $"{exception.GetType().Name}: {exception.Message}";
-        say(new NodeEvent(level, EventNames.HttpFault, "dynamo.http", formatter(state, exception), ("fault", fault)));
+        var detail = exception is null ? "" : $"{exception.GetType().Name}: {exception.Message}";
+        say(new NodeEvent(level, EventNames.HttpFault, "dynamo.http", formatter(state, exception), ("fault", detail)));
     }
 }
 
-/// <summary>The server's activity of each HTTP request, below the one that its <c>traceparent</c> header names.</summary>
+/// <summary>Creates a server activity per HTTP request, parented by the <c>traceparent</c> header.</summary>
 /// <remarks>
-/// Kestrel stands here without the host that would make them. Names and tags are those of OpenTelemetry's conventions; the path is
-/// told as its pattern, since the path itself holds the key.
+/// Kestrel runs without the host that would normally do this. Names and tags follow OpenTelemetry conventions. The
+/// route template is recorded instead of the path, which contains the key.
 /// </remarks>
 internal static class HttpTraces
 {
     private static readonly ActivitySource Source = new(NodeMeter.Name, Build.Version);
 
-    /// <summary>Begins the activity and makes it the current one; null when nobody listens.</summary>
+    /// <summary>Starts the activity and makes it current. Returns null if there is no listener.</summary>
     public static Activity? Begin(HttpContext http)
     {
         if (!Source.HasListeners()) return null;
@@ -159,7 +161,7 @@ internal static class HttpTraces
         return activity;
     }
 
-    /// <summary>The route is known now.</summary>
+    /// <summary>Names the current activity after the matched route.</summary>
     public static void Name(Route route, string[] segments)
     {
         if (Activity.Current is not { Kind: ActivityKind.Server } activity || activity.Source != Source) return;
@@ -169,7 +171,7 @@ internal static class HttpTraces
         activity.SetTag("http.route", pattern);
     }
 
-    /// <summary>The request has been answered.</summary>
+    /// <summary>Records the response status and stops the activity.</summary>
     public static void End(Activity? activity, HttpContext http)
     {
         if (activity is null) return;

@@ -4,54 +4,60 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Http;
 
-/// <summary>What the HTTP side needs of the node it speaks for, whichever runtime drives that node.</summary>
-/// <remarks>Every member may be called from any thread.</remarks>
+/// <summary>The node operations that the HTTP and Protocol Buffers servers need, on any runtime.</summary>
+/// <remarks>All members are thread-safe.</remarks>
 public interface INodePort
 {
-    /// <summary>The node.</summary>
+    /// <summary>The node's id.</summary>
     NodeId Self { get; }
 
-    /// <summary>The cluster as it was founded.</summary>
+    /// <summary>The cluster's bootstrap configuration.</summary>
     Founding Founding { get; }
 
-    /// <summary>The ring that this node reads by now; the last one it had while it is down.</summary>
+    /// <summary>The ring that the node currently uses for reads, or its last ring while it is down.</summary>
     Ring Ring { get; }
 
-    /// <summary>Carries out a get, put or delete; always ends in an outcome.</summary>
+    /// <summary>Executes a client request. Failures are returned as outcomes.</summary>
     Task<Outcome> Execute(ClientRequest request);
 
     /// <summary>
-    /// Why a request about a key that came now would be refused as too much, which is then counted; null when it would be taken.
-    /// It is asked before the body is read.
+    /// Applies load shedding before a request body is read. Returns (and counts) a rejection if the node is overloaded,
+    /// otherwise null.
     /// </summary>
     Overloaded? Refusal() => null;
 
-    /// <summary>Carries out a listing, page by page; the last item is a <see cref="Listing"/> with Last set, or a failure.</summary>
+    /// <summary>Lists keys or buckets in pages, ending with a page that has Last set or with a failure.</summary>
     IAsyncEnumerable<Outcome> List(ListRequest request, CancellationToken cancel);
 
-    /// <summary>The properties in force for a bucket.</summary>
+    /// <summary>Returns a bucket's effective properties.</summary>
     BucketProperties Properties(string bucket);
 
-    /// <summary>The bucket types that there are besides the default one, active or not, by name.</summary>
+    /// <summary>All bucket types except the default one, active or not, by name.</summary>
     ImmutableSortedDictionary<string, BucketType> BucketTypes => Core.BucketTypes.None;
 
     /// <summary>The buckets and types whose properties were ever set or reset; null if unknown.</summary>
     IEnumerable<string>? ConfiguredBuckets => null;
 
-    /// <summary>Sets a bucket's properties on every node (null resets them): "" once durable here, else one sentence.</summary>
+    /// <summary>
+    /// Sets a bucket's properties cluster-wide; null resets them. Returns "" once the change is durable on this node,
+    /// or an error message.
+    /// </summary>
     Task<string> SetProperties(string bucket, BucketProperties? properties);
 
-    /// <summary>What this node says about itself now.</summary>
+    /// <summary>Returns the node's current status.</summary>
     Task<NodeStatus> Status();
 
-    /// <summary>Why requests had better go to another node, one sentence; empty when they are welcome. Clients and proxies ask it often.</summary>
+    /// <summary>
+    /// Returns the reason why the node is not ready for requests, or "" if it is ready. Readiness probes call this
+    /// frequently.
+    /// </summary>
     async Task<string> WhyNot()
     {
         var status = await Status().ConfigureAwait(false);
         return NodeStatus.Reason(status.Absence, status.Asking, status.StorageError);
     }
 
-    /// <summary>Every number that the node tells of itself now.</summary>
+    /// <summary>Returns a snapshot of the node's metrics.</summary>
     NodeReading Reading();
 
     /// <summary>Records the certificate that a listener presents, so that <see cref="Reading"/> includes it.</summary>
@@ -60,72 +66,75 @@ public interface INodePort
     }
 
     /// <summary>
-    /// Begins to compare everything this node holds with every other owner, and to repair what differs: how that stands
-    /// then; null while the node is down.
+    /// Starts a full anti-entropy repair of this node's data against all other owners. Returns the initial progress, or
+    /// null while the node is down.
     /// </summary>
     Task<SyncProgress?> Repair();
 
-    /// <summary>What anti-entropy has done on this node, and what is left of a repair; null while the node is down.</summary>
+    /// <summary>Returns anti-entropy and repair progress, or null while the node is down.</summary>
     Task<SyncProgress?> RepairProgress();
 
-    /// <summary>Begins a backup of the node's data folder while it runs: "" when it is under way, else one sentence.</summary>
-    /// <param name="folder">Where to, on the node's machine: an absolute path of a folder that is empty or not there.</param>
-    /// <param name="bytesPerSecond">The most that is copied in a second; null for the standard rate.</param>
+    /// <summary>Starts an online backup of the data directory. Returns "" if it started, or an error message.</summary>
+    /// <param name="folder">The absolute path of an empty or nonexistent directory on the node's machine.</param>
+    /// <param name="bytesPerSecond">The rate limit, or null for the default.</param>
     Task<string> Backup(string folder, long? bytesPerSecond) => Task.FromResult($"{Self} cannot be backed up here.");
 
-    /// <summary>Opens the node's database, to be read for a backup elsewhere while the node runs; null, and one sentence, when it cannot be.</summary>
+    /// <summary>
+    /// Opens a snapshot of the database for a remote online backup. On failure, returns a null image and an error
+    /// message.
+    /// </summary>
     Task<(IStoreImage? Image, string Refusal)> OpenImage() => Task.FromResult<(IStoreImage?, string)>((null, $"{Self} cannot be backed up here."));
 
     /// <inheritdoc cref="StoreInfo.IsRefilling"/>
     bool IsRefilling => false;
 
-    /// <summary>How the last backup stands; null when none was asked for since the node's process started.</summary>
+    /// <summary>The progress of the latest backup, or null if none was started since the process began.</summary>
     BackupProgress? LastBackup => null;
 
-    /// <summary>How far the node has come with the backup it is being restored from; null when there is none.</summary>
+    /// <summary>Returns the progress of a restore from backup, or null if there is none.</summary>
     Task<RestoreProgress?> Restore() => Task.FromResult<RestoreProgress?>(null);
 
-    /// <summary>What this node's own store holds for a key, without asking anybody; null when it holds nothing.</summary>
+    /// <summary>Returns a key's record and hints from the local store, or null if it has neither.</summary>
     Task<LocalRecord?> Local(Key key);
 
-    /// <summary>How the link with another cluster stands, and what somebody must know who makes one; null while the node is down.</summary>
+    /// <summary>The cross-cluster replication status and setup details; null while the node is down.</summary>
     LinkStanding? Link => null;
 
     /// <summary>Returns the status of the node's replication barrier, or null while the node is down.</summary>
     /// <param name="start">Whether to start a new barrier first.</param>
     Task<LinkBarrierStatus?> LinkBarrier(bool start) => Task.FromResult<LinkBarrierStatus?>(null);
 
-    /// <summary>The membership as this node knows it.</summary>
+    /// <summary>Returns this node's view of the membership.</summary>
     Task<MembershipAnswer<MembershipStatus>> Membership();
 
-    /// <summary>Stages a change of the membership at this node; nothing happens until it is committed here.</summary>
-    /// <param name="change">The change; its <see cref="MembershipChange.Check"/> was asked before.</param>
+    /// <summary>Stages a membership change. It has no effect until it is committed on this node.</summary>
+    /// <param name="change">A change that has passed <see cref="MembershipChange.Check"/>.</param>
     /// <param name="force">Whether a node that is reachable may be removed.</param>
     Task<MembershipAnswer<MembershipStatus>> Stage(MembershipChange change, bool force);
 
-    /// <summary>Forgets what is staged at this node.</summary>
+    /// <summary>Discards the changes staged on this node.</summary>
     Task<MembershipAnswer<MembershipStatus>> ClearStaged();
 
-    /// <summary>What committing the staged changes would do.</summary>
+    /// <summary>Returns the plan that committing the staged changes would execute.</summary>
     Task<MembershipAnswer<MembershipPlan>> Plan();
 
-    /// <summary>Commits the staged changes; what answers is the plan that is carried out from then on.</summary>
+    /// <summary>Commits the staged changes and returns the plan that is now being executed.</summary>
     /// <param name="basedOn">
-    /// The <see cref="PlanMark"/> of the plan that was looked at: refused when another one would be carried out; null asks for
-    /// no such check.
+    /// The <see cref="PlanMark"/> of the reviewed plan. The commit is rejected if the plan has changed. Null skips this
+    /// check.
     /// </param>
     Task<MembershipAnswer<MembershipPlan>> Commit(ulong? basedOn);
 }
 
-/// <summary>A node's own account of itself.</summary>
+/// <summary>A node's self-reported status.</summary>
 /// <param name="Runtime">"akka" or "embedded".</param>
-/// <param name="ProcessId">The operating system's number for the process.</param>
+/// <param name="ProcessId">The operating system's process id.</param>
 /// <param name="Engine">The storage engine: "sqlite", "buffered" or "memory".</param>
-/// <param name="StorageError">null while the store works, else one sentence.</param>
+/// <param name="StorageError">The storage error message, or null if storage is healthy.</param>
 /// <param name="Keys">Records held in partition replicas, tombstones included.</param>
-/// <param name="Tombstones">Records that are nothing but tombstones.</param>
+/// <param name="Tombstones">Records that contain only tombstones.</param>
 /// <param name="Partitions">Partition replicas with at least one record.</param>
-/// <param name="Hints">Hints waiting here, by the owner they wait for.</param>
+/// <param name="Hints">The number of stored hints, by target node.</param>
 /// <param name="Nodes">Every ring member, and whether this node can reach it.</param>
 /// <param name="RequestsInFlight">Requests being coordinated here.</param>
 /// <param name="Counters">Monotonic counters by name, for /stats and /metrics; see <see cref="CounterNames"/>.</param>
@@ -142,25 +151,25 @@ public sealed record NodeStatus(
     int RequestsInFlight,
     ImmutableSortedDictionary<string, long> Counters)
 {
-    /// <summary>Why the node takes no requests, one sentence; empty when it is a member and takes them.</summary>
+    /// <summary>The reason why the node is not serving requests, or "" if it is an active member.</summary>
     public string Absence { get; init; } = "";
 
-    /// <summary>Why the node lets requests wait, one sentence; empty when it does not.</summary>
+    /// <summary>The reason why the node is holding requests back, or "" if it is not.</summary>
     public string Asking { get; init; } = "";
 
-    /// <summary>Whose clocks are off, in sentences; empty when none is, as far as the node knows.</summary>
+    /// <summary>A description of suspected clock skew, or "" if none is suspected.</summary>
     public string ClockDoubt { get; init; } = "";
 
-    /// <summary>Bytes free on the disk that holds the node's data; null in memory, and where the system does not say.</summary>
+    /// <summary>Free bytes on the data disk; null for in-memory storage or if unknown.</summary>
     public long? DiskFree { get; init; }
 
     /// <summary>The id and refill state of the node's store.</summary>
     public StoreInfo Store { get; init; } = new(null, IsRefilling: false);
 
-    /// <summary>Who says that it is a node of this cluster, and is refused here.</summary>
+    /// <summary>Peers that claim to belong to this cluster but were rejected by this node.</summary>
     public IReadOnlyList<RefusedNode> Refused { get; init; } = [];
 
-    /// <summary>The first of the reasons why requests had better go to another node; empty when there is none.</summary>
+    /// <summary>Returns the first non-empty reason why the node is not ready, or "".</summary>
     public static string Reason(string absence, string asking, string? storageError) =>
         absence.Length > 0 ? absence : asking.Length > 0 ? asking : storageError ?? "";
 }
@@ -171,6 +180,6 @@ public sealed record NodeStatus(
 /// <param name="Url">Its HTTP address when known, else "".</param>
 public sealed record NodeReachability(NodeId Node, bool Reachable, string Url)
 {
-    /// <summary>What a message there and back takes; zero within a few milliseconds, and until it has been measured.</summary>
+    /// <summary>The round-trip time; zero if it is only a few milliseconds or has not been measured.</summary>
     public TimeSpan RoundTrip { get; init; }
 }

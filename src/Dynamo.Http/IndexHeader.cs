@@ -4,43 +4,40 @@ using Microsoft.Extensions.Primitives;
 
 namespace Dynamo.Http;
 
-/// <summary>A value's index fields in headers, in both directions.</summary>
+/// <summary>Converts between a value's secondary index entries and HTTP headers.</summary>
 /// <remarks>
 /// <code>
-///   X-Riak-Index-name_bin: ann@x, bob@y             Riak's: a comma and a blank end a term
-///   X-Dynamo-Index-name_bin: Smith%2C%20John,Doe    ours, for every term: each percent-encoded
+///   X-Riak-Index-name_bin: ann@x, bob@y             Riak's format: terms separated by ", "
+///   X-Dynamo-Index-name_bin: Smith%2C%20John,Doe    extended format: each term percent-encoded
 /// </code>
-/// An answer has in ours what Riak's cannot carry, so that a client which sends back what it was given loses nothing.
+/// Responses use the extended header for terms that Riak's cannot represent, so that a round trip loses nothing.
 /// </remarks>
 internal sealed class IndexHeader
 {
-    private const string Riaks = "x-riak-index-", Ours = "X-Dynamo-Index-";
+    private const string RiakPrefix = "x-riak-index-", DynamoPrefix = "X-Dynamo-Index-";
 
     private readonly SortedDictionary<string, List<byte[]>> _fields = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a header has terms of a field.</summary>
-    public static bool IsOne(string name) => IsOf(name, Riaks) || IsOf(name, Ours);
+    /// <summary>Returns whether a header name is an index header.</summary>
+    public static bool IsOne(string name) => HasPrefix(name, RiakPrefix) || HasPrefix(name, DynamoPrefix);
 
-    /// <summary>Why a name is none of a field, in Riak's words; "" when it is one.</summary>
-    /// <param name="field">The name, in small letters.</param>
+    /// <summary>Validates a lowercase field name. Returns Riak's error message, or "".</summary>
     public static string Check(string field) => IndexField.Check(field).Length == 0 ? "" : $"Unknown field type for field: '{field}'.";
 
-    /// <summary>Takes a field's terms; "" when they can be read, else one sentence.</summary>
-    /// <param name="name">The header's name.</param>
-    /// <param name="header">Its texts, each with one term or several.</param>
+    /// <summary>Collects the terms of one index header. Returns an error message, or "".</summary>
     public string Read(string name, StringValues header)
     {
-        var isRiaks = IsOf(name, Riaks);
-        var field = name[(isRiaks ? Riaks : Ours).Length..].ToLowerInvariant();
+        var isRiakHeader = HasPrefix(name, RiakPrefix);
+        var field = name[(isRiakHeader ? RiakPrefix : DynamoPrefix).Length..].ToLowerInvariant();
         if (!_fields.TryGetValue(field, out var terms)) _fields.Add(field, terms = []);
         foreach (var text in header)
         {
-            if (isRiaks)
+            if (isRiakHeader)
             {
-                // Riak takes a comma for the end of a number, and for that of a text only where a blank follows.
-                var written = IndexField.IsOfNumbers(field)
+                // Riak splits integers at every comma, but strings only at a comma followed by a space.
+                var parts = IndexField.IsOfNumbers(field)
                     ? (text ?? "").Split(',', StringSplitOptions.TrimEntries) : (text ?? "").Split(IndexText.Separator);
-                terms.AddRange(written.Select(Encoding.Latin1.GetBytes));
+                terms.AddRange(parts.Select(Encoding.Latin1.GetBytes));
                 continue;
             }
 
@@ -51,41 +48,41 @@ internal sealed class IndexHeader
         return "";
     }
 
-    /// <summary>Keeps what was taken; "" when it can be, else one sentence.</summary>
+    /// <summary>Adds the collected terms to the metadata. Returns an error message, or "".</summary>
     public string Keep(KeptMetadata metadata)
     {
         foreach (var (field, terms) in _fields)
-            if (metadata.KeepIndex(field, terms) is { Length: > 0 } wrong) return wrong;
+            if (metadata.KeepIndex(field, terms) is { Length: > 0 } error) return error;
         return "";
     }
 
-    /// <summary>The headers of a value's index fields, by name.</summary>
+    /// <summary>Returns the index headers for a value.</summary>
     public static IEnumerable<(string Name, string Text)> Of(Value value)
     {
         var latin = StoredHeader.Latin(value);
         foreach (var (name, text) in value.Metadata)
         {
             if (FieldOf(name, IndexText.Plain) is { } plain && !value.Metadata.ContainsKey(IndexText.Exact + plain))
-                yield return (Riaks + plain, HeaderText.Write(text, latin.Contains(name)));
+                yield return (RiakPrefix + plain, HeaderText.Write(text, latin.Contains(name)));
             if (FieldOf(name, IndexText.Exact) is not { } field) continue;
 
-            var terms = (IndexText.ReadExact(text) ?? []).ToLookup(IsCarriedByRiaks);
-            var riaks = terms[true].Select(Encoding.Latin1.GetString).ToList();
+            var terms = (IndexText.ReadExact(text) ?? []).ToLookup(FitsRiakHeader);
+            var riakTerms = terms[true].Select(Encoding.Latin1.GetString).ToList();
             var entry = IndexText.Plain + field;
-            if (value.Metadata.TryGetValue(entry, out var others)) riaks.Insert(0, HeaderText.Write(others, latin.Contains(entry)));
-            if (riaks.Count > 0) yield return (Riaks + field, string.Join(IndexText.Separator, riaks));
-            if (terms[false].Any()) yield return (Ours + field, IndexText.WriteExact(terms[false]));
+            if (value.Metadata.TryGetValue(entry, out var others)) riakTerms.Insert(0, HeaderText.Write(others, latin.Contains(entry)));
+            if (riakTerms.Count > 0) yield return (RiakPrefix + field, string.Join(IndexText.Separator, riakTerms));
+            if (terms[false].Any()) yield return (DynamoPrefix + field, IndexText.WriteExact(terms[false]));
         }
     }
 
-    private static bool IsOf(string name, string prefix) => name.Length > prefix.Length && name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
+    private static bool HasPrefix(string name, string prefix) => name.Length > prefix.Length && name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
 
-    // Values can come from elsewhere than HTTP, and a name with a line's end would be another header.
+    // Values can be written through other APIs, and a line break in a name would inject a header.
     private static string? FieldOf(string entry, string prefix) =>
         entry.StartsWith(prefix, StringComparison.Ordinal) && StoredHeader.IsToken(entry.AsSpan(prefix.Length)) ? entry[prefix.Length..] : null;
 
-    // Header texts are bytes: those that are no UTF-8 go as they came.
-    private static bool IsCarriedByRiaks(byte[] term) =>
+    // Header values are raw bytes, so terms that are not UTF-8 pass through unchanged.
+    private static bool FitsRiakHeader(byte[] term) =>
         term is [> (byte)' ', .., > (byte)' ' and not (byte)','] or [> (byte)' ' and not (byte)',']
         && !term.Any(static b => b is < (byte)' ' or 0x7F) && term.AsSpan().IndexOf(", "u8) < 0;
 }

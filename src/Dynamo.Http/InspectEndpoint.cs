@@ -5,29 +5,29 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>GET /admin/inspect/{bucket}/{key}: what a get of the key shows, all in one JSON document, for the console.</summary>
+/// <summary>GET /admin/inspect/{bucket}/{key}: the result of a get as one JSON document, for the console.</summary>
 /// <remarks>
-/// It is a get like any other, with the same parameters. Values come as base64, since they are bytes; of those above 64 KiB only
-/// the length is told unless <c>whole=true</c> asks for them. A deleted key still has its context.
+/// Accepts the parameters of a normal get. Values are base64; those over 64 KiB are reported only by length unless
+/// <c>whole=true</c> is set. A deleted key still has a context.
 /// </remarks>
 internal static class InspectEndpoint
 {
     private const int MaxShownBytes = 64 * 1024;
 
-    public static async Task Get(Exchange x)
+    public static async Task Get(Exchange ctx)
     {
-        var properties = x.Node.Properties(x.Bucket);
-        var wrong = OperationQuery.Read(x.Target, properties.NVal, out var query);
-        if (wrong.Length > 0)
+        var properties = ctx.Node.Properties(ctx.Bucket);
+        var error = OperationQuery.Read(ctx.Target, properties.NVal, out var query);
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var outcome = await x.Node.Execute(new GetRequest(x.Key, query.Get)).ConfigureAwait(false);
+        var outcome = await ctx.Node.Execute(new GetRequest(ctx.Key, query.Get)).ConfigureAwait(false);
         if (outcome is not (Found or NotFound))
         {
-            await Answer.Failure(x, outcome).ConfigureAwait(false);
+            await Answer.Failure(ctx, outcome).ConfigureAwait(false);
             return;
         }
 
@@ -35,19 +35,19 @@ internal static class InspectEndpoint
         var (context, deleted) = outcome switch
         {
             Found f => (f.Context, false),
-            NotFound nothing => (nothing.Context, nothing.DeletedAt is not null),
+            NotFound notFound => (notFound.Context, notFound.DeletedAt is not null),
             _ => default,
         };
-        var limit = x.Target.Query("whole") == "true" ? int.MaxValue : MaxShownBytes;
-        await Answer.Json(x, json =>
+        var limit = ctx.Target.Query("whole") == "true" ? int.MaxValue : MaxShownBytes;
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            json.WriteString("bucket", TypedBucket.BucketOf(x.Bucket));
-            json.WriteString("key", KeyText.Of(x.Key.Name));
-            json.WriteString("path", x.KeyPath(x.Key));
+            json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
+            json.WriteString("key", KeyText.Of(ctx.Key.Name));
+            json.WriteString("path", ctx.KeyPath(ctx.Key));
             json.WriteBoolean("deleted", deleted);
             json.WriteString("context", context.IsEmpty ? null : Convert.ToBase64String(context.Span));
-            // As text: a sum can be beyond what scripts keep exactly.
+            // Written as a string, because the sum can exceed JavaScript's integer precision.
             json.WriteString("counter", Counter.ValueOf(siblings)?.ToString(CultureInfo.InvariantCulture));
             json.WriteBoolean("last_write_wins", properties.IsLastWriteWins);
             json.WriteStartArray("siblings");
@@ -58,10 +58,10 @@ internal static class InspectEndpoint
     }
 }
 
-/// <summary>A record for people and tests: its clock, and its siblings with their dots.</summary>
+/// <summary>Writes a record as diagnostic JSON: its clock and its siblings with their dots.</summary>
 internal static class RecordJson
 {
-    /// <summary>The longest body shown; of longer ones only the length is.</summary>
+    /// <summary>Longer bodies are reported only by length.</summary>
     private const int MaxShownBytes = 1024;
 
     public static void Write(Utf8JsonWriter json, Record record)
@@ -85,7 +85,7 @@ internal static class RecordJson
         json.WriteEndObject();
     }
 
-    /// <summary>One version; its body when it has at most <paramref name="maxShownBytes"/> bytes.</summary>
+    /// <summary>Writes one sibling, omitting its body if that exceeds the given size.</summary>
     public static void Write(Utf8JsonWriter json, Sibling sibling, int maxShownBytes)
     {
         json.WriteStartObject();
@@ -114,17 +114,16 @@ internal static class RecordJson
         json.WriteEndObject();
     }
 
-    // Index fields, each with its terms.
     private static void WriteIndex(Utf8JsonWriter json, Value value)
     {
         var fields = new SortedDictionary<string, List<string>>(StringComparer.Ordinal);
         var latin = StoredHeader.Latin(value);
         foreach (var (name, text) in value.Metadata)
         {
-            var written = IndexText.TermsOf(name, text, latin.Contains(name), out var field);
+            var entryTerms = IndexText.TermsOf(name, text, latin.Contains(name), out var field);
             if (field.Length == 0) continue;
             if (!fields.TryGetValue(field, out var terms)) fields.Add(field, terms = []);
-            terms.AddRange(written.Select(static term => KeyText.Of(term)));
+            terms.AddRange(entryTerms.Select(static term => KeyText.Of(term)));
         }
 
         json.WriteStartObject("index");
@@ -138,7 +137,7 @@ internal static class RecordJson
         json.WriteEndObject();
     }
 
-    // What a put of the same value sends: a script gives a header's bytes as characters, too.
+    // The headers needed to put the same value back. Browser scripts also pass header bytes as characters.
     private static IEnumerable<(string Name, string Text)> HeadersOf(Value value)
     {
         yield return ("Content-Type", ValueHeaders.ContentType(value));
@@ -147,7 +146,7 @@ internal static class RecordJson
         foreach (var header in ValueHeaders.Of(value)) yield return header;
     }
 
-    // A generation is a 64-bit number, more than JSON readers keep exactly: hence hexadecimal text.
+    // The 64-bit generation is written in hexadecimal, because JSON parsers would round it.
     private static void WriteReplica(Utf8JsonWriter json, ReplicaId replica)
     {
         json.WriteString("node", replica.Node.Name);
@@ -155,21 +154,21 @@ internal static class RecordJson
     }
 }
 
-/// <summary>What one node's own store holds for a key, asked of nobody else.</summary>
-/// <param name="Status">How reading the partition replica ended; Missing when only hints are held.</param>
+/// <summary>The contents of one node's local store for a key.</summary>
+/// <param name="Status">The result of reading the partition replica; Missing if there are only hints.</param>
 /// <param name="Record">The replica's record when Status is Found, else null.</param>
 /// <param name="Hints">Records kept here for other nodes, sorted by owner; often empty.</param>
 public sealed record LocalRecord(StoreReadStatus Status, Record? Record, ImmutableArray<LocalHint> Hints);
 
-/// <summary>A record kept for another node.</summary>
+/// <summary>A hint: a record stored on behalf of another node.</summary>
 /// <param name="Owner">The node it is intended for.</param>
 /// <param name="Record">The record.</param>
 public sealed record LocalHint(NodeId Owner, Record Record);
 
-/// <summary>Who is asked for a key now, as Riak's clients ask: owners, and a fallback for each that is away.</summary>
+/// <summary>A key's active preference list as Riak reports it, with fallbacks for unreachable owners.</summary>
 internal static class Preflist
 {
-    /// <summary>The nodes, each with whether it is an owner.</summary>
+    /// <summary>Returns the key's partition and the nodes that currently serve it.</summary>
     public static async Task<(PartitionId Partition, List<(NodeId Node, bool IsOwner)> Nodes)> Of(
         INodePort node, Key key)
     {
@@ -180,16 +179,16 @@ internal static class Preflist
         var n = node.Properties(key.Bucket).NVal;
         var partition = ring.PartitionOf(key);
         var nodes = ring.PreferenceList(partition, ring.Nodes.Length)
-            .Select((other, place) => (Node: other, IsOwner: place < n))
+            .Select((other, rank) => (Node: other, IsOwner: rank < n))
             .Where(other => other.Node == node.Self || reachable.Contains(other.Node)).Take(n);
         return (partition, [.. nodes]);
     }
 
-    /// <summary>GET of a key's path with <c>/preflist</c> behind it.</summary>
-    public static async Task Get(Exchange x)
+    /// <summary>Handles GET /buckets/{bucket}/keys/{key}/preflist.</summary>
+    public static async Task Get(Exchange ctx)
     {
-        var (partition, nodes) = await Of(x.Node, x.Key).ConfigureAwait(false);
-        await Answer.Json(x, json =>
+        var (partition, nodes) = await Of(ctx.Node, ctx.Key).ConfigureAwait(false);
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteStartArray("preflist");
@@ -208,14 +207,13 @@ internal static class Preflist
     }
 }
 
-/// <summary>A ring as JSON: owners by name, and the owners of each partition's replicas by their place among the nodes.</summary>
+/// <summary>Writes a ring as JSON: owners by name, and replicas as indexes into the node list.</summary>
 internal static class RingJson
 {
-    /// <summary>Writes a ring and, while it changes, the partitions whose owner does.</summary>
-    /// <param name="json">Where to.</param>
-    /// <param name="ring">The ring that the node reads by.</param>
-    /// <param name="n">How many owners of each partition are told.</param>
-    /// <param name="membership">The membership; null while the node does not know it.</param>
+    /// <summary>
+    /// Writes the ring with <paramref name="n"/> replicas per partition, plus any ownership changes in progress. The
+    /// membership is null if the node does not know it yet.
+    /// </summary>
     public static void Write(Utf8JsonWriter json, Ring ring, int n, MembershipStatus? membership)
     {
         json.WriteStartObject();

@@ -3,25 +3,28 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary><c>/admin/link</c>: how the link with another cluster stands, and what makes, pauses and ends it on this side.</summary>
-/// <remarks>A change of the link is one of the membership, staged and committed by itself. The other side is changed by whoever changes this one.</remarks>
+/// <summary><c>/admin/link</c>: status and administration of cross-cluster replication on this side.</summary>
+/// <remarks>
+/// A link change is a membership change that is staged and committed in one request. The caller must apply it to the
+/// remote cluster as well.
+/// </remarks>
 internal static class LinkEndpoints
 {
-    private static readonly string[] OfNew = ["name", "cluster", "id", "address", "force", "by"];
+    private static readonly string[] NewLinkFields = ["name", "cluster", "id", "address", "force", "by"];
 
-    /// <summary>GET: what this node knows of it.</summary>
-    public static Task Get(Exchange x) => Show(x, 200);
+    /// <summary>Returns this node's view of the link.</summary>
+    public static Task Get(Exchange ctx) => WriteStatus(ctx, 200);
 
     /// <summary>/admin/link/barrier: GET returns the status of this node's barrier, and POST starts a new one.</summary>
-    public static async Task Barrier(Exchange x)
+    public static async Task Barrier(Exchange ctx)
     {
-        if (await x.Node.LinkBarrier(start: x.IsMethod("POST")).ConfigureAwait(false) is not { } barrier)
+        if (await ctx.Node.LinkBarrier(start: ctx.IsMethod("POST")).ConfigureAwait(false) is not { } barrier)
         {
-            await Answer.Text(x, 503, $"{x.Node.Self} is not running.").ConfigureAwait(false);
+            await Answer.Text(ctx, 503, $"{ctx.Node.Self} is not running.").ConfigureAwait(false);
             return;
         }
 
-        await Answer.Json(x, json =>
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("state", barrier.State switch
@@ -38,71 +41,71 @@ internal static class LinkEndpoints
         }).ConfigureAwait(false);
     }
 
-    /// <summary>POST /admin/link/check, which changes nothing, add, pause, resume and remove.</summary>
-    public static async Task Change(Exchange x)
+    /// <summary>Handles POST /admin/link/add, pause, resume, remove and check (a dry run of add).</summary>
+    public static async Task Change(Exchange ctx)
     {
-        var kind = x.Target.Segments[^1];
-        var known = kind switch { "check" or "add" => OfNew, "resume" => ["name", "address", "by"], _ => (string[])["name", "by"] };
-        if (await MembershipEndpoints.Body(x, known).ConfigureAwait(false) is not { } body) return;
-        var membership = await x.Node.Membership().ConfigureAwait(false);
-        if (membership.Value is not { } now)
+        var kind = ctx.Target.Segments[^1];
+        var allowedFields = kind switch { "check" or "add" => NewLinkFields, "resume" => ["name", "address", "by"], _ => (string[])["name", "by"] };
+        if (await MembershipEndpoints.Body(ctx, allowedFields).ConfigureAwait(false) is not { } body) return;
+        var membership = await ctx.Node.Membership().ConfigureAwait(false);
+        if (membership.Value is not { } current)
         {
-            await Answer.Text(x, 503, membership.Sentence).ConfigureAwait(false);
+            await Answer.Text(ctx, 503, membership.Sentence).ConfigureAwait(false);
             return;
         }
 
-        var origin = new ChangeOrigin(x.Node.Self, body.Text("by") ?? "", new Instant(x.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000));
-        var wrong = Read(kind, body, now.Latest.Link, origin, out var change);
-        if (wrong.Length == 0) wrong = change.Check();
-        if (wrong.Length > 0)
+        var origin = new ChangeOrigin(ctx.Node.Self, body.Text("by") ?? "", new Instant(ctx.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000));
+        var error = Read(kind, body, current.Latest.Link, origin, out var change);
+        if (error.Length == 0) error = change.Check();
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        // One side may have been paused alone, and whoever resumes both must not be refused by the other.
-        if (kind is "pause" or "resume" && change is MembershipChange.Link { With: var same } && same == now.Latest.Link)
+        // Pause and resume are idempotent: only one side may be paused, and resuming both must not fail on the other.
+        if (kind is "pause" or "resume" && change is MembershipChange.Link { With: var same } && same == current.Latest.Link)
         {
-            await Show(x, 202).ConfigureAwait(false);
+            await WriteStatus(ctx, 202).ConfigureAwait(false);
             return;
         }
 
-        var (status, refusal) = await Carry(x.Node, now, change, body.Force, isCheck: kind == "check").ConfigureAwait(false);
-        await (refusal.Length > 0 ? Answer.Text(x, status, refusal) : Show(x, 202)).ConfigureAwait(false);
+        var (status, rejection) = await StageAndCommit(ctx.Node, current, change, body.Force, isCheck: kind == "check").ConfigureAwait(false);
+        await (rejection.Length > 0 ? Answer.Text(ctx, status, rejection) : WriteStatus(ctx, 202)).ConfigureAwait(false);
     }
 
     private static string Read(string kind, MembershipBody body, ClusterLink? link, ChangeOrigin origin, out MembershipChange change)
     {
         change = null!;
-        if (body.Text("name") is not { } name) return "\"name\" is missing: what the other cluster is called here.";
-        if (body.Text("address")?.Split(',').FirstOrDefault(static one => one.Trim() is var place && (place.Length == 0 || place.Any(char.IsWhiteSpace))) is { } odd)
-            return $"\"address\" has \"{odd}\", which is no address such as fra1:9001.";
+        if (body.Text("name") is not { } name) return "\"name\" is missing: the local name for the remote cluster.";
+        if (body.Text("address")?.Split(',').FirstOrDefault(static one => one.Trim() is var trimmed && (trimmed.Length == 0 || trimmed.Any(char.IsWhiteSpace))) is { } invalid)
+            return $"\"address\" contains the invalid address \"{invalid}\"; expected HOST:PORT, such as fra1:9001.";
         if (kind is "check" or "add")
         {
-            if (body.Text("cluster") is not { } cluster) return "\"cluster\" is missing: the other cluster's id, which its /admin/link tells.";
-            if (body.Text("address") is not { } address) return "\"address\" is missing: where the other cluster's nodes are, as its /admin/link tells.";
+            if (body.Text("cluster") is not { } cluster) return "\"cluster\" is missing: the remote cluster's id, from its /admin/link.";
+            if (body.Text("address") is not { } address) return "\"address\" is missing: the remote cluster's node addresses, from its /admin/link.";
             if (!MembershipJson.TryDigest(body.Text("id") ?? "", out var id) || id == 0)
-                return "\"id\" must be 16 hexadecimal digits, drawn at random for this link and the same on both sides.";
+                return "\"id\" must be 16 hexadecimal digits, randomly generated for this link and the same on both sides.";
             change = new MembershipChange.Link(new ClusterLink(name, cluster, id, address), origin);
             return "";
         }
 
-        // One that there is not is refused as none to end.
+        // An unknown link name becomes an Unlink, which is then rejected as "not linked".
         if (kind == "remove" || link?.Name != name) change = new MembershipChange.Unlink(name, origin);
         else change = new MembershipChange.Link(link with { IsPaused = kind == "pause", Address = body.Text("address") ?? link.Address }, origin);
         return "";
     }
 
-    // By itself: whatever else somebody has staged here is his to commit.
-    private static async Task<(int Status, string Refusal)> Carry(INodePort node, MembershipStatus now, MembershipChange change, bool force, bool isCheck)
+    // Commits only this change, never changes that another administrator has staged.
+    private static async Task<(int Status, string Error)> StageAndCommit(INodePort node, MembershipStatus current, MembershipChange change, bool force, bool isCheck)
     {
-        if (!now.Staged.IsEmpty) return (409, $"Changes of the membership are staged at {node.Self}: commit or clear them first.");
-        if (change is MembershipChange.Unlink { Name: var name } && now.Latest.Link?.Name != name) return (409, $"The cluster is not linked with {name}.");
+        if (!current.Staged.IsEmpty) return (409, $"Membership changes are staged at {node.Self}: commit or clear them first.");
+        if (change is MembershipChange.Unlink { Name: var name } && current.Latest.Link?.Name != name) return (409, $"The cluster is not linked with {name}.");
         var staged = await node.Stage(change, force).ConfigureAwait(false);
         if (staged.Value is null) return (staged.IsReady ? 409 : 503, staged.Sentence);
         var plan = await node.Plan().ConfigureAwait(false);
         if (plan.Value is { Changes: not [MembershipChange.Link or MembershipChange.Unlink] })
-            return (409, $"Somebody else has staged a change of the membership at {node.Self}: look at the plan there, and commit it.");
+            return (409, $"Another membership change was staged at {node.Self} concurrently: review the plan there and commit it.");
         if (isCheck && plan.Value is not null)
         {
             await node.ClearStaged().ConfigureAwait(false);
@@ -115,18 +118,18 @@ internal static class LinkEndpoints
         return (committed.IsReady ? 409 : 503, committed.Sentence);
     }
 
-    private static async Task Show(Exchange x, int status)
+    private static async Task WriteStatus(Exchange ctx, int status)
     {
-        var (node, standing) = (x.Node, x.Node.Link);
+        var (node, linkStatus) = (ctx.Node, ctx.Node.Link);
         var membership = await node.Membership().ConfigureAwait(false);
-        if (membership.Value is not { } now || standing is null)
+        if (membership.Value is not { } current || linkStatus is null)
         {
-            await Answer.Text(x, 503, membership.Sentence.Length > 0 ? membership.Sentence : $"{node.Self} cannot be linked.").ConfigureAwait(false);
+            await Answer.Text(ctx, 503, membership.Sentence.Length > 0 ? membership.Sentence : $"{node.Self} cannot be linked.").ConfigureAwait(false);
             return;
         }
 
         var nodes = (await node.Status().ConfigureAwait(false)).Nodes.Select(static at => at.Url);
-        await Answer.Json(x, json =>
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("self", node.Self.Name);
@@ -134,37 +137,37 @@ internal static class LinkEndpoints
             json.WriteString("id", node.Founding.ClusterId);
             json.WriteNumber("partitions", node.Founding.PartitionCount);
             json.WriteStartArray("addresses");
-            foreach (var address in standing.Addresses) json.WriteStringValue(address);
+            foreach (var address in linkStatus.Addresses) json.WriteStringValue(address);
             json.WriteEndArray();
             json.WriteStartArray("urls");
             foreach (var url in nodes.Where(static url => url.Length > 0)) json.WriteStringValue(url);
             json.WriteEndArray();
-            // A bucket that is not named here is as its type.
+            // Buckets that are not listed have their type's properties.
             json.WriteStartObject("buckets");
-            foreach (var (bucket, properties) in standing.Buckets) json.WriteString(bucket, properties);
+            foreach (var (bucket, properties) in linkStatus.Buckets) json.WriteString(bucket, properties);
             json.WriteEndObject();
             json.WritePropertyName("link");
-            if (now.Latest.Link is { } link) Write(json, link, standing);
+            if (current.Latest.Link is { } link) Write(json, link, linkStatus);
             else json.WriteNullValue();
             json.WriteEndObject();
         }, status).ConfigureAwait(false);
     }
 
-    // Without its number, which is its key.
-    private static void Write(Utf8JsonWriter json, ClusterLink link, LinkStanding standing)
+    // Omits the link's id, which is a shared secret.
+    private static void Write(Utf8JsonWriter json, ClusterLink link, LinkStanding linkStatus)
     {
-        var progress = standing.Progress?.Name == link.Name ? standing.Progress : null;
+        var progress = linkStatus.Progress?.Name == link.Name ? linkStatus.Progress : null;
         json.WriteStartObject();
         json.WriteString("name", link.Name);
         json.WriteString("cluster", link.ClusterId);
         json.WriteString("address", link.Address);
         json.WriteBoolean("paused", link.IsPaused);
-        json.WriteString("problem", progress is null ? "Not every member knows of it yet." : progress.Problem.Length == 0 ? null : progress.Problem);
-        json.WriteNumber("behind_seconds", Math.Round(standing.Behind.TotalSeconds, 3));
+        json.WriteString("problem", progress is null ? "Not all members know about the link yet." : progress.Problem.Length == 0 ? null : progress.Problem);
+        json.WriteNumber("behind_seconds", Math.Round(linkStatus.Behind.TotalSeconds, 3));
         json.WriteNumber("behind_keys", progress?.Keys ?? 0);
         json.WriteNumber("partitions_to_compare", progress?.Pairs ?? 0);
         json.WriteStartArray("remote_unreachable");
-        foreach (var node in standing.RemoteUnreachable) json.WriteStringValue(node.Name);
+        foreach (var node in linkStatus.RemoteUnreachable) json.WriteStringValue(node.Name);
         json.WriteEndArray();
         json.WriteEndObject();
     }

@@ -6,85 +6,85 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>Lists of buckets and of a bucket's keys, whole or streamed page by page.</summary>
+/// <summary>Bucket and key listings, either buffered or streamed page by page.</summary>
 /// <remarks>
-/// A failure before the first page is a status; in a stream that has begun it is a last object, <c>{"error":"…"}</c>.
+/// A failure before the first page becomes an error status. A later failure ends the stream with <c>{"error":"…"}</c>.
 /// </remarks>
 internal static class ListEndpoints
 {
-    public static Task Buckets(Exchange x) => x.Target.Query("buckets") switch
+    public static Task Buckets(Exchange ctx) => ctx.Target.Query("buckets") switch
     {
         "true" or "stream" => List(
-            x, x.Type == TypedBucket.Default ? null : TypedBucket.OfType(x.Type), "buckets", x.Target.Query("buckets")!, null),
-        _ => Answer.Text(x, 400, "Ask for the buckets with buckets=true or buckets=stream."),
+            ctx, ctx.Type == TypedBucket.Default ? null : TypedBucket.OfType(ctx.Type), "buckets", ctx.Target.Query("buckets")!, null),
+        _ => Answer.Text(ctx, 400, "To list buckets, specify buckets=true or buckets=stream."),
     };
 
-    public static Task Keys(Exchange x) => x.Target.Query("keys") switch
+    public static Task Keys(Exchange ctx) => ctx.Target.Query("keys") switch
     {
-        "true" or "stream" => List(x, x.Bucket, "keys", x.Target.Query("keys")!, null),
-        _ => Answer.Json(x, static json =>
+        "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, null),
+        _ => Answer.Json(ctx, static json =>
         {
             json.WriteStartObject();
             json.WriteEndObject();
         }),
     };
 
-    /// <summary>GET /riak/bucket: properties unless props=false, and keys when asked for.</summary>
-    /// <remarks>A stream begins with an object for the properties, an empty one without them: clients skip the first.</remarks>
-    public static Task OldBucket(Exchange x)
+    /// <summary>Handles GET /riak/{bucket}: properties unless props=false, and keys if requested.</summary>
+    /// <remarks>A stream always starts with a properties object, even an empty one, because clients skip it.</remarks>
+    public static Task OldBucket(Exchange ctx)
     {
-        var props = x.Target.Query("props") == "false" ? null : x.Node.Properties(x.Bucket);
-        return x.Target.Query("keys") switch
+        var props = ctx.Target.Query("props") == "false" ? null : ctx.Node.Properties(ctx.Bucket);
+        return ctx.Target.Query("keys") switch
         {
-            "true" or "stream" => List(x, x.Bucket, "keys", x.Target.Query("keys")!, props, propsFirst: true),
-            _ => Answer.Json(x, json =>
+            "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, props, propsFirst: true),
+            _ => Answer.Json(ctx, json =>
             {
                 json.WriteStartObject();
-                if (props is not null) PropertiesEndpoint.Write(json, x.Bucket, props);
+                if (props is not null) PropertiesEndpoint.Write(json, ctx.Bucket, props);
                 json.WriteEndObject();
             }),
         };
     }
 
-    private static async Task List(Exchange x, string? bucket, string label, string mode, BucketProperties? props, bool propsFirst = false)
+    private static async Task List(Exchange ctx, string? bucket, string label, string mode, BucketProperties? props, bool propsFirst = false)
     {
-        if (OperationQuery.Timeout(x.Target, out var timeout) is { Length: > 0 } wrong)
+        if (OperationQuery.Timeout(ctx.Target, out var timeout) is { Length: > 0 } error)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        // Listing is dear, and whoever sends HEAD does not want the names.
-        if (x.IsMethod("HEAD"))
+        // Listing is expensive, and HEAD needs no results.
+        if (ctx.IsMethod("HEAD"))
         {
-            x.Response.ContentType = "application/json";
+            ctx.Response.ContentType = "application/json";
             return;
         }
 
-        var pages = x.Node.List(new ListRequest(bucket, timeout), x.Aborted);
-        await (mode == "stream" ? Stream(x, pages, label, props, propsFirst) : Whole(x, pages, label, props)).ConfigureAwait(false);
+        var pages = ctx.Node.List(new ListRequest(bucket, timeout), ctx.Aborted);
+        await (mode == "stream" ? Stream(ctx, pages, label, props, propsFirst) : SendBuffered(ctx, pages, label, props)).ConfigureAwait(false);
     }
 
-    private static async Task Whole(Exchange x, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props)
+    private static async Task SendBuffered(Exchange ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props)
     {
-        using var kept = new AnswerInOnePiece();
+        using var reservation = new AnswerInOnePiece();
         var body = new ArrayBufferWriter<byte>(1024);
         var json = Answer.JsonWriter(body);
         await using var end = json.ConfigureAwait(false);
-        Begin(json, x.Bucket, label, props);
-        await foreach (var page in pages.WithCancellation(x.Aborted))
+        Begin(json, ctx.Bucket, label, props);
+        await foreach (var page in pages.WithCancellation(ctx.Aborted))
         {
             if (page is not Listing listing)
             {
-                await Answer.Failure(x, page).ConfigureAwait(false);
+                await Answer.Failure(ctx, page).ConfigureAwait(false);
                 return;
             }
 
             foreach (var name in listing.Names) json.WriteStringValue(Text(label, name.Span));
             json.Flush();
-            if (!kept.TryGrow(body.WrittenCount))
+            if (!reservation.TryGrow(body.WrittenCount))
             {
-                await Answer.Text(x, 503, $"The list, or all that are being made, are too long for one piece; ask for {label}=stream.").ConfigureAwait(false);
+                await Answer.Text(ctx, 503, $"The list is too large to buffer; use {label}=stream.").ConfigureAwait(false);
                 return;
             }
 
@@ -94,44 +94,44 @@ internal static class ListEndpoints
         json.WriteEndArray();
         json.WriteEndObject();
         json.Flush();
-        await SlowReaders.SendWhole(x, body.WrittenMemory).ConfigureAwait(false);
+        await SlowReaders.SendWhole(ctx, body.WrittenMemory).ConfigureAwait(false);
     }
 
     private static async Task Stream(
-        Exchange x, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props, bool propsFirst)
+        Exchange ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props, bool propsFirst)
     {
-        var begun = false;
-        await foreach (var page in pages.WithCancellation(x.Aborted))
+        var hasStarted = false;
+        await foreach (var page in pages.WithCancellation(ctx.Aborted))
         {
-            if (!begun && page is not Listing)
+            if (!hasStarted && page is not Listing)
             {
-                await Answer.Failure(x, page).ConfigureAwait(false);
+                await Answer.Failure(ctx, page).ConfigureAwait(false);
                 return;
             }
 
-            if (!begun) x.Response.ContentType = "application/json";
-            if (!begun && propsFirst) await Chunk(x, json => Write(json, x.Bucket, null, [], props)).ConfigureAwait(false);
-            begun = true;
+            if (!hasStarted) ctx.Response.ContentType = "application/json";
+            if (!hasStarted && propsFirst) await Chunk(ctx, json => Write(json, ctx.Bucket, null, [], props)).ConfigureAwait(false);
+            hasStarted = true;
             if (page is not Listing listing)
             {
-                await Chunk(x, json => WriteError(json, page.Sentence)).ConfigureAwait(false);
+                await Chunk(ctx, json => WriteError(json, page.Sentence)).ConfigureAwait(false);
                 return;
             }
 
-            if (!await Names(x, label, listing.Names).ConfigureAwait(false) || listing.Last) return;
+            if (!await Names(ctx, label, listing.Names).ConfigureAwait(false) || listing.Last) return;
         }
     }
 
-    // Long pages in several objects, so that a slow reader is seen to read.
-    private static async Task<bool> Names(Exchange x, string label, ImmutableArray<ReadOnlyMemory<byte>> names)
+    // Splits a large page into several objects, so that the write timeout applies to each one.
+    private static async Task<bool> Names(Exchange ctx, string label, ImmutableArray<ReadOnlyMemory<byte>> names)
     {
         foreach (var part in SlowReaders.Parts(names, static name => name.Length))
-            if (!await Chunk(x, json => Write(json, x.Bucket, label, part, null)).ConfigureAwait(false)) return false;
+            if (!await Chunk(ctx, json => Write(json, ctx.Bucket, label, part, null)).ConfigureAwait(false)) return false;
         return true;
     }
 
-    // One write is one chunk, and a client reads one object from each. False when the client has gone.
-    private static Task<bool> Chunk(Exchange x, Action<Utf8JsonWriter> write) => SlowReaders.SendAtOnce(x, Answer.JsonBytes(write));
+    // Clients parse one object per HTTP chunk, hence a single write. Returns false if the client is gone.
+    private static Task<bool> Chunk(Exchange ctx, Action<Utf8JsonWriter> write) => SlowReaders.SendAtOnce(ctx, Answer.JsonBytes(write));
 
     private static void Write(
         Utf8JsonWriter json, string bucket, string? label, IEnumerable<ReadOnlyMemory<byte>> names, BucketProperties? props)
@@ -146,7 +146,7 @@ internal static class ListEndpoints
         json.WriteEndObject();
     }
 
-    // Buckets are text.
+    // Bucket names are always text; keys may need escaping.
     private static string Text(string label, ReadOnlySpan<byte> name) =>
         label == "buckets" ? Encoding.UTF8.GetString(name) : KeyText.Of(name);
 
@@ -157,10 +157,10 @@ internal static class ListEndpoints
         if (label is not null) json.WriteStartArray(label);
     }
 
-    private static void WriteError(Utf8JsonWriter json, string sentence)
+    private static void WriteError(Utf8JsonWriter json, string message)
     {
         json.WriteStartObject();
-        json.WriteString("error", sentence);
+        json.WriteString("error", message);
         json.WriteEndObject();
     }
 }

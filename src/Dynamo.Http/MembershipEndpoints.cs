@@ -5,170 +5,163 @@ using Microsoft.Net.Http.Headers;
 
 namespace Dynamo.Http;
 
-/// <summary>POST /admin/cluster/…: changes of the membership are staged, planned and committed at one node.</summary>
+/// <summary>POST /admin/cluster/…: stages, plans and commits membership changes on one node.</summary>
 /// <remarks>
-/// 202 with what is staged, 409 with a sentence when it is refused, 400 when it makes no sense, 503 when it is not possible now.
+/// Responds with 202 on success, 400 for an invalid request, 409 if the change is rejected, and 503 if the node is not
+/// ready.
 /// </remarks>
 internal static class MembershipEndpoints
 {
     private const int MaxBytes = 16 * 1024;
 
     /// <summary>Stages the change that the last segment of the path names.</summary>
-    public static async Task Stage(Exchange x)
+    public static async Task Stage(Exchange ctx)
     {
-        var kind = x.Target.Segments[^1];
-        if (await Body(x, MembershipBody.Known(kind)).ConfigureAwait(false) is not { } body) return;
-        var microseconds = x.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
-        var wrong = body.ToChange(kind, new ChangeOrigin(x.Node.Self, "", new Instant(microseconds)), out var change);
-        if (wrong.Length > 0) await Answer.Text(x, 400, wrong).ConfigureAwait(false);
-        else await Staged(x, await x.Node.Stage(change, body.Force).ConfigureAwait(false), 202).ConfigureAwait(false);
+        var kind = ctx.Target.Segments[^1];
+        if (await Body(ctx, MembershipBody.Known(kind)).ConfigureAwait(false) is not { } body) return;
+        var microseconds = ctx.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
+        var error = body.ToChange(kind, new ChangeOrigin(ctx.Node.Self, "", new Instant(microseconds)), out var change);
+        if (error.Length > 0) await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+        else await Staged(ctx, await ctx.Node.Stage(change, body.Force).ConfigureAwait(false), 202).ConfigureAwait(false);
     }
 
-    /// <summary>Forgets what is staged.</summary>
-    public static async Task Clear(Exchange x)
+    /// <summary>Discards the staged changes.</summary>
+    public static async Task Clear(Exchange ctx)
     {
-        if (await Body(x, []).ConfigureAwait(false) is not null) await Staged(x, await x.Node.ClearStaged().ConfigureAwait(false), 200).ConfigureAwait(false);
+        if (await Body(ctx, []).ConfigureAwait(false) is not null) await Staged(ctx, await ctx.Node.ClearStaged().ConfigureAwait(false), 200).ConfigureAwait(false);
     }
 
-    /// <summary>Shows what committing would do.</summary>
-    public static async Task Plan(Exchange x)
+    /// <summary>Returns the plan for the staged changes.</summary>
+    public static async Task Plan(Exchange ctx)
     {
-        if (x.IsMethod("POST") && await Body(x, []).ConfigureAwait(false) is null) return;
-        await Planned(x, await x.Node.Plan().ConfigureAwait(false), 200).ConfigureAwait(false);
+        if (ctx.IsMethod("POST") && await Body(ctx, []).ConfigureAwait(false) is null) return;
+        await Planned(ctx, await ctx.Node.Plan().ConfigureAwait(false), 200).ConfigureAwait(false);
     }
 
-    /// <summary>Commits: by the plan that the body names, else by the one that is made now.</summary>
-    public static async Task Commit(Exchange x)
+    /// <summary>Commits the staged changes. If <c>based_on</c> is given, the plan must still match it.</summary>
+    public static async Task Commit(Exchange ctx)
     {
-        if (await Body(x, ["based_on"]).ConfigureAwait(false) is not { } body) return;
+        if (await Body(ctx, ["based_on"]).ConfigureAwait(false) is not { } body) return;
         ulong? basedOn = null;
         if (body.Text("based_on") is { } text)
         {
             if (!MembershipJson.TryDigest(text, out var digest))
             {
-                await Answer.Text(x, 400, "\"based_on\" must be the 16 hexadecimal digits that a plan showed.").ConfigureAwait(false);
+                await Answer.Text(ctx, 400, "\"based_on\" must be the 16 hexadecimal digits that a plan showed.").ConfigureAwait(false);
                 return;
             }
 
             basedOn = digest;
         }
 
-        await Planned(x, await x.Node.Commit(basedOn).ConfigureAwait(false), 202).ConfigureAwait(false);
+        await Planned(ctx, await ctx.Node.Commit(basedOn).ConfigureAwait(false), 202).ConfigureAwait(false);
     }
 
-    /// <summary>The body; null when it was refused already.</summary>
-    /// <remarks>It must say that it is JSON: no form on a web page can.</remarks>
-    internal static async Task<MembershipBody?> Body(Exchange x, string[] known)
+    /// <summary>Parses the body. Returns null if an error response has been sent.</summary>
+    /// <remarks>Requiring application/json prevents CSRF, because an HTML form cannot send it.</remarks>
+    internal static async Task<MembershipBody?> Body(Exchange ctx, string[] allowedFields)
     {
-        if (await BodyReader.Read(x.Request, MaxBytes, x.Aborted).ConfigureAwait(false) is not { } bytes)
+        if (await BodyReader.Read(ctx.Request, MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } bytes)
         {
-            await Answer.Text(x, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
+            await Answer.Text(ctx, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
             return null;
         }
 
-        // An empty object says no more than no body does.
+        // An empty object is equivalent to no body.
         if (string.Concat(SavedText.Decode(bytes).Where(static c => !char.IsWhiteSpace(c))) is "" or "{}") bytes = [];
-        if (bytes.Length > 0 && !(MediaTypeHeaderValue.TryParse(x.Request.ContentType, out var type)
+        if (bytes.Length > 0 && !(MediaTypeHeaderValue.TryParse(ctx.Request.ContentType, out var type)
             && type.MediaType.Equals("application/json", StringComparison.OrdinalIgnoreCase)))
         {
-            await Answer.Text(x, 415, "Changes of the membership are taken as application/json.").ConfigureAwait(false);
+            await Answer.Text(ctx, 415, "Membership changes must have Content-Type application/json.").ConfigureAwait(false);
             return null;
         }
 
-        var wrong = MembershipBody.Read(bytes, known, out var body);
-        if (wrong.Length == 0) return body;
-        await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+        var error = MembershipBody.Read(bytes, allowedFields, out var body);
+        if (error.Length == 0) return body;
+        await Answer.Text(ctx, 400, error).ConfigureAwait(false);
         return null;
     }
 
-    private static Task Staged(Exchange x, MembershipAnswer<MembershipStatus> answer, int status) =>
-        answer.Value is not { } membership ? Refuse(x, answer.IsReady, answer.Sentence) : Answer.Json(x, json =>
+    private static Task Staged(Exchange ctx, MembershipAnswer<MembershipStatus> result, int status) =>
+        result.Value is not { } membership ? Reject(ctx, result.IsReady, result.Sentence) : Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
             MembershipJson.WriteStaged(json, membership);
             json.WriteEndObject();
         }, status);
 
-    private static Task Planned(Exchange x, MembershipAnswer<MembershipPlan> answer, int status) =>
-        answer.Value is not { } plan
-            ? Refuse(x, answer.IsReady, answer.Sentence)
-            : Answer.Json(x, json => MembershipJson.Write(json, plan), status);
+    private static Task Planned(Exchange ctx, MembershipAnswer<MembershipPlan> result, int status) =>
+        result.Value is not { } plan
+            ? Reject(ctx, result.IsReady, result.Sentence)
+            : Answer.Json(ctx, json => MembershipJson.Write(json, plan), status);
 
-    private static Task Refuse(Exchange x, bool isReady, string sentence) => Answer.Text(x, isReady ? 409 : 503, sentence);
+    private static Task Reject(Exchange ctx, bool isReady, string message) => Answer.Text(ctx, isReady ? 409 : 503, message);
 }
 
-/// <summary>The JSON body of a request to change the membership, read strictly: a slip must not become another change.</summary>
+/// <summary>The body of a membership request, parsed strictly so that a typo cannot alter the change.</summary>
 internal sealed class MembershipBody
 {
-    private readonly SortedDictionary<string, string> _texts = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, string> _strings = new(StringComparer.Ordinal);
 
-    /// <summary>Whether force was asked for.</summary>
     public bool Force { get; private set; }
 
-    /// <summary>The weight; null when the body names none.</summary>
     public int? Weight { get; private set; }
 
-    /// <summary>A text of the body; null when the body has none of that name.</summary>
-    public string? Text(string name) => _texts.GetValueOrDefault(name);
+    /// <summary>Returns a string property, or null if it is absent.</summary>
+    public string? Text(string name) => _strings.GetValueOrDefault(name);
 
-    /// <summary>Reads a body of these properties; "" when it could be read, else one sentence.</summary>
-    /// <param name="bytes">The body; an empty one names nothing.</param>
-    /// <param name="known">The properties it may have.</param>
-    /// <param name="body">What was read.</param>
-    public static string Read(ReadOnlyMemory<byte> bytes, string[] known, out MembershipBody body)
+    /// <summary>Parses a body that may contain only the given fields. Returns an error message, or "".</summary>
+    public static string Read(ReadOnlyMemory<byte> bytes, string[] allowedFields, out MembershipBody body)
     {
         body = new MembershipBody();
         if (bytes.IsEmpty) return "";
-        if (known.Length == 0) return "Nothing is taken here but an empty body or {}.";
-        var shape = $"The body must be a JSON object with {string.Join(", ", known.Select(static k => $"\"{k}\""))}.";
+        if (allowedFields.Length == 0) return "The body must be empty or {}.";
+        var usage = $"The body must be a JSON object with {string.Join(", ", allowedFields.Select(static k => $"\"{k}\""))}.";
         try
         {
             using var document = BodyReader.Json(bytes);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return shape;
+            if (document.RootElement.ValueKind != JsonValueKind.Object) return usage;
             foreach (var property in document.RootElement.EnumerateObject())
             {
-                if (!known.Contains(property.Name)) return shape;
-                if (body.Take(property.Name, property.Value) is { Length: > 0 } wrong) return wrong;
+                if (!allowedFields.Contains(property.Name)) return usage;
+                if (body.ReadProperty(property.Name, property.Value) is { Length: > 0 } error) return error;
             }
 
             return "";
         }
-        catch (JsonException fault)
+        catch (JsonException ex)
         {
-            return $"{shape} {BodyReader.Cause(bytes, fault)}";
+            return $"{usage} {BodyReader.Cause(bytes, ex)}";
         }
         catch (InvalidOperationException)
         {
-            // A name or text with half a surrogate pair.
-            return shape;
+            // A name or string contains an unpaired surrogate.
+            return usage;
         }
     }
 
-    /// <summary>The change of a kind, out of what was read; the sentence is "" when there is one.</summary>
-    /// <param name="kind">The last segment of the path.</param>
-    /// <param name="at">Where and when it is staged.</param>
-    /// <param name="change">The change.</param>
+    /// <summary>Builds the change for a kind (the last path segment). Returns an error message, or "".</summary>
     public string ToChange(string kind, ChangeOrigin at, out MembershipChange change)
     {
         change = null!;
         var origin = at with { By = Text("by") ?? "" };
         var first = kind == "replace" ? "old" : "node";
-        if (Name(first, out var node) is { Length: > 0 } wrong) return wrong;
-        var newcomer = default(NodeId);
-        if (kind == "replace" && Name("new", out newcomer) is { Length: > 0 } wrongNew) return wrongNew;
+        if (Name(first, out var node) is { Length: > 0 } error) return error;
+        var replacement = default(NodeId);
+        if (kind == "replace" && Name("new", out replacement) is { Length: > 0 } newNameError) return newNameError;
         if (kind == "weight" && Weight is null) return "\"weight\" is missing.";
         change = kind switch
         {
             "join" => new MembershipChange.Join(new RingMember(node, Weight ?? 1, Text("zone") ?? ""), origin),
             "leave" => new MembershipChange.Leave(node, origin),
             "remove" => new MembershipChange.Remove(node, origin),
-            "replace" => new MembershipChange.Replace(node, newcomer, origin),
+            "replace" => new MembershipChange.Replace(node, replacement, origin),
             _ => new MembershipChange.Weigh(node, Weight!.Value, origin),
         };
         return change.Check();
     }
 
-    /// <summary>What the body of a kind of change may have.</summary>
+    /// <summary>Returns the properties allowed for a kind of change.</summary>
     public static string[] Known(string kind) => kind switch
     {
         "join" => ["node", "weight", "zone", "by"],
@@ -187,7 +180,7 @@ internal sealed class MembershipBody
             : $"\"{property}\" must be a node's name: 1 to {NodeId.MaxLength} letters, digits, '-', '_' or '.'.";
     }
 
-    private string Take(string name, JsonElement value)
+    private string ReadProperty(string name, JsonElement value)
     {
         switch (name)
         {
@@ -201,21 +194,21 @@ internal sealed class MembershipBody
                 Weight = weight;
                 return "";
             default:
-                if (value.ValueKind != JsonValueKind.String) return $"\"{name}\" must be a text.";
-                _texts[name] = value.GetString()!;
+                if (value.ValueKind != JsonValueKind.String) return $"\"{name}\" must be a string.";
+                _strings[name] = value.GetString()!;
                 return "";
         }
     }
 }
 
-/// <summary>Tells plans apart: by the history they are made on and by the changes they would commit.</summary>
+/// <summary>A fingerprint of a membership plan, covering its base history and its changes.</summary>
 /// <remarks>
-/// The history's digest alone is not enough for an administrator: what somebody else has staged meanwhile changes the plan as
-/// well, and he would commit what he has not seen.
+/// The history digest alone is not enough: changes that another administrator stages in the meantime also alter the
+/// plan, and would be committed unreviewed.
 /// </remarks>
 public static class PlanMark
 {
-    /// <summary>The mark of a plan, the same in every process.</summary>
+    /// <summary>Returns the plan's fingerprint, which is the same in every process.</summary>
     public static ulong Of(MembershipPlan plan)
     {
         var writer = new WireWriter();
@@ -223,8 +216,11 @@ public static class PlanMark
         return StableHash.Of(writer.Written, plan.BasedOn);
     }
 
-    /// <summary>Whether a plan is the one that was looked at: "" or one sentence. Null looks at none.</summary>
+    /// <summary>
+    /// Returns an error message if the plan differs from the reviewed fingerprint, or "" if it matches or the
+    /// fingerprint is null.
+    /// </summary>
     public static string Check(MembershipPlan plan, ulong? lookedAt) => lookedAt is null || lookedAt == Of(plan)
         ? ""
-        : "The membership or what is staged has changed since this plan was made; look at a new plan before committing.";
+        : "The membership or the staged changes have changed since this plan was made; review a new plan before committing.";
 }

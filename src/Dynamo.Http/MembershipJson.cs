@@ -5,8 +5,8 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>The membership, its changes and plans as JSON.</summary>
-/// <remarks>Digests are 16 hexadecimal digits: as numbers, scripts would round them.</remarks>
+/// <summary>Writes membership status, changes and plans as JSON.</summary>
+/// <remarks>Digests are written as 16 hexadecimal digits, because JavaScript would round them as numbers.</remarks>
 internal static class MembershipJson
 {
     public static string Digest(ulong digest) => digest.ToString("x16", CultureInfo.InvariantCulture);
@@ -26,7 +26,7 @@ internal static class MembershipJson
         json.WriteStartArray("nodes");
         foreach (var row in membership.Nodes)
         {
-            var seen = status.Nodes.FirstOrDefault(n => n.Node == row.Node);
+            var reachability = status.Nodes.FirstOrDefault(n => n.Node == row.Node);
             json.WriteStartObject();
             json.WriteString("name", row.Node.Name);
             json.WriteString("zone", row.Zone);
@@ -34,10 +34,10 @@ internal static class MembershipJson
             json.WriteNumber("weight_next", row.WeightNext);
             json.WriteNumber("partitions", row.Partitions);
             json.WriteNumber("partitions_next", row.PartitionsNext);
-            json.WriteString("step", Word(row.Step));
-            json.WriteBoolean("reachable", row.Node == self || seen?.Reachable == true);
-            WriteRoundTrip(json, seen);
-            json.WriteString("url", seen?.Url ?? "");
+            json.WriteString("step", LowercaseName(row.Step));
+            json.WriteBoolean("reachable", row.Node == self || reachability?.Reachable == true);
+            WriteRoundTrip(json, reachability);
+            json.WriteString("url", reachability?.Url ?? "");
             json.WriteEndObject();
         }
 
@@ -46,7 +46,7 @@ internal static class MembershipJson
         json.WriteEndObject();
     }
 
-    /// <summary>Writes how far a node is from the one that answers, unless it is near.</summary>
+    /// <summary>Writes the round-trip time to a node, unless it is negligible or unknown.</summary>
     public static void WriteRoundTrip(Utf8JsonWriter json, NodeReachability? node)
     {
         if (node?.RoundTrip > TimeSpan.Zero) json.WriteNumber("round_trip_ms", Math.Round(node.RoundTrip.TotalMilliseconds));
@@ -83,7 +83,7 @@ internal static class MembershipJson
             json.WriteStartObject();
             json.WriteString("name", row.Node.Name);
             json.WriteString("zone", row.Zone);
-            json.WriteString("state", Word(row.State));
+            json.WriteString("state", LowercaseName(row.State));
             json.WriteNumber("weight", row.WeightBefore);
             json.WriteNumber("weight_next", row.WeightAfter);
             json.WriteNumber("partitions", row.Before);
@@ -93,8 +93,8 @@ internal static class MembershipJson
 
         json.WriteEndArray();
         WriteMoves(json, plan);
-        WriteTexts(json, "violations", plan.Violations.Select(static v => v.Sentence));
-        WriteTexts(json, "warnings", plan.Warnings);
+        WriteStrings(json, "violations", plan.Violations.Select(static v => v.Sentence));
+        WriteStrings(json, "warnings", plan.Warnings);
         json.WriteEndObject();
     }
 
@@ -111,7 +111,7 @@ internal static class MembershipJson
             MembershipChange.Unlink => "unlink",
             _ => "weight",
         });
-        // The number of a link is its key, and for nobody's eyes.
+        // The link's id is a shared secret and must not be exposed.
         if (change is MembershipChange.Link { With.Name: var linked }) json.WriteString("cluster", linked);
         else if (change is MembershipChange.Unlink { Name: var unlinked }) json.WriteString("cluster", unlinked);
         else json.WriteString(change is MembershipChange.Replace ? "old" : "node", change.Names[0].Name);
@@ -133,12 +133,12 @@ internal static class MembershipJson
         json.WriteEndObject();
     }
 
-    // Who sends how much to whom: one line per pair of nodes, since a large ring has more replicas than anybody reads.
+    // One entry per pair of nodes, because a large ring has too many replicas to list.
     private static void WriteMoves(Utf8JsonWriter json, MembershipPlan plan)
     {
         json.WriteNumber("partitions_moved", plan.OwnerMoves.Length);
         json.WriteNumber("replicas_moved", plan.ReplicaMoves.Length);
-        // Estimated by the node that is asked, from what it holds itself; null where it holds nothing.
+        // Estimated from this node's own data; null if it has none.
         WriteNumber(json, "keys_moved", plan.ToMove?.Keys);
         WriteNumber(json, "bytes_moved", plan.ToMove?.Bytes);
         json.WriteBoolean("moved_is_estimated", true);
@@ -175,29 +175,29 @@ internal static class MembershipJson
         json.WriteStartObject(name);
         json.WriteNumber("version", version.Number);
         json.WriteString("digest", Digest(version.Digest));
-        WriteTexts(json, "violations", version.Violations.Select(static v => v.Sentence));
+        WriteStrings(json, "violations", version.Violations.Select(static v => v.Sentence));
         json.WriteEndObject();
     }
 
-    private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    private static void WriteStrings(Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {
         json.WriteStartArray(name);
         foreach (var text in texts) json.WriteStringValue(text);
         json.WriteEndArray();
     }
 
-    private static string Word<T>(T value)
+    private static string LowercaseName<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 }
 
-/// <summary>The membership as one node knows it at one moment, for an administrator.</summary>
-/// <param name="Settled">The ring that every node works by, or still reads by while another is coming.</param>
-/// <param name="Next">The ring that is coming; null when none is.</param>
-/// <param name="Digest">The digest of everything ever committed; a plan is good for one digest only.</param>
-/// <param name="Commits">How many commits that is, 0 or more.</param>
-/// <param name="TransfersLeft">Exchanges that the coming ring still needs at this node.</param>
+/// <summary>A snapshot of one node's view of the membership, for administration.</summary>
+/// <param name="Settled">The ring in effect, which is still used for reads during a transition.</param>
+/// <param name="Next">The target ring of the current transition, or null.</param>
+/// <param name="Digest">The digest of the commit history. A plan is valid for only one digest.</param>
+/// <param name="Commits">The number of commits in the history.</param>
+/// <param name="TransfersLeft">The anti-entropy exchanges that this node still needs for the transition.</param>
 /// <param name="Nodes">Every member of either ring, sorted by name.</param>
-/// <param name="Staged">What was asked for at this node and not committed yet, in that order.</param>
+/// <param name="Staged">The uncommitted changes on this node, in the order they were staged.</param>
 /// <param name="Latest">The ring of the latest commit, which may be several steps beyond <paramref name="Next"/>.</param>
 public sealed record MembershipStatus(
     RingVersion Settled,
@@ -209,12 +209,12 @@ public sealed record MembershipStatus(
     ImmutableArray<MembershipChange> Staged,
     RingVersion Latest)
 {
-    /// <summary>What a node's membership comes to; all that it is given are values.</summary>
-    /// <param name="history">Everything ever committed.</param>
-    /// <param name="rings">Which rings the node works by.</param>
-    /// <param name="standings">How far each node has come, as far as this one knows.</param>
+    /// <summary>Builds the status from a node's membership state.</summary>
+    /// <param name="history">The commit history.</param>
+    /// <param name="rings">The rings that the node is using.</param>
+    /// <param name="standings">The last known transition progress of each node.</param>
     /// <param name="transfersLeft">Exchanges still needed at this node.</param>
-    /// <param name="staged">What is staged at this node.</param>
+    /// <param name="staged">The changes staged on this node.</param>
     public static MembershipStatus Of(
         MembershipHistory history, RingState rings, IEnumerable<Standing> standings, int transfersLeft,
         ImmutableArray<MembershipChange> staged)
@@ -222,7 +222,7 @@ public sealed record MembershipStatus(
         var fold = history.Fold();
         var numbers = new Dictionary<ulong, int>();
         foreach (var version in fold.Versions) numbers[version.Digest] = version.Number;
-        var said = standings.ToDictionary(static s => s.Node);
+        var progressByNode = standings.ToDictionary(static s => s.Node);
         var after = rings.Next?.Ring ?? rings.Settled.Ring;
         RingMember[] members = [.. rings.Settled.Ring.Members, .. after.Members];
         return new MembershipStatus(
@@ -231,10 +231,10 @@ public sealed record MembershipStatus(
 
         MemberStanding Row(NodeId node)
         {
-            var now = rings.Settled.Ring.Members.FirstOrDefault(m => m.Node == node);
-            var then = after.Members.FirstOrDefault(m => m.Node == node);
+            var current = rings.Settled.Ring.Members.FirstOrDefault(m => m.Node == node);
+            var future = after.Members.FirstOrDefault(m => m.Node == node);
             return new MemberStanding(
-                node, (then ?? now)?.Zone ?? "", now?.Weight ?? 0, then?.Weight ?? 0,
+                node, (future ?? current)?.Zone ?? "", current?.Weight ?? 0, future?.Weight ?? 0,
                 rings.Settled.Ring.Share(node), after.Share(node), StepOf(node));
         }
 
@@ -243,60 +243,63 @@ public sealed record MembershipStatus(
             if (rings.Leaving.Contains(node)) return MemberStep.Leaving;
             if (rings.Next is not { } next) return MemberStep.Settled;
             if (rings.Gone.Contains(node)) return MemberStep.Gone;
-            if (!said.TryGetValue(node, out var standing)) return MemberStep.Unaware;
-            if (Number(standing.Settled) >= next.Number) return MemberStep.Settled;
-            if (Number(standing.Switched) >= next.Number) return MemberStep.Switched;
-            if (Number(standing.Confirmed) >= next.Number) return MemberStep.Complete;
+            if (!progressByNode.TryGetValue(node, out var progress)) return MemberStep.Unaware;
+            if (Number(progress.Settled) >= next.Number) return MemberStep.Settled;
+            if (Number(progress.Switched) >= next.Number) return MemberStep.Switched;
+            if (Number(progress.Confirmed) >= next.Number) return MemberStep.Complete;
             if (rings.MayTransfer) return MemberStep.Copying;
-            return Number(standing.Acked) >= next.Number ? MemberStep.Aware : MemberStep.Unaware;
+            return Number(progress.Acked) >= next.Number ? MemberStep.Aware : MemberStep.Unaware;
         }
 
         int Number(ulong digest) => numbers.GetValueOrDefault(digest);
     }
 }
 
-/// <summary>A node of the ring that is or of the one that is coming.</summary>
+/// <summary>The status of a member of the current or the next ring.</summary>
 /// <param name="Node">The node.</param>
 /// <param name="Zone">Its zone; empty when zones are not used.</param>
-/// <param name="Weight">Its weight now; 0 while it is no member yet.</param>
-/// <param name="WeightNext">Its weight under the coming ring; 0 when it goes.</param>
+/// <param name="Weight">Its current weight; 0 if it is still joining.</param>
+/// <param name="WeightNext">Its weight in the next ring; 0 if it is leaving.</param>
 /// <param name="Partitions">Partitions it owns now.</param>
-/// <param name="PartitionsNext">Partitions it owns under the coming ring; the same when none is coming.</param>
-/// <param name="Step">How far it has come on the way to the coming ring.</param>
+/// <param name="PartitionsNext">Partitions it owns in the next ring; unchanged if there is no transition.</param>
+/// <param name="Step">Its progress through the transition.</param>
 public sealed record MemberStanding(
     NodeId Node, string Zone, int Weight, int WeightNext, int Partitions, int PartitionsNext, MemberStep Step);
 
-/// <summary>How far a node has come on the way to the ring that is coming, as far as another one knows.</summary>
+/// <summary>A node's progress through a ring transition, as seen by another node.</summary>
 public enum MemberStep
 {
-    /// <summary>It works by the newest ring alone.</summary>
+    /// <summary>The node uses only the newest ring.</summary>
     Settled,
 
-    /// <summary>It has not said that it knows of the change: nothing is copied until it does.</summary>
+    /// <summary>The node has not acknowledged the change. No transfers start until it does.</summary>
     Unaware,
 
-    /// <summary>It knows of the change and writes under both rings.</summary>
+    /// <summary>The node has acknowledged the change and writes to the owners in both rings.</summary>
     Aware,
 
-    /// <summary>It is copying what it gains, or comparing it.</summary>
+    /// <summary>The node is receiving or verifying its new partitions.</summary>
     Copying,
 
-    /// <summary>It holds all that it gains.</summary>
+    /// <summary>The node holds all of its new partitions.</summary>
     Complete,
 
-    /// <summary>It reads by the coming ring already, and writes under both.</summary>
+    /// <summary>The node reads from the next ring and still writes to both.</summary>
     Switched,
 
-    /// <summary>It is removed as dead or replaced: nothing is asked of it any more.</summary>
+    /// <summary>The node was force-removed or replaced and takes no further part.</summary>
     Gone,
 
-    /// <summary>It is in no ring any more and hands over what it still holds; it may be stopped for good when it is not listed any more.</summary>
+    /// <summary>
+    /// The node is in neither ring and is handing off its data. It can be shut down permanently once it is no longer
+    /// listed.
+    /// </summary>
     Leaving,
 }
 
-/// <summary>What became of something that was asked of the membership.</summary>
-/// <param name="Value">What was asked for; null when it was refused or could not be done.</param>
-/// <param name="Sentence">Why there is no value; empty when there is one.</param>
-/// <param name="IsReady">False when the node cannot answer now whatever it is asked; a refusal comes from one that can.</param>
+/// <summary>The result of a membership operation.</summary>
+/// <param name="Value">The result, or null if the operation was rejected or failed.</param>
+/// <param name="Sentence">The error message, or "" on success.</param>
+/// <param name="IsReady">False if the node cannot serve membership requests now; true for a rejection.</param>
 public sealed record MembershipAnswer<T>(T? Value, string Sentence = "", bool IsReady = true)
     where T : class;

@@ -3,25 +3,23 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>The query parameters of an operation on a key: quorums, time, and what to show.</summary>
-/// <param name="Get">Overrides of the read.</param>
-/// <param name="Put">Overrides of the write.</param>
-/// <param name="Vtag">The sibling asked for; null for all.</param>
+/// <summary>The query parameters of a key operation: quorums, timeout and response options.</summary>
+/// <param name="Get">Read options.</param>
+/// <param name="Put">Write options.</param>
+/// <param name="Vtag">The requested sibling, or null for all.</param>
 internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vtag)
 {
-    private static readonly TimeSpan LongestTimeout = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(1);
 
-    /// <summary>Reads the parameters; "" when they are good, else one sentence naming the first that is not.</summary>
-    /// <param name="target">The request's target; parameters that are not known are ignored, as in Riak.</param>
-    /// <param name="n">The bucket's n_val, which no quorum may exceed.</param>
-    /// <param name="query">What was read.</param>
+    /// <summary>Parses the parameters. Returns an error message for the first invalid one, or "".</summary>
+    /// <remarks>No quorum may exceed <paramref name="n"/>. As in Riak, unknown parameters are ignored.</remarks>
     public static string Read(RequestTarget target, int n, out OperationQuery query)
     {
         query = null!;
         QuorumSize r = default, w = default, pr = default, pw = default, dw = default, rw = default;
         bool? notFoundOk = null, basicQuorum = null, returnBody = null;
-        var error = Size(target, "rw", 1, n, ref rw) ?? Size(target, "r", 1, n, ref r) ?? Size(target, "w", 1, n, ref w)
-            ?? Size(target, "pr", 0, n, ref pr) ?? Size(target, "pw", 0, n, ref pw) ?? Size(target, "dw", 0, n, ref dw)
+        var error = ReadQuorum(target, "rw", 1, n, ref rw) ?? ReadQuorum(target, "r", 1, n, ref r) ?? ReadQuorum(target, "w", 1, n, ref w)
+            ?? ReadQuorum(target, "pr", 0, n, ref pr) ?? ReadQuorum(target, "pw", 0, n, ref pw) ?? ReadQuorum(target, "dw", 0, n, ref dw)
             ?? Flag(target, "notfound_ok", ref notFoundOk) ?? Flag(target, "basic_quorum", ref basicQuorum)
             ?? Flag(target, "returnbody", ref returnBody) ?? "";
         if (error.Length > 0) return error;
@@ -40,41 +38,38 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         return "";
     }
 
-    /// <summary>Reads the parameters of a write, <c>node_confirms</c> among them; "" when they are good, else one sentence.</summary>
-    /// <param name="target">The request's target.</param>
-    /// <param name="bucket">The bucket's properties.</param>
-    /// <param name="query">What was read.</param>
+    /// <summary>Parses a write's parameters, including <c>node_confirms</c>. Returns an error message, or "".</summary>
     public static string ReadWrite(RequestTarget target, BucketProperties bucket, out OperationQuery query)
     {
         var error = Read(target, bucket.NVal, out query);
         if (error.Length > 0) return error;
         var confirms = default(QuorumSize);
-        error = Size(target, "node_confirms", 0, bucket.NVal, ref confirms) ?? "";
+        error = ReadQuorum(target, "node_confirms", 0, bucket.NVal, ref confirms) ?? "";
         if (error.Length == 0) query = query with { Put = query.Put.ConfirmedBy(confirms, bucket) };
         return error;
     }
 
-    /// <summary>What a delete asks for: the bucket's rw stands in for what neither says.</summary>
+    /// <summary>Applies the bucket's rw as the default for r and w, as deletes require.</summary>
     public OperationQuery ForDelete(BucketProperties bucket) => bucket.RW.IsDefault ? this : this with
     {
         Get = Get with { R = Get.R.Or(bucket.RW) },
         Put = Put with { W = Put.W.Or(bucket.RW) },
     };
 
-    /// <summary>Reads <c>timeout</c>, in milliseconds; absent or 0 leaves it to the node. "" or one sentence.</summary>
+    /// <summary>Parses <c>timeout</c> (milliseconds; 0 for the default). Returns an error message, or "".</summary>
     public static string Timeout(RequestTarget target, out TimeSpan? timeout)
     {
         timeout = null;
         if (target.Query("timeout") is not { } text) return "";
         if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
-            return $"Bad timeout value \"{Cut(text)}\"";
-        if (milliseconds > LongestTimeout.TotalMilliseconds)
-            return $"Bad timeout value \"{Cut(text)}\": it must be at most 3600000 milliseconds, one hour.";
+            return $"Bad timeout value \"{Truncate(text)}\"";
+        if (milliseconds > MaxTimeout.TotalMilliseconds)
+            return $"Bad timeout value \"{Truncate(text)}\": it must be at most 3600000 milliseconds, one hour.";
         if (milliseconds > 0) timeout = TimeSpan.FromMilliseconds(milliseconds);
         return "";
     }
 
-    /// <summary>Reads a truth value as languages write it, <c>True</c> and <c>1</c> among them; null when it is none.</summary>
+    /// <summary>Parses common spellings of a boolean, such as "True" and "1". Returns null if invalid.</summary>
     public static bool? ReadFlag(string? text) => text?.ToLowerInvariant() switch
     {
         "true" or "1" or "yes" or "on" => true,
@@ -82,7 +77,7 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         _ => null,
     };
 
-    private static string? Size(RequestTarget target, string name, int min, int n, ref QuorumSize size)
+    private static string? ReadQuorum(RequestTarget target, string name, int min, int n, ref QuorumSize size)
     {
         if (target.Query(name) is not { } text) return null;
         return QuorumSize.TryParse(text, out size)
@@ -90,7 +85,7 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
             : $"{name} query parameter must be an integer or one of the following words: 'one', 'quorum' or 'all'";
     }
 
-    /// <summary>Reads a truth value; null when it is good or absent, else one sentence.</summary>
+    /// <summary>Parses a boolean parameter. Returns an error message, or null if it is valid or absent.</summary>
     public static string? Flag(RequestTarget target, string name, ref bool? flag)
     {
         if (target.Query(name) is not { } text || text.Equals("default", StringComparison.OrdinalIgnoreCase)) return null;
@@ -98,30 +93,33 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         return flag is null ? $"{name} query parameter must be true or false" : null;
     }
 
-    private static string Cut(string text) => text.Length <= 32 ? text : text[..32] + "…";
+    private static string Truncate(string text) => text.Length <= 32 ? text : text[..32] + "…";
 }
 
-/// <summary>Finds the name that was probably meant by one that there is not.</summary>
+/// <summary>Suggests corrections for misspelled names.</summary>
 internal static class Spelling
 {
     /// <summary>
-    /// The nearest of some names: the only one that begins so, or one with a letter more, less, changed or swapped; two of them in longer words.
+    /// Returns the only name with the given prefix, or else the closest name within an edit distance of 1 (2 for longer
+    /// words). Returns null if there is none.
     /// </summary>
-    /// <returns>Null when none is near.</returns>
-    public static string? Nearest(string written, IEnumerable<string> names)
+    public static string? Nearest(string input, IEnumerable<string> names)
     {
-        const int shortest = 2, longWord = 6;
+        const int minLength = 2, longWord = 6;
         var all = names.ToList();
-        var word = written.ToLowerInvariant();
-        if (word.Trim('-').Length < shortest) return null;
-        var begun = all.FindAll(name => name.StartsWith(word, StringComparison.OrdinalIgnoreCase));
-        if (begun is [var only]) return only;
-        var slips = word.Trim('-').Length < longWord ? 1 : 2;
+        var word = input.ToLowerInvariant();
+        if (word.Trim('-').Length < minLength) return null;
+        var prefixMatches = all.FindAll(name => name.StartsWith(word, StringComparison.OrdinalIgnoreCase));
+        if (prefixMatches is [var only]) return only;
+        var maxDistance = word.Trim('-').Length < longWord ? 1 : 2;
         return all.Select(name => (Name: name, Distance: Distance(name.ToLowerInvariant(), word)))
-            .Where(near => near.Distance <= slips).OrderBy(static near => near.Distance).Select(static near => near.Name).FirstOrDefault();
+            .Where(near => near.Distance <= maxDistance).OrderBy(static near => near.Distance).Select(static near => near.Name).FirstOrDefault();
     }
 
-    /// <summary>How many letters must be put in, taken out, changed or swapped with the next; names are short, whoever sends them.</summary>
+    /// <summary>
+    /// Returns the edit distance, counting adjacent transpositions as one edit. Inputs of very different lengths return
+    /// int.MaxValue, which bounds the cost of untrusted input.
+    /// </summary>
     public static int Distance(string a, string b)
     {
         if (Math.Abs(a.Length - b.Length) > a.Length) return int.MaxValue;

@@ -10,127 +10,125 @@ namespace Dynamo.Http;
 /// <summary>GET and HEAD of a key.</summary>
 internal static class ReadEndpoint
 {
-    public static async Task Get(Exchange x)
+    public static async Task Get(Exchange ctx)
     {
-        var wrong = OperationQuery.Read(x.Target, x.Node.Properties(x.Bucket).NVal, out var query);
-        if (wrong.Length > 0)
+        var error = OperationQuery.Read(ctx.Target, ctx.Node.Properties(ctx.Bucket).NVal, out var query);
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var outcome = await DataTarget.ReadValue(x.Node, x.Key, query.Get with { PlainContext = true }).ConfigureAwait(false);
-        if (outcome is Found { IsWithoutOwners: true }) Answer.MarkWithoutOwners(x);
-        await (outcome is Found found ? Show(x, found, query.Vtag) : Answer.Failure(x, outcome)).ConfigureAwait(false);
+        var outcome = await DataTarget.ReadValue(ctx.Node, ctx.Key, query.Get with { PlainContext = true }).ConfigureAwait(false);
+        if (outcome is Found { IsWithoutOwners: true }) Answer.MarkWithoutOwners(ctx);
+        await (outcome is Found found ? WriteFound(ctx, found, query.Vtag) : Answer.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static Task Show(Exchange x, Found found, string? vtag)
+    private static Task WriteFound(Exchange ctx, Found found, string? vtag)
     {
         var siblings = found.Siblings;
         if (!string.IsNullOrEmpty(vtag))
         {
             siblings = siblings.RemoveAll(sibling => Vtag.Of(sibling.Dot) != vtag);
-            if (siblings.IsEmpty) return Answer.NotFound(x);
+            if (siblings.IsEmpty) return Answer.NotFound(ctx);
         }
 
         var single = siblings.Length == 1;
         var best = single
-            ? Accepted.Best(x.Request.Headers.Accept, ValueHeaders.ContentType(siblings[0].Value!))
-            : Accepted.Best(x.Request.Headers.Accept, "text/plain", "multipart/mixed");
+            ? Accepted.Best(ctx.Request.Headers.Accept, ValueHeaders.ContentType(siblings[0].Value!))
+            : Accepted.Best(ctx.Request.Headers.Accept, "text/plain", "multipart/mixed");
         if (best is null)
-            return Answer.Text(x, 406, single
+            return Answer.Text(ctx, 406, single
                 ? $"The value is {ValueHeaders.ContentType(siblings[0].Value!)}, which the Accept header excludes."
                 : "There are siblings, shown as text/plain or multipart/mixed, which the Accept header excludes.");
 
         var etag = single || best == "text/plain" ? Vtag.Of(siblings) : Vtag.AsMultipart(Vtag.Of(siblings));
-        switch (new Preconditions(x.Request.Headers).OnRead(etag, siblings.Max(ValueHeaders.Modified)))
+        switch (new Preconditions(ctx.Request.Headers).OnRead(etag, siblings.Max(ValueHeaders.Modified)))
         {
             case Verdict.Failed:
-                return Answer.Text(x, 412, "The value is not in the state that the conditions ask for.");
+                return Answer.Text(ctx, 412, "Precondition failed.");
             case Verdict.NotModified:
-                return ObjectAnswer.NotModified(x, siblings, found.Context, etag);
+                return ObjectAnswer.NotModified(ctx, siblings, found.Context, etag);
             default:
                 return single
-                    ? ObjectAnswer.Single(x, siblings[0], found.Context)
-                    : ObjectAnswer.Siblings(x, siblings, found.Context, best == "text/plain"
+                    ? ObjectAnswer.Single(ctx, siblings[0], found.Context)
+                    : ObjectAnswer.Siblings(ctx, siblings, found.Context, best == "text/plain"
                         ? SiblingsBody.List(siblings)
-                        : SiblingsBody.Multipart(siblings, x.BucketPath(x.Bucket)));
+                        : SiblingsBody.Multipart(siblings, ctx.BucketPath(ctx.Bucket)));
         }
     }
 }
 
-/// <summary>Shows live versions: one as itself, several as 300.</summary>
+/// <summary>Writes object responses: a single value, or siblings with status 300.</summary>
 internal static class ObjectAnswer
 {
-    /// <summary>One version.</summary>
-    public static async Task Single(Exchange x, Sibling sibling, ReadOnlyMemory<byte> context, int status = 200)
+    public static async Task Single(Exchange ctx, Sibling sibling, ReadOnlyMemory<byte> context, int status = 200)
     {
         var value = sibling.Value!;
-        x.Response.StatusCode = status;
-        Head(x, context, Vtag.Of(sibling.Dot));
-        x.Response.Headers.LastModified = ValueHeaders.Modified(sibling).ToString("r");
-        x.Response.Headers.Link = ValueHeaders.Links(value, x.BucketPath(x.Bucket));
-        foreach (var (name, text) in ValueHeaders.Of(value)) x.Response.Headers[name] = text;
-        ShowTimeLeft(x, sibling);
-        Sandbox(x);
-        x.Response.ContentType = ValueHeaders.ContentType(value);
-        x.Response.ContentLength = value.Body.Length;
-        await x.Response.Body.WriteAsync(value.Body, x.Aborted).ConfigureAwait(false);
+        ctx.Response.StatusCode = status;
+        SetCommonHeaders(ctx, context, Vtag.Of(sibling.Dot));
+        ctx.Response.Headers.LastModified = ValueHeaders.Modified(sibling).ToString("r");
+        ctx.Response.Headers.Link = ValueHeaders.Links(value, ctx.BucketPath(ctx.Bucket));
+        foreach (var (name, text) in ValueHeaders.Of(value)) ctx.Response.Headers[name] = text;
+        SetTtlHeader(ctx, sibling);
+        Sandbox(ctx);
+        ctx.Response.ContentType = ValueHeaders.ContentType(value);
+        ctx.Response.ContentLength = value.Body.Length;
+        await ctx.Response.Body.WriteAsync(value.Body, ctx.Aborted).ConfigureAwait(false);
     }
 
-    /// <summary>Several versions.</summary>
     public static async Task Siblings(
-        Exchange x, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, SiblingsBody body)
+        Exchange ctx, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, SiblingsBody body)
     {
-        x.Response.StatusCode = StatusCodes.Status300MultipleChoices;
+        ctx.Response.StatusCode = StatusCodes.Status300MultipleChoices;
         var etag = Vtag.Of(siblings);
-        Head(x, context, body.IsList ? etag : Vtag.AsMultipart(etag));
-        x.Response.Headers.LastModified = siblings.Max(ValueHeaders.Modified).ToString("r");
-        Sandbox(x);
-        x.Response.ContentType = body.ContentType;
-        x.Response.ContentLength = body.Length;
-        await body.WriteTo(x.Response.Body, x.Aborted).ConfigureAwait(false);
+        SetCommonHeaders(ctx, context, body.IsList ? etag : Vtag.AsMultipart(etag));
+        ctx.Response.Headers.LastModified = siblings.Max(ValueHeaders.Modified).ToString("r");
+        Sandbox(ctx);
+        ctx.Response.ContentType = body.ContentType;
+        ctx.Response.ContentLength = body.Length;
+        await body.WriteTo(ctx.Response.Body, ctx.Aborted).ConfigureAwait(false);
     }
 
-    /// <summary>The client, or a cache on the way, has it already: 304, with what may have changed beside the value.</summary>
-    public static Task NotModified(Exchange x, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, string etag)
+    /// <summary>Responds with 304, including the headers that can change while the value does not.</summary>
+    public static Task NotModified(Exchange ctx, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, string etag)
     {
-        Head(x, context, etag);
-        if (siblings is [var single]) ShowTimeLeft(x, single);
-        return Answer.Empty(x, 304);
+        SetCommonHeaders(ctx, context, etag);
+        if (siblings is [var single]) SetTtlHeader(ctx, single);
+        return Answer.Empty(ctx, 304);
     }
 
-    private static void Head(Exchange x, ReadOnlyMemory<byte> context, string etag)
+    private static void SetCommonHeaders(Exchange ctx, ReadOnlyMemory<byte> context, string etag)
     {
-        Answer.SetContext(x, context);
-        x.Response.Headers.ETag = $"\"{etag}\"";
-        // It decides between 200, 300 and 406, and on the sandbox: what a cache keeps for one reader is not for each.
-        x.Response.Headers.Vary = "Accept";
+        Answer.SetContext(ctx, context);
+        ctx.Response.Headers.ETag = $"\"{etag}\"";
+        // Accept selects among 200, 300 and 406 and controls sandboxing, so caches must key on it.
+        ctx.Response.Headers.Vary = "Accept";
     }
 
-    private static void ShowTimeLeft(Exchange x, Sibling sibling)
+    private static void SetTtlHeader(Exchange ctx, Sibling sibling)
     {
         if (sibling.ExpiresAt <= 0) return;
         var left = DateTimeOffset.UnixEpoch.AddMicroseconds(sibling.ExpiresAt) - DateTimeOffset.UtcNow;
-        x.Response.Headers[TtlText.Header] = TtlText.Write(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        ctx.Response.Headers[TtlText.Header] = TtlText.Write(left > TimeSpan.Zero ? left : TimeSpan.Zero);
     }
 
-    // A stored page that a browser opens must not run as if it were the node's own console.
-    private static void Sandbox(Exchange x)
+    // Stored HTML must not run with the console's origin when a browser opens it.
+    private static void Sandbox(Exchange ctx)
     {
-        if (!x.Request.Headers.Accept.ToString().Contains("html", StringComparison.OrdinalIgnoreCase)) return;
-        x.Response.Headers.ContentSecurityPolicy = "sandbox";
-        x.Response.Headers.XContentTypeOptions = "nosniff";
+        if (!ctx.Request.Headers.Accept.ToString().Contains("html", StringComparison.OrdinalIgnoreCase)) return;
+        ctx.Response.Headers.ContentSecurityPolicy = "sandbox";
+        ctx.Response.Headers.XContentTypeOptions = "nosniff";
     }
 }
 
-/// <summary>The two bodies of a 300: the list of vtags, and all siblings as multipart/mixed.</summary>
+/// <summary>The body of a 300 response: either a list of vtags or all siblings as multipart/mixed.</summary>
 /// <remarks>
 /// <code>
 ///   CRLF --boundary CRLF headers CRLF CRLF body     once per sibling
 ///   CRLF --boundary-- CRLF
 /// </code>
-/// as Riak writes it. Values are sent from where they lie; nothing is copied together.
+/// This matches Riak's layout. Values are written directly from their buffers, without concatenation.
 /// </remarks>
 internal sealed class SiblingsBody
 {
@@ -140,12 +138,12 @@ internal sealed class SiblingsBody
 
     public string ContentType { get; }
 
-    /// <summary>Whether it has their names alone.</summary>
+    /// <summary>Whether the body lists only vtags.</summary>
     public bool IsList { get; private init; }
 
     public long Length { get; private set; }
 
-    /// <summary>One vtag a line.</summary>
+    /// <summary>Creates a body with one vtag per line.</summary>
     public static SiblingsBody List(ImmutableArray<Sibling> siblings)
     {
         var body = new SiblingsBody("text/plain") { IsList = true };
@@ -155,7 +153,7 @@ internal sealed class SiblingsBody
         return body;
     }
 
-    /// <summary>Every sibling with its headers. The boundary is random, so that no value can contain it.</summary>
+    /// <summary>Creates a multipart body. The boundary is random, so that no value can contain it.</summary>
     public static SiblingsBody Multipart(ImmutableArray<Sibling> siblings, string bucketPath)
     {
         var boundary = Vtag.Random();
@@ -184,7 +182,7 @@ internal sealed class SiblingsBody
         foreach (var piece in _pieces) await stream.WriteAsync(piece, cancel).ConfigureAwait(false);
     }
 
-    // Texts of headers are bytes already, a character for each.
+    // Header values are already encoded, one byte per character.
     private void Add(string text) => Add(Encoding.Latin1.GetBytes(text));
 
     private void Add(ReadOnlyMemory<byte> piece)
@@ -194,14 +192,14 @@ internal sealed class SiblingsBody
     }
 }
 
-/// <summary>Chooses among the media types that can be given by what the Accept header likes best.</summary>
+/// <summary>Content negotiation based on the Accept header.</summary>
 internal static class Accepted
 {
     /// <summary>
-    /// The best of <paramref name="offered"/>: what the header likes best, then what it names more exactly, then the earlier one; null when none
-    /// will do.
+    /// Returns the offered type with the highest quality, breaking ties by specificity and then by order. Returns null
+    /// if none is acceptable.
     /// </summary>
-    /// <remarks>No header, or one that cannot be read, accepts everything.</remarks>
+    /// <remarks>A missing or malformed header accepts everything.</remarks>
     public static string? Best(StringValues accept, params ReadOnlySpan<string> offered)
     {
         if (StringValues.IsNullOrEmpty(accept) || accept is ["*/*"]) return offered[0];

@@ -13,16 +13,16 @@ internal static class RefillGuard
         + "/admin/node reports \"refilling\": false, or back it up as it is with --force (?force=true).";
 
     /// <summary>Returns true if the backup may start; otherwise responds with 409.</summary>
-    public static async Task<bool> Admit(Exchange x)
+    public static async Task<bool> Admit(Exchange ctx)
     {
-        if (x.Target.Query("force") == "true") return true;
+        if (ctx.Target.Query("force") == "true") return true;
         for (var poll = 0; poll < MaxPolls; poll++)
         {
-            if (!x.Node.IsRefilling) return true;
-            await Task.Delay(PollInterval, x.Aborted).ConfigureAwait(false);
+            if (!ctx.Node.IsRefilling) return true;
+            await Task.Delay(PollInterval, ctx.Aborted).ConfigureAwait(false);
         }
 
-        await Answer.Text(x, 409, Message(x.Node.Self.Name)).ConfigureAwait(false);
+        await Answer.Text(ctx, 409, Message(ctx.Node.Self.Name)).ConfigureAwait(false);
         return false;
     }
 }

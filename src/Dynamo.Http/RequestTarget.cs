@@ -5,10 +5,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>A request's target as it came: path segments still percent-encoded, and the query.</summary>
+/// <summary>A raw request target: the still percent-encoded path segments, and the query.</summary>
 /// <remarks>
-/// The server's own path is not used because it has %2F, dot segments and bytes that are no UTF-8 decoded or lost, and
-/// keys are arbitrary bytes.
+/// Keys are arbitrary bytes, so Kestrel's decoded path is unusable: it decodes or loses %2F, dot segments and invalid
+/// UTF-8.
 /// </remarks>
 internal sealed class RequestTarget
 {
@@ -22,11 +22,12 @@ internal sealed class RequestTarget
     }
 
     /// <summary>
-    /// The path between its slashes; a trailing slash leaves an empty last segment. Buckets of a type are told as those without one.
+    /// The path segments, without any <c>/types/{type}</c> prefix before <c>/buckets</c>. A trailing slash yields an
+    /// empty last segment.
     /// </summary>
     public string[] Segments { get; }
 
-    /// <summary>The bucket type that the path named before its buckets, still percent-encoded; null for none.</summary>
+    /// <summary>The bucket type from that prefix, still percent-encoded, or null.</summary>
     public string? Type { get; }
 
     /// <summary>Reads origin-form (<c>/path?query</c>) and absolute-form (<c>http://host/path?query</c>) targets.</summary>
@@ -47,7 +48,7 @@ internal sealed class RequestTarget
         return new RequestTarget(segments, type, mark < 0 ? [] : ParseQuery(raw[(mark + 1)..]));
     }
 
-    /// <summary>A query value, the first when it is given twice; null when absent.</summary>
+    /// <summary>Returns the first value of a query parameter, or null if it is absent.</summary>
     public string? Query(string name)
     {
         foreach (var pair in _query)
@@ -61,14 +62,14 @@ internal sealed class RequestTarget
         foreach (var part in query.Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
             var equals = part.IndexOf('=');
-            pairs.Add(equals < 0 ? (Word(part), "") : (Word(part[..equals]), Word(part[(equals + 1)..])));
+            pairs.Add(equals < 0 ? (DecodeComponent(part), "") : (DecodeComponent(part[..equals]), DecodeComponent(part[(equals + 1)..])));
         }
 
         return pairs;
     }
 
-    // A word that is not well encoded stays as it is: the parameter's own check then refuses it by name.
-    private static string Word(string text) =>
+    // Malformed encoding is left as is, so that the parameter's own validation reports it by name.
+    private static string DecodeComponent(string text) =>
         text.AsSpan().IndexOfAny('%', '+') < 0 ? text
         : Percent.TryDecode(text, plusIsSpace: true, out var bytes) ? Encoding.UTF8.GetString(bytes) : text;
 }
@@ -78,10 +79,10 @@ internal static class Percent
 {
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
-    /// <summary>Decodes one path segment or query word; false when a % is not followed by two hexadecimal digits.</summary>
+    /// <summary>Attempts to decode a path segment or query component. Fails on an invalid % escape.</summary>
     /// <param name="text">The encoded text; other characters stand for their UTF-8 bytes.</param>
     /// <param name="plusIsSpace">Whether + means a space, as in a query; in a path it is itself.</param>
-    /// <param name="bytes">The bytes it stands for.</param>
+    /// <param name="bytes">The decoded bytes.</param>
     public static bool TryDecode(ReadOnlySpan<char> text, bool plusIsSpace, out byte[] bytes)
     {
         var into = new byte[Encoding.UTF8.GetMaxByteCount(text.Length)];
@@ -129,7 +130,7 @@ internal static class Percent
         return text.ToString();
     }
 
-    /// <summary>Reads UTF-8; false when the bytes are not.</summary>
+    /// <summary>Attempts to decode bytes as strict UTF-8.</summary>
     public static bool TryText(ReadOnlySpan<byte> bytes, out string text)
     {
         if (!System.Text.Unicode.Utf8.IsValid(bytes))
@@ -146,60 +147,61 @@ internal static class Percent
 /// <summary>Reads the bucket and the key that a path names.</summary>
 internal static class PathNames
 {
-    // A new cluster agrees on what a plus is as soon as its nodes have met; one whose disk was lost hears it from the others.
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(6), PollEvery = TimeSpan.FromMilliseconds(20);
+    // The plus_in_keys setting is agreed as soon as a new cluster's nodes connect. A node that lost its disk learns it
+    // from its peers.
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(6), PollInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Whether it depends on the cluster's settings what the path names, and this node does not know them yet.</summary>
-    public static bool MustWait(Exchange x, Route route) =>
-        route.BucketAt > 0 && Array.Exists(x.Target.Segments, static segment => segment.Contains('+')) && PlusIn(x.Node) == PlusInKeys.Undecided;
+    /// <summary>Returns whether the path contains '+' while the plus_in_keys setting is still unknown.</summary>
+    public static bool MustWait(Exchange ctx, Route route) =>
+        route.BucketAt > 0 && Array.Exists(ctx.Target.Segments, static segment => segment.Contains('+')) && PlusIn(ctx.Node) == PlusInKeys.Undecided;
 
-    /// <summary>Waits until they are known; for long where nobody can tell, and then a plus is itself.</summary>
-    public static async Task Wait(Exchange x)
+    /// <summary>Waits for the plus_in_keys setting. After the timeout, '+' is treated as a literal.</summary>
+    public static async Task Wait(Exchange ctx)
     {
-        for (var began = Stopwatch.GetTimestamp(); PlusIn(x.Node) == PlusInKeys.Undecided && Stopwatch.GetElapsedTime(began) < MaxWait;)
-            await Task.Delay(PollEvery, x.Aborted).ConfigureAwait(false);
+        for (var started = Stopwatch.GetTimestamp(); PlusIn(ctx.Node) == PlusInKeys.Undecided && Stopwatch.GetElapsedTime(started) < MaxWait;)
+            await Task.Delay(PollInterval, ctx.Aborted).ConfigureAwait(false);
     }
 
-    /// <summary>What the cluster takes a plus for.</summary>
+    /// <summary>Returns the cluster's plus_in_keys setting.</summary>
     public static PlusInKeys PlusIn(INodePort node) => ClusterSettings.PlusOf(node.Properties(ClusterSettings.Bucket));
 
-    /// <summary>Whether clients can use a bucket of this name: "" or one sentence.</summary>
+    /// <summary>Validates a client's bucket name. Returns an error message, or "".</summary>
     public static string CheckBucket(string bucket) =>
-        bucket == ClusterSettings.Bucket ? "No bucket can have this name: the cluster keeps its own settings under it." : Key.CheckBucket(bucket);
+        bucket == ClusterSettings.Bucket ? "This bucket name is reserved for the cluster's settings." : Key.CheckBucket(bucket);
 
-    /// <summary>Decodes the type of the path's bucket; "" when there is such a type and it is active, else Riak's sentence.</summary>
-    public static string ReadType(Exchange x, Route route)
+    /// <summary>Decodes the bucket type. Returns "" if it is active, otherwise Riak's error message.</summary>
+    public static string ReadType(Exchange ctx, Route route)
     {
-        var written = x.Target.Type is { } segment ? Decode(x, segment) : TypedBucket.Default;
-        // Where an administrator looks at a key a type is a parameter.
-        if (x.Target.Segments is ["admin", ..] && route.BucketAt > 0 && x.Target.Query("type") is { Length: > 0 } named) written = named;
-        if (written == TypedBucket.Default) return "";
-        x.Type = written;
-        return x.Node.BucketTypes.GetValueOrDefault(written) is { IsActive: true } ? "" : BucketTypes.Unknown(written);
+        var typeName = ctx.Target.Type is { } segment ? Decode(ctx, segment) : TypedBucket.Default;
+        // The admin key endpoints take the type as a query parameter.
+        if (ctx.Target.Segments is ["admin", ..] && route.BucketAt > 0 && ctx.Target.Query("type") is { Length: > 0 } named) typeName = named;
+        if (typeName == TypedBucket.Default) return "";
+        ctx.Type = typeName;
+        return ctx.Node.BucketTypes.GetValueOrDefault(typeName) is { IsActive: true } ? "" : BucketTypes.Unknown(typeName);
     }
 
-    /// <summary>A type's name out of a path; what is no text is none that anybody has created.</summary>
-    public static string Decode(Exchange x, string segment) =>
-        Percent.TryDecode(segment, PlusIn(x.Node) == PlusInKeys.Blank, out var bytes) && Percent.TryText(bytes, out var text) ? text : segment;
+    /// <summary>Decodes a bucket type name. An undecodable segment is returned as is and matches no type.</summary>
+    public static string Decode(Exchange ctx, string segment) =>
+        Percent.TryDecode(segment, PlusIn(ctx.Node) == PlusInKeys.Blank, out var bytes) && Percent.TryText(bytes, out var text) ? text : segment;
 
-    /// <summary>Decodes the bucket and the key of the path; "" when they are good, else one sentence.</summary>
-    public static string Read(Exchange x, Route route)
+    /// <summary>Decodes the bucket and key into the request context. Returns an error message, or "".</summary>
+    public static string Read(Exchange ctx, Route route)
     {
         if (route.BucketAt == 0) return "";
-        var plusIsBlank = PlusIn(x.Node) == PlusInKeys.Blank;
-        if (!Percent.TryDecode(x.Target.Segments[route.BucketAt], plusIsBlank, out var bucket))
+        var plusIsSpace = PlusIn(ctx.Node) == PlusInKeys.Blank;
+        if (!Percent.TryDecode(ctx.Target.Segments[route.BucketAt], plusIsSpace, out var bucket))
             return "The bucket has a % that is not followed by two hexadecimal digits.";
         if (!Percent.TryText(bucket, out var text))
             return "The bucket is not valid UTF-8 text; a bucket's name must be, while a key may have any bytes.";
-        if (CheckBucket(text) is { Length: > 0 } wrong) return wrong;
-        wrong = TypedBucket.TryName(x.Type, text, out var named);
-        if (wrong.Length > 0) return wrong;
-        x.Bucket = named;
+        if (CheckBucket(text) is { Length: > 0 } error) return error;
+        error = TypedBucket.TryName(ctx.Type, text, out var named);
+        if (error.Length > 0) return error;
+        ctx.Bucket = named;
         if (route.KeyAt == 0) return "";
-        if (!Percent.TryDecode(x.Target.Segments[route.KeyAt], plusIsBlank, out var name))
+        if (!Percent.TryDecode(ctx.Target.Segments[route.KeyAt], plusIsSpace, out var name))
             return "The key has a % that is not followed by two hexadecimal digits.";
-        if (!Key.TryCreate(x.Type, text, KeyText.Bytes(name), out var key, out var error)) return error;
-        x.NamedKey = key;
+        if (!Key.TryCreate(ctx.Type, text, KeyText.Bytes(name), out var key, out var keyError)) return keyError;
+        ctx.NamedKey = key;
         return "";
     }
 }

@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.Http;
 
-/// <summary>All paths, Riak's and ours.</summary>
-/// <remarks>Segments are matched as they came, still percent-encoded.</remarks>
+/// <summary>The route table for the Riak-compatible API and the Dynamo extensions.</summary>
+/// <remarks>Segments are matched while still percent-encoded.</remarks>
 internal sealed class Routes(MinuteWindow window)
 {
     private static readonly Methods Open = new((Right.None, "GET, HEAD"));
@@ -17,24 +17,24 @@ internal sealed class Routes(MinuteWindow window)
 
     private readonly Route _root = new(Read, 0, 0, RootPage.Get);
     private readonly Route _console = new(Open, 0, 0, ConsoleFiles.Get);
-    private readonly Route _ping = new(Open, 0, 0, static x => Answer.Bytes(x.Http, 200, "text/html", "OK"u8.ToArray()));
-    private readonly Route _stats = new(Read, 0, 0, x => StatsEndpoint.Get(x, window));
+    private readonly Route _ping = new(Open, 0, 0, static ctx => Answer.Bytes(ctx.Http, 200, "text/html", "OK"u8.ToArray()));
+    private readonly Route _stats = new(Read, 0, 0, ctx => StatsEndpoint.Get(ctx, window));
     private readonly Route _metrics = new(Read, 0, 0, MetricsEndpoint.Get);
 
     private readonly Route _buckets = new(Read, 0, 0, ListEndpoints.Buckets);
-    private readonly Route _keys = new(ReadOrPost, 1, 0, static x =>
-        x.IsMethod("POST") ? WriteEndpoints.Create(x) : ListEndpoints.Keys(x));
+    private readonly Route _keys = new(ReadOrPost, 1, 0, static ctx =>
+        ctx.IsMethod("POST") ? WriteEndpoints.Create(ctx) : ListEndpoints.Keys(ctx));
 
     private readonly Route _object = new(AnyObject, 1, 3, ObjectOf) { IsAboutKey = true };
-    private readonly Route _counter = new(ReadOrPost, 1, 3, static x =>
-        x.IsMethod("POST") ? CounterEndpoint.Add(x) : CounterEndpoint.Get(x))
+    private readonly Route _counter = new(ReadOrPost, 1, 3, static ctx =>
+        ctx.IsMethod("POST") ? CounterEndpoint.Add(ctx) : CounterEndpoint.Get(ctx))
     { IsAboutKey = true };
 
-    private readonly Route _dataType = new(new((Right.Read, "GET, HEAD"), (Right.Write, "POST, DELETE")), 1, 3, static x => x.Request.Method switch
+    private readonly Route _dataType = new(new((Right.Read, "GET, HEAD"), (Right.Write, "POST, DELETE")), 1, 3, static ctx => ctx.Request.Method switch
     {
-        "POST" => DataTypeEndpoint.Update(x),
-        "DELETE" => DataTypeEndpoint.Delete(x),
-        _ => DataTypeEndpoint.Get(x),
+        "POST" => DataTypeEndpoint.Update(ctx),
+        "DELETE" => DataTypeEndpoint.Delete(ctx),
+        _ => DataTypeEndpoint.Get(ctx),
     })
     { IsAboutKey = true };
 
@@ -44,20 +44,20 @@ internal sealed class Routes(MinuteWindow window)
 
     private readonly Route _newDataType = new(new((Right.Write, "POST")), 1, 0, DataTypeEndpoint.Create) { IsAboutKey = true };
 
-    private readonly Route _props = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT, DELETE")), 1, 0, static x => x.Request.Method switch
+    private readonly Route _props = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT, DELETE")), 1, 0, static ctx => ctx.Request.Method switch
     {
-        "PUT" => PropertiesEndpoint.Put(x),
-        "DELETE" => PropertiesEndpoint.Reset(x),
-        _ => PropertiesEndpoint.Get(x),
+        "PUT" => PropertiesEndpoint.Put(ctx),
+        "DELETE" => PropertiesEndpoint.Reset(ctx),
+        _ => PropertiesEndpoint.Get(ctx),
     });
 
     private readonly Route _typeProps = new(ReadOrSet, 0, 0, TypeEndpoints.Properties);
 
-    private readonly Route _oldBucket = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT"), (Right.Write, "POST")), 1, 0, static x => x.Request.Method switch
+    private readonly Route _oldBucket = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT"), (Right.Write, "POST")), 1, 0, static ctx => ctx.Request.Method switch
     {
-        "PUT" => PropertiesEndpoint.Put(x),
-        "POST" => WriteEndpoints.Create(x),
-        _ => ListEndpoints.OldBucket(x),
+        "PUT" => PropertiesEndpoint.Put(ctx),
+        "POST" => WriteEndpoints.Create(ctx),
+        _ => ListEndpoints.OldBucket(ctx),
     });
 
     private readonly Route _oldObject = new(AnyObject, 1, 2, ObjectOf) { IsAboutKey = true };
@@ -65,7 +65,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _cluster = new(Read, 0, 0, AdminEndpoints.Cluster);
     private readonly Route _ring = new(Read, 0, 0, AdminEndpoints.Ring);
     private readonly Route _node = new(Read, 0, 0, AdminEndpoints.Node);
-    private readonly Route _repair = new(ReadOrAdminister, 0, 0, static x => AdminEndpoints.Repair(x));
+    private readonly Route _repair = new(ReadOrAdminister, 0, 0, static ctx => AdminEndpoints.Repair(ctx));
     private readonly Route _backup = new(ReadOrAdminister, 0, 0, BackupEndpoint.Run);
     private readonly Route _image = new(Administer, 0, 0, ImageEndpoint.Read);
     private readonly Route _readVersions = new(new((Right.Read, "POST")), 0, 0, VersionsEndpoint.Read) { IsAboutKey = true };
@@ -135,53 +135,53 @@ internal sealed class Routes(MinuteWindow window)
         _ => NotHere.Find(segments),
     };
 
-    // GET /buckets/b/keys/ lists and POST makes a key, as in Riak; whoever puts or deletes there has lost its key and is told so.
-    private readonly Route _keysWithSlash = new(AnyObject, 1, 0, static x => x.Request.Method switch
+    // As in Riak, GET /buckets/b/keys/ lists keys and POST generates one. PUT and DELETE fail with an empty-key error.
+    private readonly Route _keysWithSlash = new(AnyObject, 1, 0, static ctx => ctx.Request.Method switch
     {
-        "GET" or "HEAD" => ListEndpoints.Keys(x),
-        "POST" => WriteEndpoints.Create(x),
-        _ => KeyIsEmpty(x),
+        "GET" or "HEAD" => ListEndpoints.Keys(ctx),
+        "POST" => WriteEndpoints.Create(ctx),
+        _ => KeyIsEmpty(ctx),
     });
 
-    private readonly Route _oldBucketWithSlash = new(AnyObject, 1, 0, static x => x.Request.Method switch
+    private readonly Route _oldBucketWithSlash = new(AnyObject, 1, 0, static ctx => ctx.Request.Method switch
     {
-        "GET" or "HEAD" => ListEndpoints.OldBucket(x),
-        "POST" => WriteEndpoints.Create(x),
-        _ => KeyIsEmpty(x),
+        "GET" or "HEAD" => ListEndpoints.OldBucket(ctx),
+        "POST" => WriteEndpoints.Create(ctx),
+        _ => KeyIsEmpty(ctx),
     });
 
-    private static Task KeyIsEmpty(Exchange x) => Answer.Text(x, 400, "The key is empty; a key has 1 to 4096 bytes.");
+    private static Task KeyIsEmpty(Exchange ctx) => Answer.Text(ctx, 400, "The key is empty; a key has 1 to 4096 bytes.");
 
-    private static Task ObjectOf(Exchange x) => x.Request.Method switch
+    private static Task ObjectOf(Exchange ctx) => ctx.Request.Method switch
     {
-        "PUT" or "POST" => WriteEndpoints.Put(x),
-        "DELETE" => WriteEndpoints.Delete(x),
-        _ => ReadEndpoint.Get(x),
+        "PUT" or "POST" => WriteEndpoints.Put(ctx),
+        "DELETE" => WriteEndpoints.Delete(ctx),
+        _ => ReadEndpoint.Get(ctx),
     };
 }
 
-/// <summary>What a path leads to.</summary>
-/// <param name="Methods">The methods it takes, and who may use them.</param>
-/// <param name="BucketAt">Which segment is the bucket; 0 for none.</param>
-/// <param name="KeyAt">Which segment is the key; 0 for none.</param>
-/// <param name="Run">Answers the exchange.</param>
+/// <summary>A route: its methods, path parameters and handler.</summary>
+/// <param name="Methods">The allowed methods and their required permissions.</param>
+/// <param name="BucketAt">The index of the bucket segment; 0 for none.</param>
+/// <param name="KeyAt">The index of the key segment; 0 for none.</param>
+/// <param name="Run">The request handler.</param>
 internal sealed record Route(Methods Methods, int BucketAt, int KeyAt, Func<Exchange, Task> Run)
 {
-    /// <summary>Whether it reads or writes keys, which a node with too much to do refuses; administration is never refused.</summary>
+    /// <summary>Whether the route accesses keys and is subject to load shedding. Administration never is.</summary>
     public bool IsAboutKey { get; init; }
 }
 
-/// <summary>The methods that a path takes, each with the right that it needs.</summary>
-/// <param name="groups">Methods with one right in common, as the Allow header lists them.</param>
+/// <summary>The HTTP methods that a route allows, each with its required permission.</summary>
+/// <param name="groups">Comma-separated method names, grouped by permission.</param>
 internal sealed class Methods(params (Right Needs, string Names)[] groups)
 {
     private readonly (string Name, Right Needs)[] _all =
         [.. groups.SelectMany(static group => group.Names.Split(", ").Select(name => (name, group.Needs)))];
 
-    /// <summary>All of them, for the Allow header.</summary>
+    /// <summary>The value of the Allow header.</summary>
     public string Allow { get; } = string.Join(", ", groups.Select(static group => group.Names));
 
-    /// <summary>What a method needs; null when it is not taken.</summary>
+    /// <summary>Returns the permission that a method requires, or null if the method is not allowed.</summary>
     public Right? Needs(string method)
     {
         foreach (var (name, needs) in _all)
@@ -190,7 +190,7 @@ internal sealed class Methods(params (Right Needs, string Names)[] groups)
     }
 }
 
-/// <summary>One request on its way to an answer, with what it names already decoded and checked.</summary>
+/// <summary>The context of one HTTP request, with its bucket and key decoded and validated.</summary>
 internal sealed class Exchange(HttpContext http, INodePort node, HttpOptions options, RequestTarget target)
 {
     public HttpContext Http { get; } = http;
@@ -205,52 +205,50 @@ internal sealed class Exchange(HttpContext http, INodePort node, HttpOptions opt
 
     public RequestTarget Target { get; } = target;
 
-    /// <summary>The type of the bucket that the path names.</summary>
+    /// <summary>The bucket type.</summary>
     public string Type { get; set; } = TypedBucket.Default;
 
-    /// <summary>The bucket that the path names, as <see cref="TypedBucket"/> does; empty when it names none.</summary>
+    /// <summary>The bucket in <see cref="TypedBucket"/> form; empty if the path has none.</summary>
     public string Bucket { get; set; } = "";
 
-    /// <summary>The key that the path names; null when it names none.</summary>
+    /// <summary>The key, or null if the path has none.</summary>
     public Key? NamedKey { get; set; }
 
-    /// <summary>The key, where the route has one.</summary>
+    /// <summary>The key, for routes that always have one.</summary>
     public Key Key => NamedKey!;
 
-    /// <summary>Whether the client has gone.</summary>
+    /// <summary>A token that is cancelled when the client disconnects.</summary>
     public CancellationToken Aborted => Http.RequestAborted;
 
-    /// <summary>Whether the path is of the old form, /riak/bucket/key.</summary>
+    /// <summary>Whether the path uses the legacy form, /riak/bucket/key.</summary>
     public bool IsOldForm => Target.Segments is ["riak", ..];
 
     public bool IsMethod(string method) => string.Equals(Request.Method, method, StringComparison.Ordinal);
 
-    /// <summary>The path of a bucket in the form that the request has, without its type, as Riak writes it.</summary>
+    /// <summary>Returns a bucket's path in the request's URL style. As in Riak, the type is omitted.</summary>
     public string BucketPath(string bucket) => (IsOldForm ? "/riak/" : "/buckets/") + Encode(TypedBucket.BucketOf(bucket));
 
-    /// <summary>The path of a key in the form that the request has.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="place">What it lies under in its bucket's path.</param>
-    public string KeyPath(Key key, string place = "keys") =>
+    /// <summary>Returns a key's path in the request's URL style; the resource is "keys" or "datatypes".</summary>
+    public string KeyPath(Key key, string resource = "keys") =>
         (Target.Type is null && Type == TypedBucket.Default ? "" : "/types/" + Encode(Type))
-        + BucketPath(key.Bucket) + (IsOldForm ? "/" : $"/{place}/") + Percent.Encode(key.Name);
+        + BucketPath(key.Bucket) + (IsOldForm ? "/" : $"/{resource}/") + Percent.Encode(key.Name);
 
     private static string Encode(string text) => Percent.Encode(System.Text.Encoding.UTF8.GetBytes(text));
 }
 
-/// <summary>Parts of Riak's interface that are not there: whoever asks for one is told so by its name.</summary>
+/// <summary>Routes that return a specific error for unsupported Riak features and unescaped slashes.</summary>
 internal static class NotHere
 {
     private static readonly Methods Any = new((Right.Read, "HEAD, GET, POST, PUT, DELETE"));
 
-    private static readonly Route MapReduce = NotOffered("There is no MapReduce here; read the keys, or list them, and compute in the client.");
-    private static readonly Route Search = NotOffered("There is no search here.");
-    private static readonly Route LinkWalks = NotOffered("Links are kept with the value and given back, and not followed here: read what they name.");
+    private static readonly Route MapReduce = NotImplemented("MapReduce is not supported; read or list the keys and compute in the client.");
+    private static readonly Route Search = NotImplemented("Search is not supported.");
+    private static readonly Route LinkWalks = NotImplemented("Link walking is not supported; links are stored and returned, so follow them in the client.");
 
-    private static readonly Route SlashInKey = new(Any, 0, 0, static x => Answer.Text(
-        x, 404, "There is nothing at this path. A slash in a bucket, a key or a term is written %2F."));
+    private static readonly Route SlashInKey = new(Any, 0, 0, static ctx => Answer.Text(
+        ctx, 404, "There is nothing at this path. A slash in a bucket, a key or a term is written %2F."));
 
-    /// <summary>What says so at a path; null when Riak has nothing there either.</summary>
+    /// <summary>Returns the error route for a path, or null if Riak has no such path either.</summary>
     public static Route? Find(string[] segments) => segments switch
     {
         ["mapred", ..] => MapReduce,
@@ -262,38 +260,40 @@ internal static class NotHere
         _ => null,
     };
 
-    // bucket,tag,keep
+    // A link-walking step has the form bucket,tag,keep.
     private static bool IsStep(string segment) => segment.Count(static c => c == ',') == 2;
 
-    private static Route NotOffered(string sentence) =>
-        new(Any, 0, 0, x => Answer.Text(x, StatusCodes.Status501NotImplemented, sentence));
+    private static Route NotImplemented(string message) =>
+        new(Any, 0, 0, ctx => Answer.Text(ctx, StatusCodes.Status501NotImplemented, message));
 }
 
-/// <summary>Which node a request is meant for, where it says so: whichever other one gets it refuses, before anything is done.</summary>
-/// <remarks>An address may lead elsewhere than to the node that is said to be there: a loopback address of another machine, a proxy, a name that has moved.</remarks>
+/// <summary>Rejects requests whose headers name a different node or cluster, before they have any effect.</summary>
+/// <remarks>
+/// An address can lead to an unintended node: through another machine's loopback address, a proxy or a stale DNS name.
+/// </remarks>
 internal static class MeantFor
 {
-    /// <summary>The header with the node's name; an answer that refuses bears it with the name of who answers.</summary>
+    /// <summary>The header that names the intended node, or in a rejection the responding node.</summary>
     public const string Node = "X-Dynamo-Node";
 
-    /// <summary>The header with the cluster's id, which <c>/admin/cluster</c> tells.</summary>
+    /// <summary>The header with the intended cluster's id, as reported by <c>/admin/cluster</c>.</summary>
     public const string Cluster = "X-Dynamo-Cluster";
 
-    /// <summary>Why this node does not carry the request out, one sentence; "" when it may.</summary>
-    public static string Refuse(IHeaderDictionary headers, INodePort here)
+    /// <summary>Returns an error message if the request is misdirected, or "".</summary>
+    public static string Refuse(IHeaderDictionary headers, INodePort localNode)
     {
-        if (headers.TryGetValue(Node, out var node) && node.ToString().Trim() is { Length: > 0 } name && name != here.Self.Name)
-            return $"This is {here.Self}, and the request is meant for {Shown(name)}. Nothing was done.";
-        return headers.TryGetValue(Cluster, out var cluster) && cluster.ToString().Trim() is { Length: > 0 } id && id != here.Founding.ClusterId
-            ? $"This is {here.Self} of another cluster than the request is meant for. Nothing was done." : "";
+        if (headers.TryGetValue(Node, out var node) && node.ToString().Trim() is { Length: > 0 } name && name != localNode.Self.Name)
+            return $"This is {localNode.Self}, and the request is meant for {Printable(name)}. Nothing was done.";
+        return headers.TryGetValue(Cluster, out var cluster) && cluster.ToString().Trim() is { Length: > 0 } id && id != localNode.Founding.ClusterId
+            ? $"This is {localNode.Self} of a different cluster than the request is meant for. Nothing was done." : "";
     }
 
-    /// <summary>Refuses with 421, Misdirected Request.</summary>
-    public static Task Respond(HttpContext http, INodePort here, string sentence)
+    /// <summary>Responds with 421 Misdirected Request.</summary>
+    public static Task Respond(HttpContext http, INodePort localNode, string message)
     {
-        http.Response.Headers[Node] = here.Self.Name;
-        return Answer.Text(http, 421, sentence);
+        http.Response.Headers[Node] = localNode.Self.Name;
+        return Answer.Text(http, 421, message);
     }
 
-    private static string Shown(string name) => name.Length <= 64 ? name : "another node";
+    private static string Printable(string name) => name.Length <= 64 ? name : "another node";
 }

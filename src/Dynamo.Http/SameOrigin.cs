@@ -13,18 +13,16 @@ namespace Dynamo.Http;
 internal static class SameOrigin
 {
     /// <summary>Returns the reason for rejecting a request, or "" if it is allowed.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="options">The server's settings.</param>
     public static string Check(HttpRequest request, HttpOptions options)
     {
         if (IsForeignName(request, options))
-            return "This node is reached over loopback without a token and so answers a browser only under an IP address or localhost; "
-                + "a proxy in front of it can send that as the Host header, or a bearer token be set.";
+            return "Over loopback and without a token, this node serves browsers only under an IP address or localhost; "
+                + "have the proxy send one of those as the Host header, or configure a bearer token.";
         if (request.Method is "GET" or "HEAD") return "";
         var origin = request.Headers.Origin;
         return origin.Count == 0 || (SingleHeaders.One(origin) is { } one && IsSame(one, request.Host.Value ?? ""))
             ? ""
-            : "A page of another site may not change anything here: the Origin header names another host than the Host header.";
+            : "Cross-origin writes are not allowed: the Origin header does not match the Host header.";
     }
 
     // The scheme is left out, because a TLS-terminating proxy in front of the node changes it.

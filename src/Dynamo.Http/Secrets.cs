@@ -14,7 +14,7 @@ namespace Dynamo.Http;
 /// <summary>A server's tokens and TLS certificate, reloaded when their files change.</summary>
 internal sealed class Secrets : IDisposable
 {
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly Lock _polling = new();
     private readonly INodePort _node;
     private readonly ILogger _log;
@@ -44,7 +44,7 @@ internal sealed class Secrets : IDisposable
             LogWarnings(file);
         }
 
-        Gather();
+        RebuildGrants();
         if (options.Certificate is { } path)
         {
             _certificate = Open(
@@ -54,23 +54,22 @@ internal sealed class Secrets : IDisposable
         }
 
         if (_files.Count > 0 || _certificate is not null)
-            _timer = options.Time.CreateTimer(_ => CheckFiles(), null, CheckEvery, CheckEvery);
+            _timer = options.Time.CreateTimer(_ => CheckFiles(), null, PollInterval, PollInterval);
     }
 
-    /// <summary>Whether anybody must show a token.</summary>
+    /// <summary>Whether clients must present a token.</summary>
     public bool AsksForToken { get; }
 
-    /// <summary>How TLS is begun; null where there is none. Each connection has its own.</summary>
-    public SslServerAuthenticationOptions? Tls => _certificate is not { Now: var shown } ? null : new()
+    /// <summary>New TLS options for one connection, or null if TLS is not configured.</summary>
+    public SslServerAuthenticationOptions? Tls => _certificate is not { Now: var current } ? null : new()
     {
-        ServerCertificateContext = shown.Context,
-        // The system chooses the versions of TLS; every one that is older than 1.2 is refused whatever it chooses.
+        ServerCertificateContext = current.Context,
+        // Never negotiate anything older than TLS 1.2, whatever the system allows.
         EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
     };
 
-    /// <summary>What a token lets its holder do; null when nobody knows it.</summary>
-    /// <param name="hash"><see cref="Grant.HashOf"/> of the token.</param>
-    /// <remarks>All are compared, each in the time that it always takes. Of several with the same token the most counts.</remarks>
+    /// <summary>Returns the grant for a token hash (<see cref="Grant.HashOf"/>), or null if it is unknown.</summary>
+    /// <remarks>Compares against every token in constant time. If several match, the highest permission wins.</remarks>
     public Grant? Find(ReadOnlySpan<byte> hash)
     {
         if (!AsksForToken) return Grant.Everything;
@@ -82,11 +81,11 @@ internal sealed class Secrets : IDisposable
 
     public void Dispose() => _timer?.Dispose();
 
-    private static RenewedFile<T> Open<T>(string file, FileReader<T> read, string otherwise)
+    private static RenewedFile<T> Open<T>(string file, FileReader<T> read, string errorPrefix)
         where T : class =>
-        RenewedFile<T>.Open(file, read, out var error) ?? throw new HttpStartException($"{otherwise} {file} {error}.");
+        RenewedFile<T>.Open(file, read, out var error) ?? throw new HttpStartException($"{errorPrefix} {file} {error}.");
 
-    private void Gather() => Volatile.Write(ref _grants, [
+    private void RebuildGrants() => Volatile.Write(ref _grants, [
         .. _fixed,
         .. _files.SelectMany(static f => f.File.Now.Tokens.Select(token => Grant.Of(f.Token.Name, f.Token.May, token)))]);
 
@@ -99,7 +98,7 @@ internal sealed class Secrets : IDisposable
             foreach (var (_, file) in _files)
             {
                 if (file.Check() is not { } error) continue;
-                if (error.Length == 0) Gather();
+                if (error.Length == 0) RebuildGrants();
                 LogChange(error, file.Path, $"{file.Now} from {file.Path}");
                 if (error.Length == 0) LogWarnings(file);
             }
@@ -151,25 +150,25 @@ internal sealed class Secrets : IDisposable
     }
 }
 
-/// <summary>What somebody may do; each right includes those before it.</summary>
+/// <summary>A permission level. Each level includes the ones before it.</summary>
 public enum Right
 {
-    /// <summary>What needs no token: probes, and the console's own files.</summary>
+    /// <summary>No token required: health probes and the console's files.</summary>
     None,
 
-    /// <summary>Keys, lists, properties, figures and the state of the cluster.</summary>
+    /// <summary>Read keys, listings, properties, metrics and cluster state.</summary>
     Read,
 
-    /// <summary>Values, counters, sets and maps are changed as well.</summary>
+    /// <summary>Also modify values, counters, sets and maps.</summary>
     Write,
 
-    /// <summary>Everything: members, repairs, backups, settings, bucket types and properties too.</summary>
+    /// <summary>Also manage membership, repairs, backups, settings, bucket types and properties.</summary>
     Administer,
 }
 
-/// <summary>Tokens that clients show, and what those may who do.</summary>
-/// <param name="Name">Whose they are, for people; it need not differ from others.</param>
-/// <param name="May">What they may, <see cref="Right.Read"/> at least.</param>
+/// <summary>A client token, or a file of tokens, with its permission level.</summary>
+/// <param name="Name">A label for messages. It need not be unique.</param>
+/// <param name="May">The permission level, at least <see cref="Right.Read"/>.</param>
 public sealed record AccessToken(string Name, Right May)
 {
     /// <summary>The token; "" when it is in <see cref="File"/>.</summary>
@@ -178,43 +177,43 @@ public sealed record AccessToken(string Name, Right May)
     /// <summary>A file with one token per line and <c>#</c> comments, reloaded on change; "" for none.</summary>
     public string File { get; init; } = "";
 
-    /// <summary>Everything but the token.</summary>
+    /// <summary>Returns the name and permission level, never the token.</summary>
     public override string ToString() => $"{Name} may {May}";
 
-    /// <summary>What is wrong, a clause; "" when it can be used.</summary>
+    /// <summary>Returns a validation error as a lowercase clause, or "".</summary>
     internal string Check() =>
-        May is < Right.Read or > Right.Administer ? $"the token {Name} has no right"
-        : string.IsNullOrWhiteSpace(Token) == (File.Length == 0) ? $"the token {Name} must have either a text or a file"
+        May is < Right.Read or > Right.Administer ? $"the token {Name} has no valid permission"
+        : string.IsNullOrWhiteSpace(Token) == (File.Length == 0) ? $"the token {Name} must have either a value or a file"
         : "";
 }
 
-/// <summary>The token that a request bears: as <c>Bearer</c>, or as the password of a <c>Basic</c> login, whoever the user.</summary>
+/// <summary>Authenticates requests by <c>Bearer</c> token or <c>Basic</c> password. The user name is ignored.</summary>
 internal static class Login
 {
     private static readonly StringValues Bearer = "Bearer";
     private static readonly StringValues BearerOrBasic = new(["Bearer", "Basic realm=\"Dynamo\", charset=\"UTF-8\""]);
 
-    /// <summary>What a request may; null when it must show a token first, or another one.</summary>
+    /// <summary>Returns the request's grant, or null if its token is missing or unknown.</summary>
     public static Grant? Of(HttpRequest request, Secrets secrets) =>
         !secrets.AsksForToken ? Grant.Everything
-        : Given(request.Headers.Authorization.ToString()) is { } given ? secrets.Find(Grant.HashOf(given)) : null;
+        : ExtractToken(request.Headers.Authorization.ToString()) is { } presented ? secrets.Find(Grant.HashOf(presented)) : null;
 
-    /// <summary>Says what is asked for.</summary>
+    /// <summary>Responds with a 401 challenge.</summary>
     /// <remarks>
-    /// A browser that is offered Basic asks for a name and a password in a window of its own; the console asks better. Every browser sends
-    /// Accept-Language.
+    /// Browsers, recognised by Accept-Language, are not offered Basic: it would open their login dialog instead of the
+    /// console's token prompt.
     /// </remarks>
     public static Task Ask(HttpContext http)
     {
         http.Response.Headers.WWWAuthenticate =
             http.Request.Headers.AcceptLanguage.Count > 0 ? Bearer : BearerOrBasic;
-        return Answer.Text(http, 401, Given(http.Request.Headers.Authorization.ToString()) is null
-            ? "This node asks for a bearer token in the Authorization header; clients that log in with Basic give it as the password."
-            : "This node does not know that bearer token.");
+        return Answer.Text(http, 401, ExtractToken(http.Request.Headers.Authorization.ToString()) is null
+            ? "This node requires a bearer token in the Authorization header; with Basic authentication, send it as the password."
+            : "The bearer token is not valid on this node.");
     }
 
-    // The bytes as they came; null when there is no such login.
-    private static byte[]? Given(string header)
+    // Returns the raw token bytes, or null if the header has no supported credentials.
+    private static byte[]? ExtractToken(string header)
     {
         const string bearer = "Bearer ", basic = "Basic ";
         if (header.StartsWith(bearer, StringComparison.OrdinalIgnoreCase)) return Encoding.Latin1.GetBytes(header[bearer.Length..].Trim());
@@ -226,28 +225,27 @@ internal static class Login
     }
 }
 
-/// <summary>What a token lets its holder do.</summary>
-/// <param name="Name">Whose token it is; "" for nobody's.</param>
-/// <param name="May">What its holder may.</param>
-/// <param name="Hash">The token's, by which it is known.</param>
+/// <summary>The permission granted to a token's holder.</summary>
+/// <param name="Name">The token's label, or "".</param>
+/// <param name="May">The permission level.</param>
+/// <param name="Hash">The token's hash.</param>
 internal sealed record Grant(string Name, Right May, byte[] Hash)
 {
-    /// <summary>That of everybody where no token is asked for.</summary>
+    /// <summary>The grant for all clients when authentication is disabled.</summary>
     public static Grant Everything { get; } = new("", Right.Administer, []);
 
-    /// <summary>That of who has shown no token.</summary>
+    /// <summary>The grant for unauthenticated clients.</summary>
     public static Grant Nothing { get; } = new("", Right.None, []);
 
-    /// <summary>That of who asks for the console's page, which holds no data.</summary>
+    /// <summary>The grant for loading the console page, which holds no data.</summary>
     public static Grant Page { get; } = new("", Right.Read, []);
 
-    /// <summary>The grant of a token.</summary>
     public static Grant Of(string name, Right may, string token) => new(name, may, HashOf(Encoding.UTF8.GetBytes(token)));
 
-    /// <summary>What a token is compared by: neither its length nor a common beginning shows in the time that takes.</summary>
+    /// <summary>Hashes a token, so that comparison time reveals neither its length nor a matching prefix.</summary>
     public static byte[] HashOf(ReadOnlySpan<byte> token) => SHA256.HashData(token);
 
-    /// <summary>Why its holder is refused what needs a right; "" when he is not.</summary>
+    /// <summary>Returns an error message if the grant lacks the permission, or "".</summary>
     public string Refuse(Right needed) =>
         needed <= May ? "" : $"The token \"{Name}\" may {Word(May)}; this needs one that may {Word(needed)}.";
 

@@ -8,27 +8,27 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Http;
 
-/// <summary>GET /stats: Riak's names where the number exists, and ours. docs/reference/stats.md explains each.</summary>
+/// <summary>GET /stats: Riak's statistics where they apply, plus Dynamo's. See docs/reference/stats.md.</summary>
 internal static class StatsEndpoint
 {
-    // Clients ask for it and use what that version could: counters, and neither bucket types nor their data types.
+    // Clients select features by this version.
     internal const string RiakVersion = "2.0.9";
 
     private static readonly string[] Puts = ["put", "delete", "increment"];
 
-    public static async Task Get(Exchange x, MinuteWindow window)
+    public static async Task Get(Exchange ctx, MinuteWindow window)
     {
-        var type = Accepted.Best(x.Request.Headers.Accept, "application/json", "text/plain");
+        var type = Accepted.Best(ctx.Request.Headers.Accept, "application/json", "text/plain");
         if (type is null)
         {
-            await Answer.Text(x, 406, "Statistics are application/json or text/plain, which the Accept header excludes.").ConfigureAwait(false);
+            await Answer.Text(ctx, 406, "Statistics are application/json or text/plain, which the Accept header excludes.").ConfigureAwait(false);
             return;
         }
 
-        var (status, reading) = (await x.Node.Status().ConfigureAwait(false), x.Node.Reading());
-        var body = Answer.JsonBytes(json => Write(json, x.Node, status, reading, window.Oldest()), indented: type == "text/plain");
-        x.Response.Headers.Vary = "Accept";
-        await Answer.Bytes(x.Http, 200, type, body).ConfigureAwait(false);
+        var (status, reading) = (await ctx.Node.Status().ConfigureAwait(false), ctx.Node.Reading());
+        var body = Answer.JsonBytes(json => Write(json, ctx.Node, status, reading, window.Oldest()), indented: type == "text/plain");
+        ctx.Response.Headers.Vary = "Accept";
+        await Answer.Bytes(ctx.Http, 200, type, body).ConfigureAwait(false);
     }
 
     private static void Write(Utf8JsonWriter json, INodePort node, NodeStatus status, NodeReading reading, NodeReading? before)
@@ -39,12 +39,12 @@ internal static class StatsEndpoint
         foreach (var (name, count) in MinuteWindow.Growth(counters, before is null ? null : Counters(before)))
             if (!counters.ContainsKey(name)) json.WriteNumber(name, count);
 
-        // Riak's times are microseconds, and its five figures are of the last minute.
-        Figures(json, "node_get_fsm_time", reading.TimesOf("get").Since(before?.TimesOf("get")), 1e6);
-        Figures(json, "node_put_fsm_time", reading.TimesOf(Puts).Since(before?.TimesOf(Puts)), 1e6);
-        Figures(json, "index_fsm_time", reading.TimesOf("find").Since(before?.TimesOf("find")), 1e6);
-        Figures(json, "node_get_fsm_siblings", reading.Siblings.Since(before?.Siblings), 1);
-        Figures(json, "node_get_fsm_objsize", reading.BytesRead.Since(before?.BytesRead), 1);
+        // As in Riak, times are in microseconds and the five statistics cover the last minute.
+        WriteDistribution(json, "node_get_fsm_time", reading.TimesOf("get").Since(before?.TimesOf("get")), 1e6);
+        WriteDistribution(json, "node_put_fsm_time", reading.TimesOf(Puts).Since(before?.TimesOf(Puts)), 1e6);
+        WriteDistribution(json, "index_fsm_time", reading.TimesOf("find").Since(before?.TimesOf("find")), 1e6);
+        WriteDistribution(json, "node_get_fsm_siblings", reading.Siblings.Since(before?.Siblings), 1);
+        WriteDistribution(json, "node_get_fsm_objsize", reading.BytesRead.Since(before?.BytesRead), 1);
 
         json.WriteString("riak_kv_version", RiakVersion);
         json.WriteString("riak_core_version", RiakVersion);
@@ -88,7 +88,7 @@ internal static class StatsEndpoint
         json.WriteEndObject();
     }
 
-    // Those that Riak counts by kind of request, which here are read off the histogram of requests, and those that the link counts.
+    // Adds Riak's per-operation counters, derived from the request histograms, and the peer connection counters.
     private static ImmutableSortedDictionary<string, long> Counters(NodeReading reading) => reading.Counters
         .SetItem("node_get_fsm_rejected_total", reading.CountOf("overloaded", "get"))
         .SetItem("node_put_fsm_rejected_total", reading.CountOf("overloaded", Puts))
@@ -99,30 +99,30 @@ internal static class StatsEndpoint
         .SetItem("link_request_frames_sent_total", reading.Link.RequestFrames)
         .SetItem("link_background_frames_sent_total", reading.Link.BackgroundFrames);
 
-    // Read off the buckets of a histogram, so they are estimates; see docs/reference/stats.md.
-    private static void Figures(Utf8JsonWriter json, string name, HistogramSnapshot values, double scale)
+    // These are estimates from histogram buckets; see docs/reference/stats.md.
+    private static void WriteDistribution(Utf8JsonWriter json, string name, HistogramSnapshot values, double scale)
     {
-        json.WriteNumber(name + "_mean", Whole(values.Mean));
-        json.WriteNumber(name + "_median", Whole(values.Quantile(0.5)));
-        json.WriteNumber(name + "_95", Whole(values.Quantile(0.95)));
-        json.WriteNumber(name + "_99", Whole(values.Quantile(0.99)));
-        json.WriteNumber(name + "_100", Whole(values.Quantile(1)));
+        json.WriteNumber(name + "_mean", Scaled(values.Mean));
+        json.WriteNumber(name + "_median", Scaled(values.Quantile(0.5)));
+        json.WriteNumber(name + "_95", Scaled(values.Quantile(0.95)));
+        json.WriteNumber(name + "_99", Scaled(values.Quantile(0.99)));
+        json.WriteNumber(name + "_100", Scaled(values.Quantile(1)));
 
-        long Whole(double value) => (long)Math.Round(value * scale);
+        long Scaled(double value) => (long)Math.Round(value * scale);
     }
 }
 
-/// <summary>GET /metrics: every number of the node in Prometheus' text format, version 0.0.4.</summary>
+/// <summary>GET /metrics: all node metrics in the Prometheus text format, version 0.0.4.</summary>
 internal static class MetricsEndpoint
 {
-    public static Task Get(Exchange x) =>
-        Answer.Bytes(x.Http, 200, "text/plain; version=0.0.4; charset=utf-8", Encoding.UTF8.GetBytes(Write(x.Node.Reading())));
+    public static Task Get(Exchange ctx) =>
+        Answer.Bytes(ctx.Http, 200, "text/plain; version=0.0.4; charset=utf-8", Encoding.UTF8.GetBytes(Write(ctx.Node.Reading())));
 
-    /// <summary>The metrics of a node and of its process.</summary>
+    /// <summary>Formats the metrics of a node and its process.</summary>
     public static string Write(NodeReading node)
     {
         var text = new StringBuilder(32 * 1024);
-        Head(text, "dynamo_build_info", "gauge", "1; the labels say what this is.");
+        WriteHeader(text, "dynamo_build_info", "gauge", "Always 1; the labels identify the cluster, node, runtime and version.");
         text.Append("dynamo_build_info{cluster=\"").Append(Label(node.Cluster)).Append("\",node=\"").Append(Label(node.Node))
             .Append("\",runtime=\"").Append(node.Runtime).Append("\",version=\"").Append(Build.Version).Append("\"} 1\n");
         foreach (var metric in MetricCatalogue.All) Write(text, metric, node);
@@ -132,7 +132,7 @@ internal static class MetricsEndpoint
 
     private static void Write(StringBuilder text, Metric metric, NodeReading node)
     {
-        Head(text, metric.Name, metric.Kind switch
+        WriteHeader(text, metric.Name, metric.Kind switch
         {
             MetricKind.Counter => "counter",
             MetricKind.Gauge => "gauge",
@@ -166,11 +166,11 @@ internal static class MetricsEndpoint
         text.Append(name).Append("_count").Append(braces).Append(' ').Append(count.ToString(CultureInfo.InvariantCulture)).Append('\n');
     }
 
-    private static void Head(StringBuilder text, string name, string type, string help) =>
+    private static void WriteHeader(StringBuilder text, string name, string type, string help) =>
         text.Append("# HELP ").Append(name).Append(' ').Append(help).Append('\n')
             .Append("# TYPE ").Append(name).Append(' ').Append(type).Append('\n');
 
-    // Whole numbers without a fraction or an exponent, whatever their size.
+    // Integers are written without a fraction or an exponent.
     private static string Number(double value) => value.ToString(
         value == Math.Floor(value) && Math.Abs(value) < 1e15 ? "F0" : "0.#########", CultureInfo.InvariantCulture);
 
@@ -178,11 +178,11 @@ internal static class MetricsEndpoint
         text.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
 }
 
-/// <summary>Remembers the readings of the last minute, because Riak's <c>node_gets</c> and the like count one minute.</summary>
-/// <remarks>It asks the node every five seconds, so "a minute" is 60 to 65 seconds; less while the server is younger.</remarks>
+/// <summary>A sliding window of metric snapshots, for Riak's per-minute statistics.</summary>
+/// <remarks>Samples are five seconds apart, so the window spans 60 to 65 seconds, or less just after startup.</remarks>
 internal sealed class MinuteWindow : IAsyncDisposable
 {
-    private static readonly TimeSpan Every = TimeSpan.FromSeconds(5), Window = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5), Window = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
     private readonly Queue<(DateTimeOffset At, NodeReading Reading)> _samples = new();
@@ -194,16 +194,16 @@ internal sealed class MinuteWindow : IAsyncDisposable
     {
         _node = node;
         _time = time;
-        _timer = time.CreateTimer(_ => Sample(), null, TimeSpan.Zero, Every);
+        _timer = time.CreateTimer(_ => Sample(), null, TimeSpan.Zero, SampleInterval);
     }
 
-    /// <summary>The reading of a minute ago, or the oldest there is; null before the first.</summary>
+    /// <summary>Returns the oldest snapshot in the window, or null before the first sample.</summary>
     public NodeReading? Oldest()
     {
         lock (_lock) return _samples.TryPeek(out var oldest) ? oldest.Reading : null;
     }
 
-    /// <summary>How much each counter has grown since, under its name without <c>_total</c>.</summary>
+    /// <summary>Returns each counter's increase, under its name without the <c>_total</c> suffix.</summary>
     public static IEnumerable<(string Name, long Count)> Growth(
         ImmutableSortedDictionary<string, long> counters, ImmutableSortedDictionary<string, long>? before)
     {
@@ -215,7 +215,7 @@ internal sealed class MinuteWindow : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
-    // Adds a sample, and lets go of those that a minute no longer needs.
+    // Adds a sample and drops those that have left the window.
     private void Sample()
     {
         try
@@ -229,32 +229,32 @@ internal sealed class MinuteWindow : IAsyncDisposable
         }
         catch (Exception)
         {
-            // A node that cannot speak of itself now is asked again in five seconds; /stats reports the fault itself.
+            // The next sample is in five seconds, and /stats reports the error itself.
         }
     }
 }
 
-/// <summary>What probes ask: whether the process works, and whether requests should be sent here. No token is needed.</summary>
+/// <summary>Liveness and readiness probes. They need no token.</summary>
 internal static class HealthEndpoints
 {
-    /// <summary>200 as long as the process answers at all.</summary>
-    public static Task Live(Exchange x) => Answer.Text(x, 200, "The process works.");
+    /// <summary>Responds with 200 whenever the process is responsive.</summary>
+    public static Task Live(Exchange ctx) => Answer.Text(ctx, 200, "The process works.");
 
-    /// <summary>200 when the node takes requests, else 503 and why not.</summary>
-    public static async Task Ready(Exchange x)
+    /// <summary>Responds with 200 if the node accepts requests, otherwise with 503 and the reason.</summary>
+    public static async Task Ready(Exchange ctx)
     {
-        var why = await WhyNot(x.Node).ConfigureAwait(false);
-        await Answer.Text(x, why.Length == 0 ? 200 : 503, why.Length == 0 ? $"{x.Node.Self} takes requests." : why).ConfigureAwait(false);
+        var reason = await WhyNot(ctx.Node).ConfigureAwait(false);
+        await Answer.Text(ctx, reason.Length == 0 ? 200 : 503, reason.Length == 0 ? $"{ctx.Node.Self} takes requests." : reason).ConfigureAwait(false);
     }
 
-    /// <summary>Why requests had better go to another node, one sentence; empty when they are welcome.</summary>
+    /// <summary>Returns the reason why the node is not ready, or "" if it is ready.</summary>
     public static async Task<string> WhyNot(INodePort node)
     {
         try
         {
             return await node.WhyNot().ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is InvalidOperationException or ObjectDisposedException)
+        catch (Exception ex) when (ex is InvalidOperationException or ObjectDisposedException)
         {
             return $"{node.Self} is down.";
         }

@@ -3,36 +3,36 @@ using Dynamo.Core;
 
 namespace Dynamo.Http;
 
-/// <summary>Bucket types: <c>/types/{type}/props</c> as in Riak, and <c>/admin/types</c>, where they are listed, created and activated.</summary>
+/// <summary>Bucket type endpoints: Riak's <c>/types/{type}/props</c>, and <c>/admin/types</c>.</summary>
 internal static class TypeEndpoints
 {
-    private const string Shape = "The body must be a JSON object of the form:\n{\"type\":\"name\",\"props\":{...bucket properties...}}";
+    private const string Usage = "The body must be a JSON object of the form:\n{\"type\":\"name\",\"props\":{...bucket properties...}}";
 
-    /// <summary>What is said to a client that sets the properties of the type default, as it would in Riak.</summary>
+    /// <summary>The error for setting the default type's properties through the Riak API.</summary>
     internal const string DefaultIsOfAll =
-        "The type default is that of all buckets that nobody has configured: an administrator changes it, by /admin/types/update.";
+        "The default type applies to all unconfigured buckets; an administrator can change it with /admin/types/update.";
 
-    /// <summary>GET and PUT of an active type's properties.</summary>
-    public static Task Properties(Exchange x)
+    /// <summary>Handles GET and PUT of an active type's properties.</summary>
+    public static Task Properties(Exchange ctx)
     {
-        var type = PathNames.Decode(x, x.Target.Segments[1]);
-        if (Find(x, type) is not { IsActive: true } known) return Answer.Text(x, 404, BucketTypes.Unknown(type));
-        if (x.IsMethod("PUT")) return type == TypedBucket.Default ? Answer.Text(x, 409, DefaultIsOfAll) : Update(x, known);
-        return Answer.Json(x, json =>
+        var type = PathNames.Decode(ctx, ctx.Target.Segments[1]);
+        if (Find(ctx, type) is not { IsActive: true } existing) return Answer.Text(ctx, 404, BucketTypes.Unknown(type));
+        if (ctx.IsMethod("PUT")) return type == TypedBucket.Default ? Answer.Text(ctx, 409, DefaultIsOfAll) : Update(ctx, existing);
+        return Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
-            PropertiesEndpoint.Write(json, null, known.Properties, isActive: type != TypedBucket.Default);
+            PropertiesEndpoint.Write(json, null, existing.Properties, isActive: type != TypedBucket.Default);
             json.WriteEndObject();
         });
     }
 
-    /// <summary>GET /admin/types: all of them, the default one first.</summary>
-    public static Task List(Exchange x) => Answer.Json(x, json =>
+    /// <summary>Handles GET /admin/types, listing the default type first.</summary>
+    public static Task List(Exchange ctx) => Answer.Json(ctx, json =>
     {
         json.WriteStartObject();
         json.WriteStartArray("types");
-        var configured = x.Target.Query("buckets") == "true" ? x.Node.ConfiguredBuckets?.ToList() : null;
-        foreach (var type in x.Node.BucketTypes.Values.Prepend(BucketTypes.Default(x.Node.Properties)))
+        var configured = ctx.Target.Query("buckets") == "true" ? ctx.Node.ConfiguredBuckets?.ToList() : null;
+        foreach (var type in ctx.Node.BucketTypes.Values.Prepend(BucketTypes.Default(ctx.Node.Properties)))
         {
             json.WriteStartObject();
             json.WriteString("name", type.Name);
@@ -53,44 +53,44 @@ internal static class TypeEndpoints
         json.WriteEndObject();
     });
 
-    /// <summary>POST /admin/types/create, update and activate.</summary>
-    public static async Task Change(Exchange x)
+    /// <summary>Handles POST /admin/types/create, update and activate.</summary>
+    public static async Task Change(Exchange ctx)
     {
-        if (await PropertiesEndpoint.Body(x).ConfigureAwait(false) is not { } body) return;
-        var wrong = Read(body, out var name, out var hasProperties);
-        if (wrong.Length > 0)
+        if (await PropertiesEndpoint.Body(ctx).ConfigureAwait(false) is not { } body) return;
+        var error = Read(body, out var name, out var hasProperties);
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var known = Find(x, name);
-        var kind = x.Target.Segments[^1];
-        if (kind == "create" && TypedBucket.CheckType(name) is { Length: > 0 } none) await Answer.Text(x, 400, none).ConfigureAwait(false);
-        else if (kind == "create" && BucketTypes.RefuseNew(name, x.Node.BucketTypes) is { Length: > 0 } refusal) await Answer.Text(x, 409, refusal).ConfigureAwait(false);
-        else if (kind == "create") await Set(x, name, BucketProperties.Standard, hasProperties ? body : null).ConfigureAwait(false);
-        else if (known is null) await Answer.Text(x, 404, $"{name} is not an existing bucket type.").ConfigureAwait(false);
-        else if (kind == "update") await Set(x, name, known.Properties, hasProperties ? body : null).ConfigureAwait(false);
-        else if (known.Name == TypedBucket.Default) await Answer.Done(x, "application/json").ConfigureAwait(false);
-        else await PropertiesEndpoint.Set(x, TypedBucket.ActivationOf(name), BucketProperties.Standard).ConfigureAwait(false);
+        var existing = Find(ctx, name);
+        var kind = ctx.Target.Segments[^1];
+        if (kind == "create" && TypedBucket.CheckType(name) is { Length: > 0 } nameError) await Answer.Text(ctx, 400, nameError).ConfigureAwait(false);
+        else if (kind == "create" && BucketTypes.RefuseNew(name, ctx.Node.BucketTypes) is { Length: > 0 } rejection) await Answer.Text(ctx, 409, rejection).ConfigureAwait(false);
+        else if (kind == "create") await Set(ctx, name, BucketProperties.Standard, hasProperties ? body : null).ConfigureAwait(false);
+        else if (existing is null) await Answer.Text(ctx, 404, $"{name} is not an existing bucket type.").ConfigureAwait(false);
+        else if (kind == "update") await Set(ctx, name, existing.Properties, hasProperties ? body : null).ConfigureAwait(false);
+        else if (existing.Name == TypedBucket.Default) await Answer.Done(ctx, "application/json").ConfigureAwait(false);
+        else await PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard).ConfigureAwait(false);
     }
 
-    private static BucketType? Find(Exchange x, string type) =>
-        type == TypedBucket.Default ? BucketTypes.Default(x.Node.Properties) : x.Node.BucketTypes.GetValueOrDefault(type);
+    private static BucketType? Find(Exchange ctx, string type) =>
+        type == TypedBucket.Default ? BucketTypes.Default(ctx.Node.Properties) : ctx.Node.BucketTypes.GetValueOrDefault(type);
 
-    private static async Task Update(Exchange x, BucketType type)
+    private static async Task Update(Exchange ctx, BucketType type)
     {
-        if (await PropertiesEndpoint.Body(x).ConfigureAwait(false) is { } body) await Set(x, type.Name, type.Properties, body).ConfigureAwait(false);
+        if (await PropertiesEndpoint.Body(ctx).ConfigureAwait(false) is { } body) await Set(ctx, type.Name, type.Properties, body).ConfigureAwait(false);
     }
 
-    // Changes what the body names.
-    private static Task Set(Exchange x, string type, BucketProperties properties, byte[]? body)
+    // Changes only the properties that the body specifies.
+    private static Task Set(Exchange ctx, string type, BucketProperties properties, byte[]? body)
     {
-        var wrong = body is null ? "" : PropertiesEndpoint.Apply(body, properties, out properties);
-        if (wrong.Length == 0 && body is not null) wrong = Unkept(body);
-        if (wrong.Length == 0 && type == TypedBucket.Default && properties.DataType is not null) wrong = DataTypes.IsOfTypes;
-        if (wrong.Length == 0) wrong = properties.Check();
-        return wrong.Length > 0 ? Answer.Text(x, 400, wrong) : PropertiesEndpoint.Set(x, TypedBucket.OfType(type), properties);
+        var error = body is null ? "" : PropertiesEndpoint.Apply(body, properties, out properties);
+        if (error.Length == 0 && body is not null) error = CheckUnsupported(body);
+        if (error.Length == 0 && type == TypedBucket.Default && properties.DataType is not null) error = DataTypes.IsOfTypes;
+        if (error.Length == 0) error = properties.Check();
+        return error.Length > 0 ? Answer.Text(ctx, 400, error) : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
     }
 
     private static string Read(byte[] body, out string type, out bool hasProperties)
@@ -99,62 +99,62 @@ internal static class TypeEndpoints
         try
         {
             using var document = BodyReader.Json(body);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return Shape;
+            if (document.RootElement.ValueKind != JsonValueKind.Object) return Usage;
             foreach (var property in document.RootElement.EnumerateObject())
             {
                 if (property is { Name: "type", Value.ValueKind: JsonValueKind.String }) type = property.Value.GetString()!;
                 else if (property.Name == "props") hasProperties = true;
-                else return Shape;
+                else return Usage;
             }
 
-            return type.Length == 0 ? Shape : "";
+            return type.Length == 0 ? Usage : "";
         }
-        catch (JsonException fault)
+        catch (JsonException ex)
         {
-            return $"{Shape}\n{BodyReader.Cause(body, fault)}";
+            return $"{Usage}\n{BodyReader.Cause(body, ex)}";
         }
         catch (InvalidOperationException)
         {
-            // A name or text with half a surrogate pair.
-            return Shape;
+            // A name or string contains an unpaired surrogate.
+            return Usage;
         }
     }
 
-    // What makes another kind of bucket in Riak would not do so here, and whoever creates a type counts on it.
-    private static string Unkept(byte[] body)
+    // These Riak properties promise different semantics, so ignoring them would mislead the caller.
+    private static string CheckUnsupported(byte[] body)
     {
         using var document = BodyReader.Json(body);
         var properties = document.RootElement.EnumerateObject().First(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)).Value;
         foreach (var property in properties.EnumerateObject())
             if (property.Name is "consistent" or "write_once" && property.Value.ValueKind == JsonValueKind.True)
-                return $"There are no bucket types with {property.Name} here.";
+                return $"Bucket types with {property.Name} are not supported.";
         return "";
     }
 }
 
-/// <summary><c>/admin/settings</c>: what the whole cluster has agreed on, and the way to change it.</summary>
+/// <summary><c>/admin/settings</c>: reads and changes cluster-wide settings.</summary>
 internal static class SettingsEndpoint
 {
-    private const string Shape = "The body must be {\"plus_in_keys\":\"blank\"} or {\"plus_in_keys\":\"literal\"}.";
+    private const string Usage = "The body must be {\"plus_in_keys\":\"blank\"} or {\"plus_in_keys\":\"literal\"}.";
 
-    public static Task Run(Exchange x) => x.IsMethod("PUT") ? Put(x) : Answer.Json(x, json =>
+    public static Task Run(Exchange ctx) => ctx.IsMethod("PUT") ? Put(ctx) : Answer.Json(ctx, json =>
     {
         json.WriteStartObject();
-        json.WriteString("plus_in_keys", PathNames.PlusIn(x.Node).ToString().ToLowerInvariant());
+        json.WriteString("plus_in_keys", PathNames.PlusIn(ctx.Node).ToString().ToLowerInvariant());
         json.WriteEndObject();
     });
 
-    private static async Task Put(Exchange x)
+    private static async Task Put(Exchange ctx)
     {
-        var body = await BodyReader.Read(x.Request, 4096, x.Aborted).ConfigureAwait(false);
+        var body = await BodyReader.Read(ctx.Request, 4096, ctx.Aborted).ConfigureAwait(false);
         if (body is null || Read(body) is not { } plus)
         {
-            await Answer.Text(x, 400, Shape).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, Usage).ConfigureAwait(false);
             return;
         }
 
-        var error = await x.Node.SetProperties(ClusterSettings.Bucket, ClusterSettings.Of(plus)).ConfigureAwait(false);
-        await (error.Length == 0 ? Answer.Done(x, "application/json") : Answer.Text(x, 503, error)).ConfigureAwait(false);
+        var error = await ctx.Node.SetProperties(ClusterSettings.Bucket, ClusterSettings.Of(plus)).ConfigureAwait(false);
+        await (error.Length == 0 ? Answer.Done(ctx, "application/json") : Answer.Text(ctx, 503, error)).ConfigureAwait(false);
     }
 
     private static PlusInKeys? Read(byte[] body)
@@ -172,7 +172,7 @@ internal static class SettingsEndpoint
                 }
                 : null;
         }
-        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
+        catch (Exception ex) when (ex is JsonException or InvalidOperationException)
         {
             return null;
         }

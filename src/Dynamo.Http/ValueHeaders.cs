@@ -6,55 +6,57 @@ using Microsoft.Extensions.Primitives;
 
 namespace Dynamo.Http;
 
-/// <summary>The headers that carry a value's content type, encoding, metadata, links and index entries, in both directions.</summary>
+/// <summary>Converts between headers and a value's content type, encoding, metadata, links and index entries.</summary>
 /// <remarks>
-/// Links and index entries are kept as metadata under names that no <c>X-Riak-Meta-</c> header can have (<see cref="StoredHeader"/>), so every
-/// version of a node carries them.
+/// Links and index entries are stored as metadata under names that no <c>X-Riak-Meta-</c> header can have
+/// (<see cref="StoredHeader"/>), so nodes of every version preserve them.
 /// </remarks>
 internal static class ValueHeaders
 {
     private const string MetaPrefix = "X-Riak-Meta-";
 
-    /// <summary>The value that a request stores; "" when it can be, else one sentence.</summary>
+    /// <summary>Builds a value, without its body, from request headers. Returns an error message, or "".</summary>
     public static string Read(HttpRequest request, out Value value) => Read(request.Headers, out value);
 
-    /// <summary>The same for headers that came otherwise; a text's bytes are a character each, see <see cref="HeaderText"/>.</summary>
+    /// <summary>Does the same for raw headers with one byte per character; see <see cref="HeaderText"/>.</summary>
     public static string Read(IHeaderDictionary headers, out Value value)
     {
         var metadata = new KeptMetadata();
         var indexes = new IndexHeader();
-        var wrong = "";
+        var error = "";
         foreach (var (name, text) in headers)
         {
             if (name.Length > MetaPrefix.Length && name.StartsWith(MetaPrefix, StringComparison.OrdinalIgnoreCase))
                 metadata.Keep(name[MetaPrefix.Length..], string.Join(", ", text.ToArray()));
-            else if (IndexHeader.IsOne(name) && wrong.Length == 0)
-                wrong = indexes.Read(name, text);
+            else if (IndexHeader.IsOne(name) && error.Length == 0)
+                error = indexes.Read(name, text);
         }
 
-        if (wrong.Length == 0) wrong = indexes.Keep(metadata);
+        if (error.Length == 0) error = indexes.Keep(metadata);
         var links = "";
-        if (wrong.Length == 0) wrong = LinkHeader.Read(headers.Link, out links);
+        if (error.Length == 0) error = LinkHeader.Read(headers.Link, out links);
         metadata.KeepLinks(links);
         var encoding = HeaderText.Read(headers.ContentEncoding.ToString());
         value = new Value
         {
-            // One value by now: SingleHeaders.
+            // SingleHeaders has already reduced this to one value.
             ContentType = HeaderText.Read(headers.ContentType.ToString()),
             ContentEncoding = encoding.Equals("identity", StringComparison.OrdinalIgnoreCase) ? "" : encoding,
             Metadata = metadata.Done(),
         };
-        return value.ContentType.Length == 0 ? "Missing Content-Type request header" : wrong.Length > 0 ? wrong : value.Check();
+        return value.ContentType.Length == 0 ? "Missing Content-Type request header" : error.Length > 0 ? error : value.Check();
     }
 
-    /// <summary>A value's content type as a header can carry it.</summary>
-    /// <remarks>Protocol buffers tell the charset apart.</remarks>
+    /// <summary>Returns the Content-Type header, including a charset set separately via Protocol Buffers.</summary>
     public static string ContentType(Value value) =>
         value.ContentType.Length == 0 ? Value.DefaultContentType
             : value.Metadata.TryGetValue(StoredHeader.CharsetEntry, out var charset) ? HeaderText.Write($"{value.ContentType}; charset={charset}")
             : HeaderText.Write(SingleHeaders.Type(value.ContentType) ?? value.ContentType);
 
-    /// <summary>A value's other headers but for its links, by name. Values can come from elsewhere than HTTP, so nothing is trusted.</summary>
+    /// <summary>
+    /// Returns the encoding, metadata and index headers. Values can be written through other APIs, so names and
+    /// contents are sanitized.
+    /// </summary>
     public static IEnumerable<(string Name, string Text)> Of(Value value)
     {
         if (value.ContentEncoding.Length > 0) yield return ("Content-Encoding", HeaderText.Write(value.ContentEncoding));
@@ -65,9 +67,7 @@ internal static class ValueHeaders
         foreach (var index in IndexHeader.Of(value)) yield return index;
     }
 
-    /// <summary>A value's links, and the one up to its bucket, which Riak adds.</summary>
-    /// <param name="value">The value.</param>
-    /// <param name="bucketPath">The bucket's path in the form that the request has.</param>
+    /// <summary>Returns the Link header: the value's links, plus the rel="up" bucket link that Riak adds.</summary>
     public static string Links(Value value, string bucketPath)
     {
         var up = $"<{bucketPath}>; rel=\"up\"";
@@ -77,7 +77,7 @@ internal static class ValueHeaders
         return $"{HeaderText.Write(links, StoredHeader.Latin(value).Contains(LinkHeader.Entry))}, {up}";
     }
 
-    /// <summary>When a version was written, to the second, as HTTP dates go.</summary>
+    /// <summary>Returns a version's modification time, truncated to seconds for HTTP dates.</summary>
     public static DateTimeOffset Modified(Sibling sibling)
     {
         const long latest = 253_402_300_799; // 9999-12-31T23:59:59Z
@@ -85,42 +85,42 @@ internal static class ValueHeaders
     }
 }
 
-/// <summary>The <c>Link</c> header: kept and given back, but for the link up to the bucket, which every answer has anyway.</summary>
+/// <summary>Parses and formats the <c>Link</c> header. The rel="up" link is generated, not stored.</summary>
 internal static class LinkHeader
 {
-    /// <summary>The metadata entry that keeps a value's links.</summary>
+    /// <summary>The metadata entry that stores a value's links.</summary>
     public const string Entry = StoredHeader.Prefix + "Link";
 
-    /// <summary>The entry that keeps them where they are many: <see cref="LongText"/>.</summary>
+    /// <summary>The entry used instead when the links are compressed; see <see cref="LongText"/>.</summary>
     public const string PackedEntry = Entry + "-deflate";
 
-    /// <summary>Reads a request's links; "" when they are some, else Riak's sentence.</summary>
+    /// <summary>Parses a request's links. Returns Riak's error message, or "".</summary>
     public static string Read(StringValues header, out string links)
     {
         links = "";
         if (header.Count == 0) return "";
-        var kept = new List<string>();
+        var parsed = new List<string>();
         foreach (var link in header.SelectMany(static text => Split(text ?? "")))
         {
-            // One that is left open would take in whatever follows it.
+            // An unclosed bracket or quote would swallow the links that follow.
             if (link[0] != '<' || !link.Contains('>') || new Reader().IsOpenAfter(link))
                 return "Invalid Link header. Links must be of the form\n</buckets/BUCKET/keys/KEY>; riaktag=\"TAG\"";
-            if (!IsUp(link)) kept.Add(link);
+            if (!IsUp(link)) parsed.Add(link);
         }
 
-        links = string.Join(", ", kept);
+        links = string.Join(", ", parsed);
         return "";
     }
 
-    /// <summary>A value's links as they are kept; "" for none.</summary>
+    /// <summary>Returns a value's stored links, or "".</summary>
     public static string Of(Value value) =>
         value.Metadata.TryGetValue(PackedEntry, out var packed) ? LongText.Unpack(packed) : value.Metadata.GetValueOrDefault(Entry, "");
 
-    /// <summary>A link to a key in the header's form.</summary>
+    /// <summary>Formats a link to a key.</summary>
     public static string Write(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> key, ReadOnlySpan<byte> tag) =>
         $"</buckets/{Percent.Encode(bucket)}/keys/{Percent.Encode(key)}>; riaktag=\"{Percent.Encode(tag)}\"";
 
-    /// <summary>The links to keys among these; others have no other form than the header's.</summary>
+    /// <summary>Extracts the links that point to keys. Other links can be represented only in the header.</summary>
     public static IEnumerable<(byte[] Bucket, byte[] Key, byte[] Tag)> ToKeys(string links)
     {
         const string tagged = "riaktag=";
@@ -140,24 +140,24 @@ internal static class LinkHeader
         }
     }
 
-    /// <summary>Links to keys as the asker writes them, <c>/buckets/b/keys/k</c> or <c>/riak/b/k</c>; all others as they are.</summary>
+    /// <summary>Rewrites links to keys in the request's URL style, /buckets/b/keys/k or /riak/b/k.</summary>
     public static string InFormOf(string bucketPath, string links)
     {
-        var isOld = bucketPath.StartsWith("/riak/", StringComparison.Ordinal);
+        var isLegacy = bucketPath.StartsWith("/riak/", StringComparison.Ordinal);
         return string.Join(", ", Split(links).Select(link =>
         {
             var end = link.IndexOf('>');
             if (end < 0) return link;
             return link[1..end].Split('/') switch
             {
-                ["", "buckets", var bucket, "keys", var key] when isOld => $"</riak/{bucket}/{key}{link[end..]}",
-                ["", "riak", var bucket, var key] when !isOld => $"</buckets/{bucket}/keys/{key}{link[end..]}",
+                ["", "buckets", var bucket, "keys", var key] when isLegacy => $"</riak/{bucket}/{key}{link[end..]}",
+                ["", "riak", var bucket, var key] when !isLegacy => $"</buckets/{bucket}/keys/{key}{link[end..]}",
                 _ => link,
             };
         }));
     }
 
-    // </buckets/b>; rel="up", or </riak/b>; rel="up": clients send back what they were given.
+    // Matches </buckets/b>; rel="up" and </riak/b>; rel="up", which clients echo back.
     private static bool IsUp(string link)
     {
         var end = link.IndexOf('>');
@@ -165,7 +165,7 @@ internal static class LinkHeader
             && link[end..].Replace(" ", "").Replace("\"", "").Equals(">;rel=up", StringComparison.OrdinalIgnoreCase);
     }
 
-    // At commas, but for those within <> or quotes.
+    // Splits at commas outside angle brackets and quotes.
     private static IEnumerable<string> Split(string text)
     {
         var begin = 0;
@@ -178,12 +178,12 @@ internal static class LinkHeader
         }
     }
 
-    /// <summary>Whether a place in a header is within an address or a quotation.</summary>
+    /// <summary>Tracks whether a position in the header is inside angle brackets or quotes.</summary>
     private struct Reader
     {
         private bool _isQuoted, _isAddress;
 
-        /// <summary>Goes on over a text; whether its end is within one.</summary>
+        /// <summary>Consumes text and returns whether a bracket or quote is still open.</summary>
         public bool IsOpenAfter(ReadOnlySpan<char> text)
         {
             foreach (var c in text)
@@ -197,28 +197,24 @@ internal static class LinkHeader
     }
 }
 
-/// <summary>Gathers what is kept with a value: the user's metadata, and links and index entries under names of ours (<see cref="StoredHeader"/>).</summary>
+/// <summary>Builds a value's metadata from user entries, links and index entries.</summary>
 internal sealed class KeptMetadata
 {
     private readonly ImmutableSortedDictionary<string, string>.Builder _entries = Value.NoMetadata.ToBuilder();
     private readonly List<string> _latin = [];
 
-    /// <summary>Keeps an entry.</summary>
-    /// <param name="entry">Its name.</param>
-    /// <param name="bytes">Its text's bytes, a character for each: see <see cref="HeaderText"/>.</param>
+    /// <summary>Adds an entry from a raw value with one byte per character; see <see cref="HeaderText"/>.</summary>
     public void Keep(string entry, string bytes)
     {
         _entries[entry] = HeaderText.Read(bytes, out var isLatin);
         if (isLatin && !_latin.Contains(entry)) _latin.Add(entry);
     }
 
-    /// <summary>Keeps an index field's terms; "" when they are some, else one sentence.</summary>
-    /// <param name="field">The field, in small letters.</param>
-    /// <param name="terms">The terms as people write them, in any bytes.</param>
+    /// <summary>Adds the terms, in client form, of a lowercase index field. Returns an error message, or "".</summary>
     public string KeepIndex(string field, IEnumerable<byte[]> terms) =>
-        IndexHeader.Check(field) is { Length: > 0 } wrong ? wrong : IndexText.Write(_entries, field, terms);
+        IndexHeader.Check(field) is { Length: > 0 } error ? error : IndexText.Write(_entries, field, terms);
 
-    /// <summary>Keeps links as the header has them; "" for none.</summary>
+    /// <summary>Adds links in header format, compressing them if they are long.</summary>
     public void KeepLinks(string links)
     {
         if (links.Length == 0) return;
@@ -228,7 +224,6 @@ internal sealed class KeptMetadata
         _entries[LinkHeader.PackedEntry] = packed;
     }
 
-    /// <summary>All of it, as a value has it.</summary>
     public ImmutableSortedDictionary<string, string> Done()
     {
         if (_latin.Count > 0) _entries[StoredHeader.LatinEntry] = string.Join('\n', _latin);
@@ -236,24 +231,25 @@ internal sealed class KeptMetadata
     }
 }
 
-/// <summary>Headers other than <c>X-Riak-Meta-</c> that a value's metadata keeps: their entries are named <c>header:</c> and the header.</summary>
-/// <remarks>No header's name has a colon, so nodes that know nothing of such entries keep them and do not show them.</remarks>
+/// <summary>Metadata entries, prefixed with <c>header:</c>, that store headers other than X-Riak-Meta-*.</summary>
+/// <remarks>
+/// A header name cannot contain a colon, so older nodes preserve these entries without exposing them.
+/// </remarks>
 internal static class StoredHeader
 {
-    /// <summary>What the entries' names begin with.</summary>
     public const string Prefix = "header:";
 
-    /// <summary>The entry that names, a line each, the others that came as Latin-1 and go out as it.</summary>
+    /// <summary>The entry that lists, one per line, the entries received and returned as Latin-1.</summary>
     public const string LatinEntry = Prefix + "latin-1";
 
-    /// <summary>The entry that keeps the charset of a value whose content type was told without it.</summary>
+    /// <summary>The entry for a charset that was supplied separately from the content type.</summary>
     public const string CharsetEntry = Prefix + "charset";
 
-    /// <summary>The entries that came as Latin-1.</summary>
+    /// <summary>Returns the names of the entries that were received as Latin-1.</summary>
     public static string[] Latin(Value value) =>
         value.Metadata.TryGetValue(LatinEntry, out var names) ? names.Split('\n') : [];
 
-    /// <summary>Whether a text can name a header.</summary>
+    /// <summary>Returns whether a string is a valid HTTP header name.</summary>
     public static bool IsToken(ReadOnlySpan<char> name)
     {
         foreach (var c in name)
@@ -262,10 +258,10 @@ internal static class StoredHeader
     }
 }
 
-/// <summary>A time to live as people write it: seconds, or a number with a unit, such as 90, 1.5h or 30 min.</summary>
+/// <summary>Parses and formats a TTL: seconds, or a number with a unit, such as 90, 1.5h or 30 min.</summary>
 internal static class TtlText
 {
-    /// <summary>The header that carries it, in both directions.</summary>
+    /// <summary>The TTL header of requests and responses.</summary>
     public const string Header = "X-Dynamo-Ttl";
 
     private static readonly (string Name, double Seconds)[] Units =
@@ -274,21 +270,21 @@ internal static class TtlText
         ("d", 86_400), ("day", 86_400), ("w", 604_800), ("week", 604_800),
     ];
 
-    /// <summary>Reads one; "" when it is good, else one sentence.</summary>
+    /// <summary>Parses a TTL. Returns an error message, or "".</summary>
     public static string Read(string text, out TimeSpan ttl)
     {
         ttl = default;
-        var written = text.Trim().ToLowerInvariant();
-        var digits = written.TrimEnd([.. "abcdefghijklmnopqrstuvwxyz"]);
-        var unit = written[digits.Length..];
+        var normalized = text.Trim().ToLowerInvariant();
+        var digits = normalized.TrimEnd([.. "abcdefghijklmnopqrstuvwxyz"]);
+        var unit = normalized[digits.Length..];
         var seconds = unit.Length == 0 ? 1 : Array.Find(Units, u => u.Name == unit || (u.Name.Length > 2 && u.Name + "s" == unit)).Seconds;
         if (seconds == 0 || !double.TryParse(digits, NumberStyles.AllowDecimalPoint | NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture, out var number)
             || !(number * seconds < TimeSpan.MaxValue.TotalSeconds / 2))
-            return $"\"{(text.Length <= 32 ? text : text[..32] + "…")}\" is no time to live: write seconds, or a number with ms, s, m, h, d or w.";
+            return $"\"{(text.Length <= 32 ? text : text[..32] + "…")}\" is not a valid TTL: use seconds, or a number with ms, s, m, h, d or w.";
         ttl = TimeSpan.FromSeconds(number * seconds);
         return "";
     }
 
-    /// <summary>Seconds, as few digits as say it.</summary>
+    /// <summary>Formats a TTL as seconds, with up to three decimals.</summary>
     public static string Write(TimeSpan ttl) => ttl.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
 }

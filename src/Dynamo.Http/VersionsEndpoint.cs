@@ -3,81 +3,82 @@ using Dynamo.Core;
 namespace Dynamo.Http;
 
 /// <summary>
-/// <c>POST /admin/versions/read</c> and <c>/merge</c>: what <c>dynamo copy</c> reads of one cluster and gives to another, dots and clocks included.
+/// <c>POST /admin/versions/read</c> and <c>/merge</c>: bulk transfer of full records, including dots and clocks, for
+/// <c>dynamo copy</c>.
 /// </summary>
 internal static class VersionsEndpoint
 {
-    // Of one body; whoever wants more of the node sends several at a time.
-    private const int AtATime = 16;
+    // Concurrency within one request. Clients that need more send several requests in parallel.
+    private const int BatchSize = 16;
 
-    // An answer ends behind the record that makes it this long.
-    private const int FullBytes = 8 << 20;
+    // A response ends after the batch that brings it to this size.
+    private const int TargetResponseBytes = 8 << 20;
 
     // A copy must not mistake an empty or stale replica for the key's state, whatever the bucket's quorums are.
     private static readonly GetOptions FromAll = new() { ShowsRecord = true, R = QuorumSize.All, NotFoundOk = true };
     private static readonly GetOptions Degraded = new() { ShowsRecord = true, NotFoundOk = false, BasicQuorum = false };
 
-    public static async Task Read(Exchange x)
+    public static async Task Read(Exchange ctx)
     {
-        if (await Body(x).ConfigureAwait(false) is not { } body) return;
-        if (VersionsForm.ReadRead(body, out var questions) is { Length: > 0 } wrong)
+        if (await Body(ctx).ConfigureAwait(false) is not { } body) return;
+        if (VersionsForm.ReadRead(body, out var queries) is { Length: > 0 } error)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var news = new List<(int Index, KeyNews News)>();
-        var (about, bytes) = (0, 0L);
-        var withTombstones = x.Target.Query("tombstones") == "true";
-        while (about < questions.Count && bytes < FullBytes)
+        var changes = new List<(int Index, KeyNews News)>();
+        var (processed, bytes) = (0, 0L);
+        var withTombstones = ctx.Target.Query("tombstones") == "true";
+        while (processed < queries.Count && bytes < TargetResponseBytes)
         {
-            var asked = questions.Skip(about).Take(AtATime).ToList();
-            var told = await Task.WhenAll(asked.Select(question => NewsOf(x.Node, question.Key, withTombstones)))
+            var batch = queries.Skip(processed).Take(BatchSize).ToList();
+            var results = await Task.WhenAll(batch.Select(query => ReadKeyRecord(ctx.Node, query.Key, withTombstones)))
                 .ConfigureAwait(false);
-            for (var i = 0; i < told.Length; i++)
+            for (var i = 0; i < results.Length; i++)
             {
-                if (told[i] is { Record.IsEmpty: false, IsDeleted: false } found && found.Digest == asked[i].Known)
+                if (results[i] is { Record.IsEmpty: false, IsDeleted: false } found && found.Digest == batch[i].Known)
                     continue;
-                news.Add((about + i, told[i]));
-                bytes += told[i].Record.Weight;
+                changes.Add((processed + i, results[i]));
+                bytes += results[i].Record.Weight;
             }
 
-            about += asked.Count;
+            processed += batch.Count;
         }
 
-        var to = VersionsForm.BeginAnswer(about);
-        foreach (var (index, of) in news) VersionsForm.AddNews(to, index, of);
-        await Answer.Bytes(x.Http, 200, VersionsForm.ContentType, to.ToArray()).ConfigureAwait(false);
+        var to = VersionsForm.BeginAnswer(processed);
+        foreach (var (index, result) in changes) VersionsForm.AddNews(to, index, result);
+        await Answer.Bytes(ctx.Http, 200, VersionsForm.ContentType, to.ToArray()).ConfigureAwait(false);
     }
 
-    public static async Task Merge(Exchange x)
+    public static async Task Merge(Exchange ctx)
     {
-        if (await Body(x).ConfigureAwait(false) is not { } body) return;
-        if (VersionsForm.ReadMerge(body, out var versions) is { Length: > 0 } wrong)
+        if (await Body(ctx).ConfigureAwait(false) is not { } body) return;
+        if (VersionsForm.ReadMerge(body, out var versions) is { Length: > 0 } error)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var refused = new List<(int Index, Outcome Outcome)>();
-        for (var at = 0; at < versions.Count; at += AtATime)
+        var rejected = new List<(int Index, Outcome Outcome)>();
+        for (var at = 0; at < versions.Count; at += BatchSize)
         {
-            var part = versions.Skip(at).Take(AtATime);
-            var outcomes = await Task.WhenAll(part.Select(item => x.Node.Execute(new MergeRequest(item.Key, item.Record)))).ConfigureAwait(false);
+            var part = versions.Skip(at).Take(BatchSize);
+            var outcomes = await Task.WhenAll(part.Select(item => ctx.Node.Execute(new MergeRequest(item.Key, item.Record)))).ConfigureAwait(false);
             for (var i = 0; i < outcomes.Length; i++)
-                if (!outcomes[i].IsSuccess) refused.Add((at + i, outcomes[i]));
+                if (!outcomes[i].IsSuccess) rejected.Add((at + i, outcomes[i]));
         }
 
-        await Answer.Json(x, json =>
+        await Answer.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteStartArray("refused");
-            foreach (var (index, outcome) in refused)
+            foreach (var (index, outcome) in rejected)
             {
                 json.WriteStartObject();
                 json.WriteNumber("index", index);
                 json.WriteString("why", outcome.Sentence);
-                // The same again may be taken: to merge twice does no harm.
+                // Merging is idempotent, so a retry is safe.
                 json.WriteBoolean("again", outcome is not (BadRequest or TooLarge));
                 json.WriteEndObject();
             }
@@ -87,14 +88,14 @@ internal static class VersionsEndpoint
         }).ConfigureAwait(false);
     }
 
-    private static async Task<KeyNews> NewsOf(INodePort node, Key key, bool withTombstones)
+    private static async Task<KeyNews> ReadKeyRecord(INodePort node, Key key, bool withTombstones)
     {
         var outcome = await node.Execute(new GetRequest(key, FromAll)).ConfigureAwait(false);
         if (outcome is Unavailable or TimedOut)
             outcome = await node.Execute(new GetRequest(key, Degraded)).ConfigureAwait(false);
         return outcome switch
         {
-            Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } => new KeyNews(Record.Empty, Why: $"None of the owners of {key} can be asked."),
+            Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } => new KeyNews(Record.Empty, Why: $"None of the owners of {key} is reachable."),
             Found { Record: { } record } => new KeyNews(record, RecordCodec.DigestOf(record)),
             NotFound { Record: { IsEmpty: false } record } when withTombstones => new KeyNews(record, IsDeleted: true),
             NotFound => new KeyNews(Record.Empty),
@@ -102,48 +103,47 @@ internal static class VersionsEndpoint
         };
     }
 
-    // A page that a browser shows cannot send this type without being asked first.
-    private static async Task<byte[]?> Body(Exchange x)
+    // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
+    private static async Task<byte[]?> Body(Exchange ctx)
     {
-        if (x.Request.ContentType != VersionsForm.ContentType)
+        if (ctx.Request.ContentType != VersionsForm.ContentType)
         {
-            await Answer.Text(x, 415, $"Versions are taken as {VersionsForm.ContentType}; 'dynamo copy' sends them.").ConfigureAwait(false);
+            await Answer.Text(ctx, 415, $"Content-Type must be {VersionsForm.ContentType}. Use 'dynamo copy'.").ConfigureAwait(false);
             return null;
         }
 
-        if (await BodyReader.Read(x.Request, VersionsForm.MaxBytes, x.Aborted).ConfigureAwait(false) is { } body) return body;
-        await Answer.Text(x, 413, $"The body has more than {VersionsForm.MaxBytes} bytes.").ConfigureAwait(false);
+        if (await BodyReader.Read(ctx.Request, VersionsForm.MaxBytes, ctx.Aborted).ConfigureAwait(false) is { } body) return body;
+        await Answer.Text(ctx, 413, $"The body has more than {VersionsForm.MaxBytes} bytes.").ConfigureAwait(false);
         return null;
     }
 }
 
-/// <summary>The bodies of <c>/admin/versions</c>: many keys with all that is known of them, as <c>dynamo copy</c> reads and brings them.</summary>
+/// <summary>The wire format of <c>/admin/versions</c>.</summary>
 /// <remarks>
 /// <code>
-///   key:       1 = of a data type | 0, type, bucket (texts), name (bytes)
-///   read:      1, count, (key, digest of what is known)*
-///   answer:    1, how many keys it is about, then of those with news:  index, 0 = nothing lives there
+///   key:       1 = CRDT | 0, type, bucket (strings), name (bytes)
+///   read:      1, count, (key, digest of the client's copy)*
+///   response:  1, number of keys processed, then for each changed key:  index, 0 = no live value
 ///                                                                            1 = found, digest, record
-///                                                                            2 = cannot be told now, sentence
+///                                                                            2 = read failed, message
 ///                                                                            3 = deleted, 0, record (?tombstones=true)
 ///   merge:     1, count, (key, record)*
 /// </code>
-/// Numbers, texts and records as in <see cref="RecordCodec"/>.
+/// Numbers, strings and records are encoded as in <see cref="RecordCodec"/>.
 /// </remarks>
 internal static class VersionsForm
 {
-    /// <summary>What the bodies are sent as.</summary>
     public const string ContentType = "application/vnd.dynamo.versions";
 
-    /// <summary>The longest body, in bytes, and the most keys in one.</summary>
+    /// <summary>The maximum body size in bytes, and the maximum number of keys per body.</summary>
     public const int MaxBytes = 64 << 20, MaxKeys = 1024;
 
     private const byte Format = 1;
 
-    public static byte[] WriteRead(IReadOnlyList<(Key Key, ulong Known)> questions)
+    public static byte[] WriteRead(IReadOnlyList<(Key Key, ulong Known)> queries)
     {
-        var to = Begin(questions.Count);
-        foreach (var (key, known) in questions)
+        var to = Begin(queries.Count);
+        foreach (var (key, known) in queries)
         {
             Write(to, key);
             to.Fixed64(known);
@@ -164,17 +164,17 @@ internal static class VersionsForm
         return to.ToArray();
     }
 
-    /// <summary>Reads the questions; "" or one sentence.</summary>
-    public static string ReadRead(ReadOnlySpan<byte> body, out List<(Key Key, ulong Known)> questions)
+    /// <summary>Parses a read request. Returns an error message, or "".</summary>
+    public static string ReadRead(ReadOnlySpan<byte> body, out List<(Key Key, ulong Known)> queries)
     {
-        questions = [];
+        queries = [];
         var from = new WireReader(body);
-        for (var count = ReadCount(ref from); count > 0 && !from.Failed; count--) questions.Add((ReadKey(ref from), from.Fixed64()));
+        for (var count = ReadCount(ref from); count > 0 && !from.Failed; count--) queries.Add((ReadKey(ref from), from.Fixed64()));
         from.End();
         return from.Error ?? "";
     }
 
-    /// <summary>Reads what is to be merged; "" or one sentence.</summary>
+    /// <summary>Parses a merge request. Returns an error message, or "".</summary>
     public static string ReadMerge(ReadOnlySpan<byte> body, out List<(Key Key, Record Record)> versions)
     {
         versions = [];
@@ -192,47 +192,50 @@ internal static class VersionsForm
         return from.Error ?? "";
     }
 
-    public static WireWriter BeginAnswer(int about) => Begin(about);
+    public static WireWriter BeginAnswer(int processed) => Begin(processed);
 
-    public static void AddNews(WireWriter to, int index, KeyNews news)
+    public static void AddNews(WireWriter to, int index, KeyNews result)
     {
         to.Count(index);
-        to.Byte(news.Why.Length > 0 ? (byte)2 : news.Record.IsEmpty ? (byte)0 : news.IsDeleted ? (byte)3 : (byte)1);
-        if (news.Why.Length > 0) to.Text(news.Why);
-        if (news.Why.Length > 0 || news.Record.IsEmpty) return;
-        to.Fixed64(news.Digest);
-        to.Bytes(RecordCodec.ToBytes(news.Record));
+        to.Byte(result.Why.Length > 0 ? (byte)2 : result.Record.IsEmpty ? (byte)0 : result.IsDeleted ? (byte)3 : (byte)1);
+        if (result.Why.Length > 0) to.Text(result.Why);
+        if (result.Why.Length > 0 || result.Record.IsEmpty) return;
+        to.Fixed64(result.Digest);
+        to.Bytes(RecordCodec.ToBytes(result.Record));
     }
 
-    /// <summary>Reads an answer: of how many keys it speaks, and what is new of which; null when it is none.</summary>
-    public static Dictionary<int, KeyNews>? ReadAnswer(ReadOnlySpan<byte> body, out int about)
+    /// <summary>
+    /// Parses a read response into results by key index, and the number of keys processed. Returns null if it is
+    /// malformed.
+    /// </summary>
+    public static Dictionary<int, KeyNews>? ReadAnswer(ReadOnlySpan<byte> body, out int processed)
     {
-        var news = new Dictionary<int, KeyNews>();
+        var changes = new Dictionary<int, KeyNews>();
         var from = new WireReader(body);
-        about = ReadCount(ref from);
+        processed = ReadCount(ref from);
         while (from.Remaining > 0 && !from.Failed)
         {
             var index = from.Count(MaxKeys);
             switch (from.Byte())
             {
                 case 0:
-                    news[index] = new KeyNews(Record.Empty);
+                    changes[index] = new KeyNews(Record.Empty);
                     break;
                 case (1 or 3) and var kind:
                     var digest = from.Fixed64();
                     if (!RecordCodec.TryRead(from.Bytes(MaxBytes).ToArray(), out var record)) from.Fail("A record cannot be read.");
-                    news[index] = new KeyNews(record, digest, IsDeleted: kind == 3);
+                    changes[index] = new KeyNews(record, digest, IsDeleted: kind == 3);
                     break;
                 case 2:
-                    news[index] = new KeyNews(Record.Empty, Why: from.Text(MaxBytes));
+                    changes[index] = new KeyNews(Record.Empty, Why: from.Text(MaxBytes));
                     break;
                 default:
-                    from.Fail("News of no kind that is known.");
+                    from.Fail("Unknown result kind.");
                     break;
             }
         }
 
-        return from.Failed ? null : news;
+        return from.Failed ? null : changes;
     }
 
     private static WireWriter Begin(int count)
@@ -272,9 +275,9 @@ internal static class VersionsForm
     }
 }
 
-/// <summary>What is told of a key.</summary>
-/// <param name="Record">All that is known of it; empty when nothing lives there.</param>
-/// <param name="Digest">Names these versions, and is given back with the next question.</param>
-/// <param name="Why">Why it cannot be told now; else "".</param>
-/// <param name="IsDeleted">Whether readers see nothing of the record, because it was deleted or has expired.</param>
+/// <summary>The result of reading one key for a copy.</summary>
+/// <param name="Record">The full record; empty if there is no live value.</param>
+/// <param name="Digest">The record's digest, sent with the next read to skip unchanged keys.</param>
+/// <param name="Why">The error message if the read failed, otherwise "".</param>
+/// <param name="IsDeleted">Whether the record is deleted or expired, and therefore invisible to readers.</param>
 internal sealed record KeyNews(Record Record, ulong Digest = 0, string Why = "", bool IsDeleted = false);

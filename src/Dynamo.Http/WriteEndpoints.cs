@@ -4,88 +4,88 @@ using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.Http;
 
-/// <summary>PUT, POST and DELETE of a key, and POST to a bucket, where the server makes the key.</summary>
+/// <summary>PUT, POST and DELETE of a key, and POST to a bucket with a server-generated key.</summary>
 internal static class WriteEndpoints
 {
-    // Riak's own condition: the context of what is to be replaced.
+    // Riak's conditional header, which carries the context of the value to replace.
     private const string IfNotModified = "X-Riak-If-Not-Modified";
 
-    public static Task Put(Exchange x) => Store(x, created: false);
+    public static Task Put(Exchange ctx) => Store(ctx, created: false);
 
-    public static Task Create(Exchange x)
+    public static Task Create(Exchange ctx)
     {
-        x.NamedKey = Key.Of(x.Type, TypedBucket.BucketOf(x.Bucket), Vtag.Random());
-        return Store(x, created: true);
+        ctx.NamedKey = Key.Of(ctx.Type, TypedBucket.BucketOf(ctx.Bucket), Vtag.Random());
+        return Store(ctx, created: true);
     }
 
-    public static async Task Delete(Exchange x)
+    public static async Task Delete(Exchange ctx)
     {
-        if (!TryReadQuery(x, out var query, out var context, out var refused))
+        if (!TryReadQuery(ctx, out var query, out var context, out var rejection))
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        var bucket = x.Node.Properties(x.Bucket);
+        var bucket = ctx.Node.Properties(ctx.Bucket);
         query = query.ForDelete(bucket);
-        var (allowed, seen) = await CheckConditions(x, query, context).ConfigureAwait(false);
+        var (allowed, writeContext) = await CheckConditions(ctx, query, context).ConfigureAwait(false);
         if (!allowed) return;
         if (bucket.DataType is not (null or DataKind.Counter))
         {
-            await DeleteData(x, query, seen).ConfigureAwait(false);
+            await DeleteData(ctx, query, writeContext).ConfigureAwait(false);
             return;
         }
 
-        var outcome = await x.Node.Execute(new DeleteRequest(x.Key, seen, query.Put, query.Get)).ConfigureAwait(false);
+        var outcome = await ctx.Node.Execute(new DeleteRequest(ctx.Key, writeContext, query.Put, query.Get)).ConfigureAwait(false);
         if (outcome is Stored stored)
         {
-            Answer.SetContext(x, stored.Context);
-            await Answer.Done(x, "text/html").ConfigureAwait(false);
+            Answer.SetContext(ctx, stored.Context);
+            await Answer.Done(ctx, "text/html").ConfigureAwait(false);
             return;
         }
 
-        await Answer.Failure(x, outcome).ConfigureAwait(false);
+        await Answer.Failure(ctx, outcome).ConfigureAwait(false);
     }
 
-    // Riak's clients delete data types as they do values.
-    private static async Task DeleteData(Exchange x, OperationQuery query, ReadOnlyMemory<byte> context)
+    // Riak clients delete CRDTs through the object API.
+    private static async Task DeleteData(Exchange ctx, OperationQuery query, ReadOnlyMemory<byte> context)
     {
-        var wrong = DataTarget.TryName(x.Node, x.Key, out var target);
-        var outcome = wrong.Length > 0 ? new BadRequest(wrong) : await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
-        await (outcome is Stored ? Answer.Done(x, "text/html") : Answer.Failure(x, outcome)).ConfigureAwait(false);
+        var error = DataTarget.TryName(ctx.Node, ctx.Key, out var target);
+        var outcome = error.Length > 0 ? new BadRequest(error) : await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
+        await (outcome is Stored ? Answer.Done(ctx, "text/html") : Answer.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static async Task Store(Exchange x, bool created)
+    private static async Task Store(Exchange ctx, bool created)
     {
-        if (!TryReadQuery(x, out var query, out var context, out var refused))
+        if (!TryReadQuery(ctx, out var query, out var context, out var rejection))
         {
-            await refused.ConfigureAwait(false);
+            await rejection.ConfigureAwait(false);
             return;
         }
 
-        var wrong = ValueHeaders.Read(x.Request, out var head);
+        var error = ValueHeaders.Read(ctx.Request, out var head);
         TimeSpan? ttl = null;
-        if (wrong.Length == 0 && x.Request.Headers[TtlText.Header].ToString() is { Length: > 0 } written)
+        if (error.Length == 0 && ctx.Request.Headers[TtlText.Header].ToString() is { Length: > 0 } ttlText)
         {
-            wrong = TtlText.Read(written, out var read);
+            error = TtlText.Read(ttlText, out var read);
             ttl = read;
         }
 
-        if (wrong.Length > 0)
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var limit = x.Options.MaxValueBytes;
-        if (await BodyReader.Read(x.Request, limit, x.Aborted).ConfigureAwait(false) is not { } body)
+        var limit = ctx.Options.MaxValueBytes;
+        if (await BodyReader.Read(ctx.Request, limit, ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
-            await Answer.Text(x, 413, $"The value has more than {limit} bytes, the limit.").ConfigureAwait(false);
+            await Answer.Text(ctx, 413, $"The value exceeds the limit of {limit} bytes.").ConfigureAwait(false);
             return;
         }
 
-        // The read that conditions need comes last, so that as little time as possible lies between it and the write.
-        var (allowed, seen) = await CheckConditions(x, query, context).ConfigureAwait(false);
+        // Check the conditions last, to minimize the time between their read and the write.
+        var (allowed, writeContext) = await CheckConditions(ctx, query, context).ConfigureAwait(false);
         if (!allowed) return;
         var value = new Value
         {
@@ -94,88 +94,88 @@ internal static class WriteEndpoints
             ContentEncoding = head.ContentEncoding,
             Metadata = head.Metadata,
         };
-        var outcome = await x.Node.Execute(new PutRequest(x.Key, seen, value, query.Put with { Ttl = ttl })).ConfigureAwait(false);
-        // An older node stores the value and says nothing of its time, so that who asked can tell.
-        if (outcome is Stored && ttl is { } lives) x.Response.Headers[TtlText.Header] = TtlText.Write(lives);
-        await (outcome is Stored stored ? Acknowledge(x, stored, created) : Answer.Failure(x, outcome)).ConfigureAwait(false);
+        var outcome = await ctx.Node.Execute(new PutRequest(ctx.Key, writeContext, value, query.Put with { Ttl = ttl })).ConfigureAwait(false);
+        // Echo the TTL, so that the client can detect an older node, which would silently ignore it.
+        if (outcome is Stored && ttl is { } appliedTtl) ctx.Response.Headers[TtlText.Header] = TtlText.Write(appliedTtl);
+        await (outcome is Stored stored ? Acknowledge(ctx, stored, created) : Answer.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static Task Acknowledge(Exchange x, Stored stored, bool created)
+    private static Task Acknowledge(Exchange ctx, Stored stored, bool created)
     {
-        if (created) x.Response.Headers.Location = x.KeyPath(x.Key);
+        if (created) ctx.Response.Headers.Location = ctx.KeyPath(ctx.Key);
         switch (stored.Siblings)
         {
             case []:
-                Answer.SetContext(x, stored.Context);
-                if (!created) return Answer.Done(x, x.Request.ContentType);
-                x.Response.ContentLength = 0;
-                return Answer.Done(x, x.Request.ContentType, 201);
+                Answer.SetContext(ctx, stored.Context);
+                if (!created) return Answer.Done(ctx, ctx.Request.ContentType);
+                ctx.Response.ContentLength = 0;
+                return Answer.Done(ctx, ctx.Request.ContentType, 201);
             case [var single]:
-                return ObjectAnswer.Single(x, single, stored.Context, created ? 201 : 200);
+                return ObjectAnswer.Single(ctx, single, stored.Context, created ? 201 : 200);
             default:
                 return ObjectAnswer.Siblings(
-                    x, stored.Siblings, stored.Context,
-                    SiblingsBody.Multipart(stored.Siblings, x.BucketPath(x.Bucket)));
+                    ctx, stored.Siblings, stored.Context,
+                    SiblingsBody.Multipart(stored.Siblings, ctx.BucketPath(ctx.Bucket)));
         }
     }
 
     private static bool TryReadQuery(
-        Exchange x, out OperationQuery query, out ReadOnlyMemory<byte> context, out Task refused)
+        Exchange ctx, out OperationQuery query, out ReadOnlyMemory<byte> context, out Task rejection)
     {
         context = default;
-        refused = Task.CompletedTask;
-        var wrong = OperationQuery.ReadWrite(x.Target, x.Node.Properties(x.Bucket), out query);
-        if (wrong.Length == 0) wrong = ReadContext(x.Request, "X-Riak-Vclock", out context);
-        if (wrong.Length > 0) refused = Answer.Text(x, 400, wrong);
-        return wrong.Length == 0;
+        rejection = Task.CompletedTask;
+        var error = OperationQuery.ReadWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query);
+        if (error.Length == 0) error = ReadContext(ctx.Request, "X-Riak-Vclock", out context);
+        if (error.Length > 0) rejection = Answer.Text(ctx, 400, error);
+        return error.Length == 0;
     }
 
-    /// <summary>The context in a header; "" or one sentence.</summary>
+    /// <summary>Decodes a causal context from a header. Returns an error message, or "".</summary>
     internal static string ReadContext(HttpRequest request, string header, out ReadOnlyMemory<byte> context)
     {
         var text = request.Headers[header].ToString();
         var bytes = new byte[text.Length / 4 * 3 + 3];
-        var good = Convert.TryFromBase64String(text, bytes, out var length);
+        var isValid = Convert.TryFromBase64String(text, bytes, out var length);
         context = bytes.AsMemory(0, length);
-        return good ? "" : $"{header} is not base64: it must be given back as it was received.";
+        return isValid ? "" : $"{header} is not base64: send it back exactly as it was received.";
     }
 
-    // Answers and returns false when a condition fails. A writer that named the state it replaces (If-Match, or its context), or that
-    // there is none (If-None-Match met nothing but a tombstone), writes with the context of the state just read;
-    // any other condition says nothing about which versions the writer has seen.
+    // Sends the error response and returns false if a condition fails. A client that identified the state it replaces
+    // (If-Match, X-Riak-If-Not-Modified, or If-None-Match with no live value) writes with the context just read. Other
+    // conditions do not reveal which versions the client has seen.
     private static async Task<(bool Allowed, ReadOnlyMemory<byte> Context)> CheckConditions(
-        Exchange x, OperationQuery query, ReadOnlyMemory<byte> context)
+        Exchange ctx, OperationQuery query, ReadOnlyMemory<byte> context)
     {
-        var conditions = new Preconditions(x.Request.Headers);
-        var namesContext = x.Request.Headers.ContainsKey(IfNotModified);
-        if (!conditions.ConcernWrites && !namesContext) return (true, context);
-        var wrong = ReadContext(x.Request, IfNotModified, out var expected);
-        if (wrong.Length > 0)
+        var conditions = new Preconditions(ctx.Request.Headers);
+        var hasIfNotModified = ctx.Request.Headers.ContainsKey(IfNotModified);
+        if (!conditions.ConcernWrites && !hasIfNotModified) return (true, context);
+        var error = ReadContext(ctx.Request, IfNotModified, out var expected);
+        if (error.Length > 0)
         {
-            await Answer.Text(x, 400, wrong).ConfigureAwait(false);
+            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
             return (false, default);
         }
 
-        var current = await CurrentState.Read(x.Node, x.Key, query.Get).ConfigureAwait(false);
+        var current = await CurrentState.Read(ctx.Node, ctx.Key, query.Get).ConfigureAwait(false);
         if (current.Failure is not null)
         {
-            await Answer.Failure(x, current.Failure).ConfigureAwait(false);
+            await Answer.Failure(ctx, current.Failure).ConfigureAwait(false);
             return (false, default);
         }
 
         if (!conditions.AllowWrite(current.Etag, current.Modified))
         {
-            await Answer.Text(x, 412, "The value is not in the state that the conditions ask for; nothing was stored.").ConfigureAwait(false);
+            await Answer.Text(ctx, 412, "Precondition failed; nothing was stored.").ConfigureAwait(false);
             return (false, default);
         }
 
-        if (namesContext && !current.IsStill(expected))
+        if (hasIfNotModified && !current.IsStill(expected))
         {
-            await Answer.Text(x, 409, $"The value is not the one that {IfNotModified} names; nothing was stored.").ConfigureAwait(false);
+            await Answer.Text(ctx, 409, $"The current value does not match {IfNotModified}; nothing was stored.").ConfigureAwait(false);
             return (false, default);
         }
 
-        var named = namesContext || conditions.HasIfMatch || (conditions.HasIfNoneMatch && current.Etag is null);
-        return (true, context.IsEmpty && named ? current.Context : context);
+        var identifiesState = hasIfNotModified || conditions.HasIfMatch || (conditions.HasIfNoneMatch && current.Etag is null);
+        return (true, context.IsEmpty && identifiesState ? current.Context : context);
     }
 }

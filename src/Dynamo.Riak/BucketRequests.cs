@@ -5,52 +5,52 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak;
 
-/// <summary>A bucket's properties: shown, changed and reset.</summary>
+/// <summary>Handlers for bucket property, bucket type and preference list requests.</summary>
 internal static class BucketRequests
 {
-    public static Reply Get(INodePort node, RpbGetBucketReq ask) =>
-        Names.OnlyBucket(node, ask.Type, ask.Bucket, out var bucket) is { Length: > 0 } wrong
-            ? Reply.Error(wrong)
+    public static Reply Get(INodePort node, RpbGetBucketReq request) =>
+        Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error
+            ? Reply.Error(error)
             : Reply.To(Codes.GetBucket, new RpbGetBucketResp { Props = Write(node.Properties(bucket)) });
 
-    public static async Task<Reply> Set(INodePort node, RpbSetBucketReq ask)
+    public static async Task<Reply> Set(INodePort node, RpbSetBucketReq request)
     {
-        if (ask.Props is null) return Reply.Lacks("props");
-        var wrong = Names.OnlyBucket(node, ask.Type, ask.Bucket, out var bucket);
+        if (request.Props is null) return Reply.Lacks("props");
+        var error = Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket);
         BucketProperties changed = null!;
-        if (wrong.Length == 0) wrong = Apply(ask.Props, node.Properties(bucket), out changed);
-        if (wrong.Length == 0) wrong = changed.Check();
-        if (wrong.Length == 0) wrong = await node.SetProperties(bucket, changed).ConfigureAwait(false);
-        return wrong.Length == 0 ? Reply.To(Codes.SetBucket) : Reply.Error(wrong);
+        if (error.Length == 0) error = Apply(request.Props, node.Properties(bucket), out changed);
+        if (error.Length == 0) error = changed.Check();
+        if (error.Length == 0) error = await node.SetProperties(bucket, changed).ConfigureAwait(false);
+        return error.Length == 0 ? Reply.To(Codes.SetBucket) : Reply.Error(error);
     }
 
-    public static async Task<Reply> Reset(INodePort node, RpbGetBucketReq ask)
+    public static async Task<Reply> Reset(INodePort node, RpbGetBucketReq request)
     {
-        var wrong = Names.OnlyBucket(node, ask.Type, ask.Bucket, out var bucket);
-        if (wrong.Length == 0) wrong = await node.SetProperties(bucket, null).ConfigureAwait(false);
-        return wrong.Length == 0 ? Reply.To(Codes.ResetBucket) : Reply.Error(wrong);
+        var error = Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket);
+        if (error.Length == 0) error = await node.SetProperties(bucket, null).ConfigureAwait(false);
+        return error.Length == 0 ? Reply.To(Codes.ResetBucket) : Reply.Error(error);
     }
 
-    public static Reply GetType(INodePort node, RpbGetBucketTypeReq ask) => Names.TryType(node, ask.Type, out var type)
+    public static Reply GetType(INodePort node, RpbGetBucketTypeReq request) => Names.TryType(node, request.Type, out var type)
         ? Reply.To(Codes.GetBucket, new RpbGetBucketResp { Props = Write(type.Properties) })
-        : NoType(ask.Type);
+        : NoType(request.Type);
 
-    public static async Task<Reply> SetType(INodePort node, RpbSetBucketTypeReq ask)
+    public static async Task<Reply> SetType(INodePort node, RpbSetBucketTypeReq request)
     {
-        if (ask.Props is null) return Reply.Lacks("props");
-        if (!Names.TryType(node, ask.Type, out var type)) return NoType(ask.Type);
+        if (request.Props is null) return Reply.Lacks("props");
+        if (!Names.TryType(node, request.Type, out var type)) return NoType(request.Type);
         if (type.Name == TypedBucket.Default) return Reply.Error(TypeEndpoints.DefaultIsOfAll);
-        var wrong = Apply(ask.Props, type.Properties, out var changed);
-        if (wrong.Length == 0) wrong = changed.Check();
-        if (wrong.Length == 0) wrong = await node.SetProperties(TypedBucket.OfType(type.Name), changed).ConfigureAwait(false);
-        return wrong.Length == 0 ? Reply.To(Codes.SetBucket) : Reply.Error(wrong);
+        var error = Apply(request.Props, type.Properties, out var changed);
+        if (error.Length == 0) error = changed.Check();
+        if (error.Length == 0) error = await node.SetProperties(TypedBucket.OfType(type.Name), changed).ConfigureAwait(false);
+        return error.Length == 0 ? Reply.To(Codes.SetBucket) : Reply.Error(error);
     }
 
-    /// <summary>Who is asked for a key.</summary>
-    public static async Task<Reply> Preflist(INodePort node, RpbGetBucketKeyPreflistReq ask)
+    /// <summary>Returns a key's active preference list.</summary>
+    public static async Task<Reply> Preflist(INodePort node, RpbGetBucketKeyPreflistReq request)
     {
-        var wrong = Names.Key(node, ask.Type, ask.Bucket, ask.Key, out var key);
-        if (wrong.Length > 0) return Reply.Error(wrong);
+        var error = Names.Key(node, request.Type, request.Bucket, request.Key, out var key);
+        if (error.Length > 0) return Reply.Error(error);
         var (partition, nodes) = await Http.Preflist.Of(node, key).ConfigureAwait(false);
         var items = nodes.Select(one => new RpbBucketKeyPreflistItem
         {
@@ -63,7 +63,7 @@ internal static class BucketRequests
 
     private static Reply NoType(ByteString type) => Reply.Error($"Invalid bucket type: <<\"{type.ToStringUtf8()}\">>");
 
-    // What nobody can change here is what Riak has by default: keys are placed in one way, and there are no hooks.
+    // Unsupported properties are reported with Riak's defaults: key hashing is fixed and there are no hooks.
     private static RpbBucketProps Write(BucketProperties from)
     {
         var props = WriteValues(from);
@@ -93,7 +93,7 @@ internal static class BucketRequests
 
     private static string Apply(RpbBucketProps props, BucketProperties properties, out BucketProperties changed)
     {
-        var wrong = "";
+        var error = "";
         changed = properties with
         {
             NVal = props.HasNVal ? (int)Math.Min(props.NVal, int.MaxValue) : properties.NVal,
@@ -108,21 +108,21 @@ internal static class BucketRequests
             DW = Size("dw", props.HasDw, props.Dw, properties.DW),
             RW = Size("rw", props.HasRw, props.Rw, properties.RW),
         };
-        if (props.Precommit.Count + props.Postcommit.Count > 0) wrong = PropertyNames.NoHooks;
+        if (props.Precommit.Count + props.Postcommit.Count > 0) error = PropertyNames.NoHooks;
         if (props.HasHllPrecision)
-            wrong = PropertiesEndpoint.CheckHllPrecision((int)Math.Min(props.HllPrecision, int.MaxValue)) ?? wrong;
+            error = PropertiesEndpoint.CheckHllPrecision((int)Math.Min(props.HllPrecision, int.MaxValue)) ?? error;
         var datatype = properties.DataType is { } kind ? DataKinds.NameOf(kind) : "";
         if (props.HasDatatype && props.Datatype.ToStringUtf8() != datatype)
-            wrong = "The datatype stays as it was when the bucket type was created.";
-        // A quorum is what it is when nobody has set it, and clients send back what they were shown.
+            error = "The datatype cannot be changed after the bucket type is created.";
+        // An unset rw is reported as "quorum", and clients send back what they received.
         if (changed.RW == QuorumSize.Quorum) changed = changed with { RW = default };
-        return wrong;
+        return error;
 
-        QuorumSize Size(string name, bool isSaid, uint written, QuorumSize old)
+        QuorumSize Size(string name, bool isSet, uint raw, QuorumSize old)
         {
-            if (!isSaid) return old;
-            if (!Sizes.TryRead(written, out var size))
-                wrong = $"{name} is {written}, which is neither a number of replicas nor one of Riak's words.";
+            if (!isSet) return old;
+            if (!Sizes.TryRead(raw, out var size))
+                error = $"{name} is {raw}, which is neither a replica count nor a symbolic quorum value.";
             return size;
         }
     }
@@ -131,26 +131,22 @@ internal static class BucketRequests
         new() { Module = ByteString.CopyFromUtf8(module), Function = ByteString.CopyFromUtf8(function) };
 }
 
-/// <summary>Buckets and keys as messages name them; errors are Riak's where it has some.</summary>
+/// <summary>Decodes and validates bucket and key names, using Riak's error messages where they exist.</summary>
 /// <remarks>
-/// Buckets are text here and bytes in Riak: those that are no text are told as <see cref="KeyText"/> tells keys.
+/// Bucket names are text here but bytes in Riak, so binary names are escaped with <see cref="KeyText"/>.
 /// </remarks>
 internal static class Names
 {
-    /// <summary>What is said of a type that is not there; some requests have other words for it.</summary>
+    /// <summary>The error for an unknown bucket type. Some requests reword it.</summary>
     public const string NoType = "no_type";
 
     private static readonly ByteString Default = ByteString.CopyFromUtf8(TypedBucket.Default);
 
-    /// <summary>The name of a bucket; "" when it can be one, else what is wrong.</summary>
-    /// <param name="node">Who knows the types.</param>
-    /// <param name="type">Its type; empty for the default one.</param>
-    /// <param name="written">The bucket.</param>
-    /// <param name="bucket">The name.</param>
-    public static string Bucket(INodePort node, ByteString type, ByteString written, out string bucket)
+    /// <summary>Decodes a bucket name; an empty type means the default. Returns an error message, or "".</summary>
+    public static string Bucket(INodePort node, ByteString type, ByteString raw, out string bucket)
     {
         bucket = "";
-        if (written.IsEmpty) return "Bucket cannot be zero-length";
+        if (raw.IsEmpty) return "Bucket cannot be zero-length";
         var known = TypedBucket.Default;
         if (!IsDefault(type))
         {
@@ -158,52 +154,49 @@ internal static class Names
             known = found.Name;
         }
 
-        var text = KeyText.Of(written.Span);
-        var wrong = PathNames.CheckBucket(text);
-        return wrong.Length > 0 ? wrong : TypedBucket.TryName(known, text, out bucket);
+        var text = KeyText.Of(raw.Span);
+        var error = PathNames.CheckBucket(text);
+        return error.Length > 0 ? error : TypedBucket.TryName(known, text, out bucket);
     }
 
-    /// <summary>A bucket's name, as lists of the node have it, in a message.</summary>
+    /// <summary>Converts a bucket name from a listing back to its original bytes.</summary>
     public static ByteString Write(ReadOnlyMemory<byte> bucket) =>
         UnsafeByteOperations.UnsafeWrap(KeyText.Bytes(bucket.ToArray()));
 
-    /// <summary>Finds a type; false when there is none of the name, or none that is active.</summary>
-    /// <param name="node">Who knows the types.</param>
-    /// <param name="written">The type; empty for the default one.</param>
-    /// <param name="type">The type.</param>
-    public static bool TryType(INodePort node, ByteString written, out BucketType type)
+    /// <summary>Attempts to find an active bucket type. An empty name means the default type.</summary>
+    public static bool TryType(INodePort node, ByteString raw, out BucketType type)
     {
         type = null!;
-        if (IsDefault(written))
+        if (IsDefault(raw))
         {
             var properties = node.Properties(TypedBucket.OfType(TypedBucket.Default));
             type = new BucketType(TypedBucket.Default, properties, IsActive: true);
             return true;
         }
 
-        return Percent.TryText(written.Span, out var name)
+        return Percent.TryText(raw.Span, out var name)
             && node.BucketTypes.TryGetValue(name, out type!) && type.IsActive;
     }
 
     private static bool IsDefault(ByteString type) => type.IsEmpty || type == Default;
 
     /// <inheritdoc cref="Bucket"/>
-    /// <remarks>For requests about buckets themselves, which Riak words in another way.</remarks>
-    public static string OnlyBucket(INodePort node, ByteString type, ByteString written, out string bucket)
+    /// <remarks>For bucket-level requests, where Riak words the unknown-type error differently.</remarks>
+    public static string OnlyBucket(INodePort node, ByteString type, ByteString raw, out string bucket)
     {
-        var wrong = Bucket(node, type, written, out bucket);
-        return wrong == NoType ? $"No bucket-type named '{type.ToStringUtf8()}'" : wrong;
+        var error = Bucket(node, type, raw, out bucket);
+        return error == NoType ? $"No bucket-type named '{type.ToStringUtf8()}'" : error;
     }
 
-    /// <summary>A key; "" when it can be one, else what is wrong.</summary>
-    public static string Key(INodePort node, ByteString type, ByteString written, ByteString name, out Key key)
+    /// <summary>Decodes a key. Returns an error message, or "".</summary>
+    public static string Key(INodePort node, ByteString type, ByteString raw, ByteString name, out Key key)
     {
         key = null!;
-        var wrong = Bucket(node, type, written, out var bucket);
-        if (wrong.Length > 0) return wrong;
+        var error = Bucket(node, type, raw, out var bucket);
+        if (error.Length > 0) return error;
         if (name.IsEmpty) return "Key cannot be zero-length";
-        var isOne = Core.Key.TryCreate(
-            TypedBucket.TypeOf(bucket), TypedBucket.BucketOf(bucket), name.Span, out key, out var error);
-        return isOne ? "" : error;
+        var isValid = Core.Key.TryCreate(
+            TypedBucket.TypeOf(bucket), TypedBucket.BucketOf(bucket), name.Span, out key, out var keyError);
+        return isValid ? "" : keyError;
     }
 }

@@ -10,85 +10,82 @@ using FlagOp = Dynamo.Riak.Messages.MapUpdate.Types.FlagOp;
 
 namespace Dynamo.Riak;
 
-/// <summary>Sets, maps and all other data types of Riak 2: fetched and updated.</summary>
+/// <summary>Handlers for fetching and updating Riak 2 data types (CRDTs).</summary>
 internal static class DataRequests
 {
-    public static async Task<Reply> Fetch(INodePort node, DtFetchReq ask)
+    public static async Task<Reply> Fetch(INodePort node, DtFetchReq request)
     {
-        var wrong = Name(node, ask.Type, ask.Bucket, ask.Key, out var key, out var target);
-        if (wrong.Length > 0) return Reply.Error(wrong);
+        var error = Name(node, request.Type, request.Bucket, request.Key, out var key, out var target);
+        if (error.Length > 0) return Reply.Error(error);
         var bucket = node.Properties(key.Bucket);
-        var sizes = new Sizes(bucket, ask.NVal);
+        var quorums = new Sizes(bucket, request.NVal);
         var options = new GetOptions
         {
-            R = sizes.ReadSome(ask.HasR, ask.R, bucket.R),
-            PR = sizes.Read(ask.HasPr, ask.Pr, bucket.PR),
-            BasicQuorum = ask.HasBasicQuorum ? ask.BasicQuorum : null,
-            NotFoundOk = ask.HasNotfoundOk ? ask.NotfoundOk : null,
-            Timeout = ObjectRequests.Timeout(ask.Timeout),
+            R = quorums.ReadSome(request.HasR, request.R, bucket.R),
+            PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
+            BasicQuorum = request.HasBasicQuorum ? request.BasicQuorum : null,
+            NotFoundOk = request.HasNotfoundOk ? request.NotfoundOk : null,
+            Timeout = ObjectRequests.Timeout(request.Timeout),
         };
-        if (sizes.IsViolated) return Reply.Violation(bucket.NVal);
-        if (ask is { HasSloppyQuorum: true, SloppyQuorum: false })
+        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PR = options.R.Or(bucket.R) };
-        var answer = await target.Read(options).ConfigureAwait(false);
-        if (answer.Value is null && answer.Outcome is not NotFound) return Reply.Failure(answer.Outcome);
-        // An answer must say of what kind something is, also where nothing is.
-        return (answer.Value?.Kind ?? target.Kind) is { } kind ? DataMessages.Write(kind, answer, ask.IncludeContext)
+        var result = await target.Read(options).ConfigureAwait(false);
+        if (result.Value is null && result.Outcome is not NotFound) return Reply.Failure(result.Outcome);
+        // The response must specify a type even if the key does not exist.
+        return (result.Value?.Kind ?? target.Kind) is { } kind ? DataMessages.Write(kind, result, request.IncludeContext)
             : Reply.Error("`undefined` is not a supported type");
     }
 
-    public static async Task<Reply> Update(INodePort node, DtUpdateReq ask)
+    public static async Task<Reply> Update(INodePort node, DtUpdateReq request)
     {
-        if (ask.Op is null) return Reply.Lacks("op");
-        var made = ask.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
-        var wrong = Name(node, ask.Type, ask.Bucket, made ?? ask.Key, out var key, out var target);
+        if (request.Op is null) return Reply.Lacks("op");
+        var generatedKey = request.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
+        var error = Name(node, request.Type, request.Bucket, generatedKey ?? request.Key, out var key, out var target);
         DataOperation operation = default;
-        if (wrong.Length == 0) wrong = DataMessages.Read(ask.Op, !ask.Context.IsEmpty, out operation);
-        if (wrong.Length > 0) return Reply.Error(wrong);
+        if (error.Length == 0) error = DataMessages.Read(request.Op, !request.Context.IsEmpty, out operation);
+        if (error.Length > 0) return Reply.Error(error);
         var bucket = node.Properties(key.Bucket);
-        var sizes = new Sizes(bucket, ask.NVal);
+        var quorums = new Sizes(bucket, request.NVal);
         var options = new PutOptions
         {
-            W = sizes.ReadSome(ask.HasW, ask.W, bucket.W),
-            PW = sizes.Read(ask.HasPw, ask.Pw, bucket.PW),
-            DW = sizes.Read(ask.HasDw, ask.Dw, bucket.DW),
-            Timeout = ObjectRequests.Timeout(ask.Timeout),
-            ReturnBody = ask.ReturnBody,
-        }.ConfirmedBy(sizes.ReadConfirms(ask.HasNodeConfirms, ask.NodeConfirms), bucket);
-        if (sizes.IsViolated) return Reply.Violation(bucket.NVal);
-        if (ask is { HasSloppyQuorum: true, SloppyQuorum: false })
+            W = quorums.ReadSome(request.HasW, request.W, bucket.W),
+            PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
+            DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
+            Timeout = ObjectRequests.Timeout(request.Timeout),
+            ReturnBody = request.ReturnBody,
+        }.ConfirmedBy(quorums.ReadConfirms(request.HasNodeConfirms, request.NodeConfirms), bucket);
+        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PW = options.W.Or(bucket.W) };
-        var answer = await target.Update(operation, ask.Context.Memory, options).ConfigureAwait(false);
-        return answer.Outcome is not Stored ? Reply.Failure(answer.Outcome)
-            : DataMessages.Write(made, ask.ReturnBody ? answer : new DataAnswer(answer.Outcome), ask.IncludeContext);
+        var result = await target.Update(operation, request.Context.Memory, options).ConfigureAwait(false);
+        return result.Outcome is not Stored ? Reply.Failure(result.Outcome)
+            : DataMessages.Write(generatedKey, request.ReturnBody ? result : new DataAnswer(result.Outcome), request.IncludeContext);
     }
 
     private static string Name(
         INodePort node, ByteString type, ByteString bucket, ByteString name, out Key key, out DataTarget target)
     {
         target = null!;
-        var wrong = Names.Key(node, type, bucket, name, out key);
-        return wrong == Names.NoType ? $"Error no bucket type `<<\"{type.ToStringUtf8()}\">>`"
-            : wrong.Length > 0 ? wrong
+        var error = Names.Key(node, type, bucket, name, out key);
+        return error == Names.NoType ? $"Error no bucket type `<<\"{type.ToStringUtf8()}\">>`"
+            : error.Length > 0 ? error
             : DataTarget.TryName(node, key, out target);
     }
 }
 
-/// <summary>Data types as messages have them, in both directions.</summary>
+/// <summary>Converts between CRDTs and Protocol Buffers messages.</summary>
 internal static class DataMessages
 {
-    private const string TooLarge = "A counter is beyond the 64 bits that this message has; HTTP shows it.";
+    private const string TooLarge = "A counter exceeds 64 bits; read it over HTTP.";
 
-    /// <summary>Reads an operation; "" when it is one, else what is wrong.</summary>
-    /// <param name="op">What is asked for.</param>
-    /// <param name="hasContext">Whether it says what its client has seen.</param>
-    /// <param name="operation">What was read.</param>
+    /// <summary>Converts an operation. Returns an error message, or "".</summary>
     public static string Read(DtOp op, bool hasContext, out DataOperation operation)
     {
         operation = default;
         var kinds = (op.CounterOp is null ? 0 : 1) + (op.SetOp is null ? 0 : 1) + (op.MapOp is null ? 0 : 1)
             + (op.HllOp is null ? 0 : 1) + (op.GsetOp is null ? 0 : 1);
-        if (kinds != 1) return "An update has exactly one operation.";
+        if (kinds != 1) return "An update must have exactly one operation.";
         if (op.CounterOp is { } add)
         {
             operation = new DataOperation(DataKind.Counter, null, Delta(add));
@@ -101,14 +98,14 @@ internal static class DataMessages
             : op.HllOp is not null ? DataKind.HyperLogLog
             : DataKind.GrowOnlySet);
         operation = new DataOperation(update.Root.Kind, update);
-        var wrong = op.MapOp is { } map ? Map(update, update.Root, map, hasContext)
+        var error = op.MapOp is { } map ? Map(update, update.Root, map, hasContext)
             : Set(update, update.Root, op.SetOp?.Adds ?? op.HllOp?.Adds ?? op.GsetOp!.Adds, op.SetOp?.Removes ?? [], hasContext);
-        return wrong.Length == 0 && update.Count > DataUpdate.MaxChanges
-            ? $"The update makes {update.Count} changes; at most {DataUpdate.MaxChanges} are taken at once." : wrong;
+        return error.Length == 0 && update.Count > DataUpdate.MaxChanges
+            ? $"The update makes {update.Count} changes; the limit is {DataUpdate.MaxChanges}." : error;
     }
 
-    /// <summary>The answer to a fetch.</summary>
-    public static Reply Write(DataKind kind, DataAnswer answer, bool withContext)
+    /// <summary>Builds the response to a fetch.</summary>
+    public static Reply Write(DataKind kind, DataAnswer result, bool withContext)
     {
         var message = new DtFetchResp
         {
@@ -121,8 +118,8 @@ internal static class DataMessages
                 _ => Fetched.Gset,
             },
         };
-        if (answer.Value is not { } value) return Reply.To(Codes.FetchData, message);
-        if (withContext && !answer.Context.IsEmpty) message.Context = UnsafeByteOperations.UnsafeWrap(answer.Context);
+        if (result.Value is not { } value) return Reply.To(Codes.FetchData, message);
+        if (withContext && !result.Context.IsEmpty) message.Context = UnsafeByteOperations.UnsafeWrap(result.Context);
         message.Value = new DtValue();
         if (value.Kind == DataKind.Counter && Fits(value)) message.Value.CounterValue = (long)value.Number;
         if (value.Kind == DataKind.HyperLogLog) message.Value.HllValue = (ulong)value.Number;
@@ -132,16 +129,13 @@ internal static class DataMessages
             ? Reply.To(Codes.FetchData, message) : Reply.Error(TooLarge);
     }
 
-    /// <summary>The answer to an update.</summary>
-    /// <param name="made">The key that was made for it; null for none.</param>
-    /// <param name="answer">How it ended, and what is to be shown.</param>
-    /// <param name="withContext">Whether the context is asked for.</param>
-    public static Reply Write(ByteString? made, DataAnswer answer, bool withContext)
+    /// <summary>Builds the response to an update, including the key if the server generated it.</summary>
+    public static Reply Write(ByteString? generatedKey, DataAnswer result, bool withContext)
     {
         var message = new DtUpdateResp();
-        if (made is not null) message.Key = made;
-        if (answer.Value is not { } value) return Reply.To(Codes.UpdateData, message);
-        if (withContext && !answer.Context.IsEmpty) message.Context = UnsafeByteOperations.UnsafeWrap(answer.Context);
+        if (generatedKey is not null) message.Key = generatedKey;
+        if (result.Value is not { } value) return Reply.To(Codes.UpdateData, message);
+        if (withContext && !result.Context.IsEmpty) message.Context = UnsafeByteOperations.UnsafeWrap(result.Context);
         if (value.Kind == DataKind.Counter && Fits(value)) message.CounterValue = (long)value.Number;
         if (value.Kind == DataKind.HyperLogLog) message.HllValue = (ulong)value.Number;
         (value.Kind == DataKind.GrowOnlySet ? message.GsetValue : message.SetValue)
@@ -165,15 +159,15 @@ internal static class DataMessages
     {
         foreach (var field in op.Removes)
         {
-            if (!TryField(path, field, out var gone)) return NoField(field);
-            to.Remove(gone);
+            if (!TryField(path, field, out var removed)) return InvalidField(field);
+            to.Remove(removed);
         }
 
         foreach (var update in op.Updates)
         {
-            if (!TryField(path, update.Field, out var below)) return NoField(update.Field);
-            var wrong = Field(to, below, update, hasContext);
-            if (wrong.Length > 0) return wrong;
+            if (!TryField(path, update.Field, out var child)) return InvalidField(update.Field);
+            var error = Field(to, child, update, hasContext);
+            if (error.Length > 0) return error;
         }
 
         if (op.Removes.Count + op.Updates.Count == 0) to.Create(path);
@@ -211,14 +205,15 @@ internal static class DataMessages
         return true;
     }
 
-    private static string NoField(MapField? field) => field is null ? "A map's update names no field." : string.Create(
+    private static string InvalidField(MapField? field) => field is null ? "A map update has no field." : string.Create(
         CultureInfo.InvariantCulture,
-        $"A field has a name of {field.Name.Length} bytes and the type {(int)field.Type}; there are names of "
-            + $"up to {DataPath.MaxNameBytes} bytes and types of 1 to 5.");
+        $"A field has a name of {field.Name.Length} bytes and the type {(int)field.Type}; names can have "
+            + $"up to {DataPath.MaxNameBytes} bytes and types must be 1 to 5.");
 
     private static long Delta(CounterOp op) => op.HasIncrement ? op.Increment : 1;
 
-    // Messages have no word for fields that count distinct things or only grow. False when a counter does not fit.
+    // Skips HyperLogLog and grow-only set fields, which the protocol cannot express. Returns false if a counter exceeds
+    // 64 bits.
     private static bool Write(DataValue map, RepeatedField<MapEntry> to)
     {
         foreach (var (kind, name, value) in map.Fields)

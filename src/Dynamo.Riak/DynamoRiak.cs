@@ -11,15 +11,14 @@ using Microsoft.Extensions.Options;
 
 namespace Dynamo.Riak;
 
-/// <summary>A node's side of Riak's protocol buffers, which most of Riak's official clients speak.</summary>
+/// <summary>A node's Riak Protocol Buffers server, for Riak's official clients. Dispose it to stop it.</summary>
 /// <remarks>
-/// It is what <see cref="DynamoHttp"/> is for HTTP, on a port of its own, with the same tokens, certificate and limits.
-/// Disposing it stops it.
+/// The counterpart of <see cref="DynamoHttp"/> on a separate port, with the same tokens, certificate and limits.
 /// </remarks>
 public sealed class DynamoRiak : IAsyncDisposable
 {
-    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5), DrainCheckEvery = TimeSpan.FromMilliseconds(10);
-    private static readonly byte[] NoConnectionLeft = Frames.Of(Reply.Error("This node can have no more connections at the moment."));
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5), DrainPollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly byte[] RejectionFrame = Frames.Of(Reply.Error("This node has too many open connections."));
     private readonly KestrelServer _kestrel;
     private readonly Server _server;
     private readonly Secrets _secrets;
@@ -32,20 +31,20 @@ public sealed class DynamoRiak : IAsyncDisposable
         _secrets = secrets;
     }
 
-    /// <summary>The port it listens on, the real one when any free port was asked for.</summary>
+    /// <summary>The bound port, which is the assigned one if port 0 was requested.</summary>
     public int Port { get; private set; }
 
-    /// <summary>Starts listening for a node.</summary>
-    /// <param name="node">The node to speak for; it is not disposed with the server.</param>
-    /// <param name="options">Where and how: those of the node's HTTP, with another port.</param>
-    /// <param name="cancel">Gives up starting.</param>
-    /// <exception cref="HttpStartException">The options are wrong or the port cannot be had: one sentence.</exception>
+    /// <summary>Starts a Protocol Buffers server for a node.</summary>
+    /// <param name="node">The node to serve. It is not disposed with the server.</param>
+    /// <param name="options">The node's HTTP settings, with a different port.</param>
+    /// <param name="cancel">Cancels startup.</param>
+    /// <exception cref="HttpStartException">The options are invalid or the port cannot be bound.</exception>
     public static async Task<DynamoRiak> StartAsync(
         INodePort node, HttpOptions options, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Check() is { Length: > 0 } wrong) throw new HttpStartException(wrong);
+        if (options.Check() is { Length: > 0 } error) throw new HttpStartException(error);
         if (options is { RequireStartTls: true, Certificate: null })
             throw new HttpStartException(
                 $"Cannot serve Protocol Buffers on port {options.Port}: StartTLS is required, "
@@ -63,17 +62,17 @@ public sealed class DynamoRiak : IAsyncDisposable
         var transport = new SocketTransportFactory(
             Options.Create(new SocketTransportOptions { UnsafePreferInlineScheduling = true }),
             NullLoggerFactory.Instance);
-        var kestrel = new KestrelServer(Options.Create(listen), options.Connections.Before(transport, options.Log, NoConnectionLeft), NullLoggerFactory.Instance);
+        var kestrel = new KestrelServer(Options.Create(listen), options.Connections.Before(transport, options.Log, RejectionFrame), NullLoggerFactory.Instance);
         var started = new DynamoRiak(kestrel, server, secrets);
         try
         {
             await kestrel.StartAsync(new NoHttp(), cancel).ConfigureAwait(false);
         }
-        catch (Exception fault)
+        catch (Exception ex)
         {
             await started.DisposeAsync().ConfigureAwait(false);
-            if (fault is OperationCanceledException) throw;
-            throw new HttpStartException(DynamoHttp.WhyNot(options, fault), fault);
+            if (ex is OperationCanceledException) throw;
+            throw new HttpStartException(DynamoHttp.WhyNot(options, ex), ex);
         }
 
         started.Port = new Uri(kestrel.Features.Get<IServerAddressesFeature>()!.Addresses.First()).Port;
@@ -92,29 +91,26 @@ public sealed class DynamoRiak : IAsyncDisposable
                 + "Set dynamo.riak.require-tls = on once all clients use StartTLS."
             : "";
 
-    /// <summary>
-    /// Refuses everything new, and completes when the requests under way are answered or the limit is reached.
-    /// Disposing follows.
-    /// </summary>
-    /// <param name="limit">Ends the waiting.</param>
+    /// <summary>Rejects new requests and waits for in-flight requests. Call it before disposing.</summary>
+    /// <param name="limit">Stops waiting when cancelled.</param>
     public async Task Drain(CancellationToken limit)
     {
         _server.Stop();
         while (_server.InFlight > 0 && !limit.IsCancellationRequested)
-            await Task.Delay(DrainCheckEvery, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(DrainPollInterval, CancellationToken.None).ConfigureAwait(false);
     }
 
-    /// <summary>Stops listening, lets requests under way end for up to five seconds, then cuts them off.</summary>
+    /// <summary>Stops listening, gives in-flight requests up to five seconds, then aborts them.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 1) return;
-        using var deadline = new CancellationTokenSource(DrainTime);
+        using var deadline = new CancellationTokenSource(DrainTimeout);
         await _kestrel.StopAsync(deadline.Token).ConfigureAwait(false);
         _kestrel.Dispose();
         _secrets.Dispose();
     }
 
-    // Kestrel is given an application of HTTP, which no connection reaches.
+    // Kestrel requires an HTTP application, although no connection ever reaches it.
     private sealed class NoHttp : IHttpApplication<IFeatureCollection>
     {
         public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;

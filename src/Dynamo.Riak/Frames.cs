@@ -7,59 +7,61 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak;
 
-/// <summary>What a frame begins with.</summary>
-/// <param name="Code">Which message it is: <see cref="Codes"/>.</param>
-/// <param name="Length">How many bytes the message has.</param>
+/// <summary>A frame header.</summary>
+/// <param name="Code">The message code; see <see cref="Codes"/>.</param>
+/// <param name="Length">The message length, in bytes.</param>
 internal readonly record struct FrameHead(byte Code, long Length);
 
-/// <summary>A connection as frames, bounded in memory and in time.</summary>
+/// <summary>Reads and writes length-prefixed frames, with bounded memory and timeouts.</summary>
 /// <remarks>
 /// <code>
 ///   4 bytes  length of the rest, big-endian      1 byte  code      the message
 /// </code>
-/// Who sends the beginning of a frame, or takes an answer, must go on within <see cref="MaxWait"/>; between frames he
-/// may rest, once he has shown who he is.
+/// A client that is sending a frame or reading a response must make progress within <see cref="MaxWait"/>.
+/// An authenticated client may stay idle between frames indefinitely.
 /// </remarks>
 internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider time)
 {
-    private const int HeadBytes = 5, PieceBytes = 16 << 10;
+    private const int HeaderBytes = 5, ChunkBytes = 16 << 10;
 
-    /// <summary>How long the other side may take for the next bytes.</summary>
+    /// <summary>The timeout for each read or write.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
-    /// <summary>A short answer as the bytes of its frame.</summary>
+    /// <summary>Encodes a short reply as a complete frame.</summary>
     public static byte[] Of(Reply reply)
     {
         var message = reply.Message?.ToByteArray() ?? [];
-        var frame = new byte[HeadBytes + message.Length];
+        var frame = new byte[HeaderBytes + message.Length];
         BinaryPrimitives.WriteInt32BigEndian(frame, message.Length + 1);
-        frame[HeadBytes - 1] = reply.Code;
-        message.CopyTo(frame, HeadBytes);
+        frame[HeaderBytes - 1] = reply.Code;
+        message.CopyTo(frame, HeaderBytes);
         return frame;
     }
 
-    /// <summary>The next frame's head; null at the end of the connection.</summary>
-    /// <param name="mayRest">Whether the other side may take its time to begin one.</param>
-    /// <exception cref="TimeoutException">The other side has stopped in the middle, or does not begin.</exception>
-    public async ValueTask<FrameHead?> Next(bool mayRest = true)
+    /// <summary>Reads the next frame header. Returns null at the end of the connection.</summary>
+    /// <param name="mayIdle">Whether to wait indefinitely for the frame to start.</param>
+    /// <exception cref="TimeoutException">The client stalled in mid-frame, or was idle for too long.</exception>
+    public async ValueTask<FrameHead?> Next(bool mayIdle = true)
     {
-        if (await AtLeast(HeadBytes, isBegun: !mayRest).ConfigureAwait(false) is not { } buffer) return null;
-        var head = new byte[HeadBytes];
-        buffer.Slice(0, HeadBytes).CopyTo(head);
-        input.AdvanceTo(buffer.GetPosition(HeadBytes));
+        if (await ReadAtLeast(HeaderBytes, applyTimeout: !mayIdle).ConfigureAwait(false) is not { } buffer) return null;
+        var head = new byte[HeaderBytes];
+        buffer.Slice(0, HeaderBytes).CopyTo(head);
+        input.AdvanceTo(buffer.GetPosition(HeaderBytes));
         var length = BinaryPrimitives.ReadUInt32BigEndian(head);
-        // A frame without a code is none.
+        // A frame without a code is invalid.
         return length == 0 ? null : new FrameHead(head[^1], length - 1L);
     }
 
-    /// <summary>The message of the frame that has begun; null when the connection ends before.</summary>
-    /// <exception cref="InvalidProtocolBufferException">It is none of that kind; the frame has been taken.</exception>
+    /// <summary>Reads the current frame's message. Returns null if the connection ends first.</summary>
+    /// <exception cref="InvalidProtocolBufferException">
+    /// The message is malformed. The frame is still consumed.
+    /// </exception>
     /// <inheritdoc cref="Next" path="/exception"/>
     public async ValueTask<T?> Message<T>(FrameHead head, MessageParser<T> parser)
         where T : class, IMessage<T>
     {
         if (head.Length == 0) return parser.ParseFrom(ReadOnlySequence<byte>.Empty);
-        if (await AtLeast((int)head.Length, isBegun: true).ConfigureAwait(false) is not { } buffer) return null;
+        if (await ReadAtLeast((int)head.Length, applyTimeout: true).ConfigureAwait(false) is not { } buffer) return null;
         var message = buffer.Slice(0, head.Length);
         try
         {
@@ -71,13 +73,13 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
         }
     }
 
-    /// <summary>Passes over a message without keeping it; false when the connection ends before.</summary>
+    /// <summary>Discards the current frame's message. Returns false if the connection ends first.</summary>
     /// <inheritdoc cref="Next" path="/exception"/>
     public async ValueTask<bool> Skip(FrameHead head)
     {
         for (var left = head.Length; left > 0;)
         {
-            if (await AtLeast(1, isBegun: true).ConfigureAwait(false) is not { } buffer) return false;
+            if (await ReadAtLeast(1, applyTimeout: true).ConfigureAwait(false) is not { } buffer) return false;
             var taken = Math.Min(left, buffer.Length);
             input.AdvanceTo(buffer.GetPosition(taken));
             left -= taken;
@@ -86,26 +88,26 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
         return true;
     }
 
-    /// <summary>Sends a message; false when nobody will read more.</summary>
-    /// <exception cref="TimeoutException">The other side has stopped reading.</exception>
+    /// <summary>Sends a message. Returns false if the client is gone.</summary>
+    /// <exception cref="TimeoutException">The client has stopped reading.</exception>
     public async ValueTask<bool> Send(byte code, IMessage? message = null)
     {
         var size = message?.CalculateSize() ?? 0;
-        var head = output.GetSpan(HeadBytes);
+        var head = output.GetSpan(HeaderBytes);
         BinaryPrimitives.WriteInt32BigEndian(head, size + 1);
-        head[HeadBytes - 1] = code;
-        output.Advance(HeadBytes);
-        if (size <= PieceBytes)
+        head[HeaderBytes - 1] = code;
+        output.Advance(HeaderBytes);
+        if (size <= ChunkBytes)
         {
             message?.WriteTo(output);
             return await Flush().ConfigureAwait(false);
         }
 
-        // Long ones in pieces, so that a slow reader is seen to read.
+        // Write large messages in chunks, so that the timeout applies to each chunk.
         var bytes = message.ToByteArray();
-        for (var at = 0; at < size; at += PieceBytes)
+        for (var at = 0; at < size; at += ChunkBytes)
         {
-            output.Write(bytes.AsSpan(at, Math.Min(PieceBytes, size - at)));
+            output.Write(bytes.AsSpan(at, Math.Min(ChunkBytes, size - at)));
             if (!await Flush().ConfigureAwait(false)) return false;
         }
 
@@ -119,25 +121,25 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
         return !sent.IsCompleted && !sent.IsCanceled;
     }
 
-    // What is there when it has as many bytes; null when the connection ends, or the server, before.
-    private async ValueTask<ReadOnlySequence<byte>?> AtLeast(int bytes, bool isBegun)
+    // Waits for at least this many bytes. Returns null if the connection closes or the server stops first.
+    private async ValueTask<ReadOnlySequence<byte>?> ReadAtLeast(int bytes, bool applyTimeout)
     {
         while (true)
         {
             var reading = input.ReadAsync();
             var read = reading.IsCompletedSuccessfully ? reading.Result
-                : isBegun ? await reading.AsTask().WaitAsync(MaxWait, time).ConfigureAwait(false)
+                : applyTimeout ? await reading.AsTask().WaitAsync(MaxWait, time).ConfigureAwait(false)
                 : await reading.ConfigureAwait(false);
             if (read.Buffer.Length >= bytes) return read.Buffer;
-            isBegun |= !read.Buffer.IsEmpty;
+            applyTimeout |= !read.Buffer.IsEmpty;
             input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
             if (read.IsCompleted || read.IsCanceled) return null;
         }
     }
 }
 
-/// <summary>The codes of messages. An answer's is that of its request plus one, but for errors.</summary>
-/// <remarks>Types are answered as buckets are.</remarks>
+/// <summary>Message codes. A successful response's code is the request's code plus one.</summary>
+/// <remarks>Bucket type requests use the response codes of the corresponding bucket requests.</remarks>
 internal static class Codes
 {
     public const byte Error = 0, Ping = 1, GetClientId = 3, SetClientId = 5, GetServerInfo = 7, Get = 9, Put = 11,
@@ -146,7 +148,7 @@ internal static class Codes
         GetBucketType = 31, SetBucketType = 32, Preflist = 33, UpdateCounter = 50,
         GetCounter = 52, FetchData = 80, UpdateData = 82, Authenticate = 253, StartTls = 255;
 
-    /// <summary>What a token must let its holder do for a message; null for one that is not served.</summary>
+    /// <summary>Returns the permission that a message requires, or null if it is not supported.</summary>
     public static Right? Needs(byte code) => code switch
     {
         Ping or Authenticate or StartTls => Right.None,
@@ -158,65 +160,62 @@ internal static class Codes
     };
 }
 
-/// <summary>Counts of replicas as Riak writes them: numbers and, at the upper end, words.</summary>
+/// <summary>Converts Riak's quorum fields, where the largest uint values mean one, quorum, all and default.</summary>
 /// <param name="bucket">The bucket's properties.</param>
 /// <param name="n">
-/// The request's own n_val; 0 for the bucket's. Words are of it, while all of the bucket's replicas are asked and
-/// written.
+/// The request's n_val, or 0 for the bucket's. Symbolic quorums are resolved against it, but all of the bucket's
+/// replicas are still read and written.
 /// </param>
 internal sealed class Sizes(BucketProperties bucket, uint n = 0)
 {
     private const uint One = uint.MaxValue - 1, Quorum = uint.MaxValue - 2, All = uint.MaxValue - 3,
         Default = uint.MaxValue - 4;
 
-    // The word stays a word, for whoever asks what was set.
-    private static readonly QuorumSize OneByWord = QuorumSize.TryParse("one", out var one) ? one : QuorumSize.One;
+    // Stays symbolic, so that reading the properties returns "one" rather than 1.
+    private static readonly QuorumSize SymbolicOne = QuorumSize.TryParse("one", out var one) ? one : QuorumSize.One;
 
-    /// <summary>Whether a number was above n_val, or n_val itself above the bucket's.</summary>
+    /// <summary>Whether a quorum exceeded n_val, or the request's n_val exceeded the bucket's.</summary>
     public bool IsViolated { get; private set; } = n > bucket.NVal;
 
-    /// <summary>What the message says; the bucket's when it is 0 and <paramref name="isSaid"/> is false.</summary>
-    /// <param name="isSaid">Whether the field is there.</param>
-    /// <param name="written">The field.</param>
-    /// <param name="standard">What the bucket says.</param>
-    public QuorumSize Read(bool isSaid, uint written, QuorumSize standard)
+    /// <summary>Decodes a quorum field. An unset field falls back to the bucket's quorum.</summary>
+    public QuorumSize Read(bool isSet, uint raw, QuorumSize bucketDefault)
     {
-        if (isSaid && written < Default)
+        if (isSet && raw < Default)
         {
-            IsViolated |= written > (n == 0 ? (uint)bucket.NVal : n);
-            return IsViolated ? default : QuorumSize.Of((int)written);
+            IsViolated |= raw > (n == 0 ? (uint)bucket.NVal : n);
+            return IsViolated ? default : QuorumSize.Of((int)raw);
         }
 
         var size = default(QuorumSize);
-        if (isSaid) TryRead(written, out size);
+        if (isSet) TryRead(raw, out size);
         if (n == 0 || IsViolated) return size;
-        return QuorumSize.Of(Math.Min(size.Or(standard).Resolve((int)n), (int)n));
+        return QuorumSize.Of(Math.Min(size.Or(bucketDefault).Resolve((int)n), (int)n));
     }
 
-    /// <summary>The same for r and w, of which some clients say 0 when nobody has set them.</summary>
-    public QuorumSize ReadSome(bool isSaid, uint written, QuorumSize standard) =>
-        Read(isSaid && written > 0, written, standard);
+    /// <summary>Decodes r or w, treating 0 as unset because some clients send it by default.</summary>
+    public QuorumSize ReadSome(bool isSet, uint raw, QuorumSize bucketDefault) =>
+        Read(isSet && raw > 0, raw, bucketDefault);
 
-    /// <summary>What node_confirms asks for; nothing when the message does not say it.</summary>
-    public QuorumSize ReadConfirms(bool isSaid, uint written) => isSaid ? Read(isSaid, written, default) : default;
+    /// <summary>Decodes node_confirms, which has no fallback.</summary>
+    public QuorumSize ReadConfirms(bool isSet, uint raw) => isSet ? Read(isSet, raw, default) : default;
 
-    /// <summary>How a message writes a bucket's count.</summary>
+    /// <summary>Encodes a bucket's quorum.</summary>
     public static uint Write(QuorumSize size) =>
-        size.ToString() == OneByWord.ToString() ? One
+        size.ToString() == SymbolicOne.ToString() ? One
         : size.Number is { } number ? (uint)number
         : size == QuorumSize.All ? All : Quorum;
 
-    /// <summary>Reads a bucket's count; false when it is none.</summary>
-    public static bool TryRead(uint written, out QuorumSize size)
+    /// <summary>Attempts to decode a bucket's quorum.</summary>
+    public static bool TryRead(uint raw, out QuorumSize size)
     {
-        size = written switch
+        size = raw switch
         {
-            One => OneByWord,
+            One => SymbolicOne,
             Quorum => QuorumSize.Quorum,
             All => QuorumSize.All,
-            <= QuorumSize.MaxNumber => QuorumSize.Of((int)written),
+            <= QuorumSize.MaxNumber => QuorumSize.Of((int)raw),
             _ => default,
         };
-        return !size.IsDefault || written == Default;
+        return !size.IsDefault || raw == Default;
     }
 }

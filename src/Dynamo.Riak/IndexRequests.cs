@@ -5,65 +5,65 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak;
 
-/// <summary>Queries by index fields, in one answer, or in one for each page, at the reader's pace.</summary>
+/// <summary>The handler for secondary index queries, either buffered or streamed with backpressure.</summary>
 internal static class IndexRequests
 {
-    // What a match costs while it waits for the others, beside its texts.
-    private const int MatchBytes = 100;
+    // The estimated memory overhead of a buffered match, excluding its term and key.
+    private const int MatchOverheadBytes = 100;
 
-    /// <summary>False when the client has gone.</summary>
-    public static async Task<bool> Find(Frames frames, INodePort node, RpbIndexReq ask, CancellationToken gone)
+    /// <summary>Sends the query's results. Returns false if the client is gone.</summary>
+    public static async Task<bool> Find(Frames frames, INodePort node, RpbIndexReq request, CancellationToken cancel)
     {
-        if (Read(node, ask, out var query) is { Length: > 0 } wrong) return await Send(frames, Reply.Error(wrong)).ConfigureAwait(false);
-        var answer = new RpbIndexResp();
-        using var kept = new AnswerInOnePiece();
+        if (Read(node, request, out var query) is { Length: > 0 } error) return await Send(frames, Reply.Error(error)).ConfigureAwait(false);
+        var response = new RpbIndexResp();
+        using var reservation = new AnswerInOnePiece();
         var (count, bytes, last) = (0L, 0L, default(IndexPlace));
-        await foreach (var page in query.Pages(node, gone).ConfigureAwait(false))
+        await foreach (var page in query.Pages(node, cancel).ConfigureAwait(false))
         {
             if (page is not Matches matches) return await Send(frames, Reply.Failure(page)).ConfigureAwait(false);
             if (matches.Places.IsEmpty) continue;
             (count, last) = (count + matches.Places.Length, matches.Places[^1]);
             foreach (var match in matches.Places)
             {
-                bytes += match.Term.Length + match.Name.Length + MatchBytes;
-                if (query.ShowsTerms) answer.Results.Add(new RpbPair { Key = Wrap(query.TermOf(match)), Value = Wrap(match.Name) });
-                else answer.Keys.Add(Wrap(match.Name));
+                bytes += match.Term.Length + match.Name.Length + MatchOverheadBytes;
+                if (query.ShowsTerms) response.Results.Add(new RpbPair { Key = Wrap(query.TermOf(match)), Value = Wrap(match.Name) });
+                else response.Keys.Add(Wrap(match.Name));
             }
 
-            if (ask.Stream)
+            if (request.Stream)
             {
-                if (!await Send(frames, Reply.To(Codes.Index, answer)).ConfigureAwait(false)) return false;
-                answer = new RpbIndexResp();
+                if (!await Send(frames, Reply.To(Codes.Index, response)).ConfigureAwait(false)) return false;
+                response = new RpbIndexResp();
             }
-            else if (!kept.TryGrow(bytes))
+            else if (!reservation.TryGrow(bytes))
             {
-                return await Send(frames, Reply.Error("The answer, or all that are being made, are too long for one piece; ask with stream or max_results.")).ConfigureAwait(false);
+                return await Send(frames, Reply.Error("The result is too large to buffer; use stream or max_results.")).ConfigureAwait(false);
             }
         }
 
-        if (query.Continuation(count, last) is { } continuation) answer.Continuation = ByteString.CopyFromUtf8(continuation);
-        if (ask.Stream) answer.Done = true;
-        return await Send(frames, Reply.To(Codes.Index, answer)).ConfigureAwait(false);
+        if (query.Continuation(count, last) is { } continuation) response.Continuation = ByteString.CopyFromUtf8(continuation);
+        if (request.Stream) response.Done = true;
+        return await Send(frames, Reply.To(Codes.Index, response)).ConfigureAwait(false);
     }
 
-    private static string Read(INodePort node, RpbIndexReq ask, out IndexQuery query)
+    private static string Read(INodePort node, RpbIndexReq request, out IndexQuery query)
     {
         query = null!;
-        if (Names.OnlyBucket(node, ask.Type, ask.Bucket, out var bucket) is { Length: > 0 } wrong) return wrong;
-        var (field, isOfRange) = (ask.Index.ToStringUtf8(), ask.Qtype == RpbIndexReq.Types.IndexQueryType.Range);
-        var lacks = field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase) ? ""
-            : !isOfRange ? ask.HasKey ? "" : "key"
-            : !ask.HasRangeMin ? "range_min" : !ask.HasRangeMax ? "range_max" : "";
-        if (lacks.Length > 0) return Reply.SentenceOfLack(lacks);
-        wrong = IndexQuery.Read(
-            bucket, field, (isOfRange ? ask.RangeMin : ask.Key).ToByteArray(), isOfRange ? ask.RangeMax.ToByteArray() : null,
-            ask.TermRegex.ToStringUtf8(), ask.Continuation.ToStringUtf8(), out query);
-        if (wrong.Length > 0) return wrong;
+        if (Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error) return error;
+        var (field, isRange) = (request.Index.ToStringUtf8(), request.Qtype == RpbIndexReq.Types.IndexQueryType.Range);
+        var missingField = field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase) ? ""
+            : !isRange ? request.HasKey ? "" : "key"
+            : !request.HasRangeMin ? "range_min" : !request.HasRangeMax ? "range_max" : "";
+        if (missingField.Length > 0) return Reply.SentenceOfLack(missingField);
+        error = IndexQuery.Read(
+            bucket, field, (isRange ? request.RangeMin : request.Key).ToByteArray(), isRange ? request.RangeMax.ToByteArray() : null,
+            request.TermRegex.ToStringUtf8(), request.Continuation.ToStringUtf8(), out query);
+        if (error.Length > 0) return error;
         query = query with
         {
-            MaxResults = ask.HasMaxResults ? ask.MaxResults : null,
-            ReturnTerms = ask.ReturnTerms,
-            Timeout = ObjectRequests.Timeout(ask.Timeout),
+            MaxResults = request.HasMaxResults ? request.MaxResults : null,
+            ReturnTerms = request.ReturnTerms,
+            Timeout = ObjectRequests.Timeout(request.Timeout),
         };
         return "";
     }

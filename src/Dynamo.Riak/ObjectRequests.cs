@@ -7,150 +7,150 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak;
 
-/// <summary>Gets, puts and deletes.</summary>
+/// <summary>Handlers for get, put and delete requests.</summary>
 internal static class ObjectRequests
 {
-    public static async Task<Reply> Get(INodePort node, RpbGetReq ask)
+    public static async Task<Reply> Get(INodePort node, RpbGetReq request)
     {
-        var wrong = Names.Key(node, ask.Type, ask.Bucket, ask.Key, out var key);
-        if (wrong.Length > 0) return Reply.Error(wrong);
-        if (IsOver(ask.HasTimeout, ask.Timeout)) return Reply.Error("timeout");
+        var error = Names.Key(node, request.Type, request.Bucket, request.Key, out var key);
+        if (error.Length > 0) return Reply.Error(error);
+        if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
-        var sizes = new Sizes(bucket, ask.NVal);
+        var quorums = new Sizes(bucket, request.NVal);
         var options = new GetOptions
         {
-            R = sizes.ReadSome(ask.HasR, ask.R, bucket.R),
-            PR = sizes.Read(ask.HasPr, ask.Pr, bucket.PR),
-            BasicQuorum = ask.HasBasicQuorum ? ask.BasicQuorum : null,
-            NotFoundOk = ask.HasNotfoundOk ? ask.NotfoundOk : null,
-            Timeout = Timeout(ask.Timeout),
+            R = quorums.ReadSome(request.HasR, request.R, bucket.R),
+            PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
+            BasicQuorum = request.HasBasicQuorum ? request.BasicQuorum : null,
+            NotFoundOk = request.HasNotfoundOk ? request.NotfoundOk : null,
+            Timeout = Timeout(request.Timeout),
             PlainContext = true,
         };
-        if (sizes.IsViolated) return Reply.Violation(bucket.NVal);
-        // Without fallbacks: whoever answers must be an owner.
-        if (ask is { HasSloppyQuorum: true, SloppyQuorum: false })
+        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        // A strict quorum: only owners count, not fallbacks.
+        if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PR = options.R.Or(bucket.R) };
         var outcome = await DataTarget.ReadValue(node, key, options).ConfigureAwait(false);
         return outcome switch
         {
-            Found found when ask.HasIfModified && ContextCodec.AreOfSameVersions(found.Context.Span, ask.IfModified.Span) =>
+            Found found when request.HasIfModified && ContextCodec.AreOfSameVersions(found.Context.Span, request.IfModified.Span) =>
                 Reply.To(Codes.Get, new RpbGetResp { Unchanged = true }),
             Found found => Reply.To(Codes.Get, new RpbGetResp
             {
-                Content = { Contents.Write(found.Siblings, ask.Head) },
+                Content = { Contents.Write(found.Siblings, request.Head) },
                 Vclock = Bytes(found.Context),
             }),
-            NotFound { Context.Length: > 0 } gone when ask.Deletedvclock =>
-                Reply.To(Codes.Get, new RpbGetResp { Vclock = Bytes(gone.Context) }),
+            NotFound { Context.Length: > 0 } deleted when request.Deletedvclock =>
+                Reply.To(Codes.Get, new RpbGetResp { Vclock = Bytes(deleted.Context) }),
             NotFound => Reply.To(Codes.Get, new RpbGetResp()),
             _ => Reply.Failure(outcome),
         };
     }
 
-    public static async Task<Reply> Put(INodePort node, RpbPutReq ask, int maxValueBytes)
+    public static async Task<Reply> Put(INodePort node, RpbPutReq request, int maxValueBytes)
     {
-        if (ask.Content is null) return Reply.Lacks("content");
-        var made = ask.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
-        var wrong = Names.Key(node, ask.Type, ask.Bucket, made ?? ask.Key, out var key);
+        if (request.Content is null) return Reply.Lacks("content");
+        var generatedKey = request.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
+        var error = Names.Key(node, request.Type, request.Bucket, generatedKey ?? request.Key, out var key);
         Value value = null!;
-        if (wrong.Length == 0) wrong = Contents.Read(ask.Content, out value);
-        if (wrong.Length > 0) return Reply.Error(wrong);
-        if (ask.Content.Value.Length > maxValueBytes)
-            return Reply.Error($"The value has more than {maxValueBytes} bytes, the limit.");
-        if (IsOver(ask.HasTimeout, ask.Timeout)) return Reply.Error("timeout");
+        if (error.Length == 0) error = Contents.Read(request.Content, out value);
+        if (error.Length > 0) return Reply.Error(error);
+        if (request.Content.Value.Length > maxValueBytes)
+            return Reply.Error($"The value exceeds the limit of {maxValueBytes} bytes.");
+        if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
-        var sizes = new Sizes(bucket, ask.NVal);
+        var quorums = new Sizes(bucket, request.NVal);
         var options = new PutOptions
         {
-            W = sizes.ReadSome(ask.HasW, ask.W, bucket.W),
-            PW = sizes.Read(ask.HasPw, ask.Pw, bucket.PW),
-            DW = sizes.Read(ask.HasDw, ask.Dw, bucket.DW),
-            Timeout = Timeout(ask.Timeout),
-            ReturnBody = ask.ReturnBody || ask.ReturnHead,
+            W = quorums.ReadSome(request.HasW, request.W, bucket.W),
+            PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
+            DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
+            Timeout = Timeout(request.Timeout),
+            ReturnBody = request.ReturnBody || request.ReturnHead,
         };
-        var confirms = sizes.ReadConfirms(ask.HasNodeConfirms, ask.NodeConfirms);
-        if (sizes.IsViolated) return Reply.Violation(bucket.NVal);
+        var confirms = quorums.ReadConfirms(request.HasNodeConfirms, request.NodeConfirms);
+        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
         options = options.ConfirmedBy(confirms, bucket);
-        if (ask is { HasSloppyQuorum: true, SloppyQuorum: false })
+        if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PW = options.W.Or(bucket.W) };
 
-        ReadOnlyMemory<byte> context = ask.Vclock.Memory;
-        if (ask.IfNoneMatch || ask.IfNotModified)
+        ReadOnlyMemory<byte> context = request.Vclock.Memory;
+        if (request.IfNoneMatch || request.IfNotModified)
         {
             var current = await CurrentState.Read(node, key, new GetOptions { Timeout = options.Timeout }).ConfigureAwait(false);
             if (current.Failure is not null) return Reply.Failure(current.Failure);
-            if (ask.IfNoneMatch && current.Etag is not null) return Reply.Error("match_found");
-            if (ask is { IfNoneMatch: false } && current.Etag is null) return Reply.Error("notfound");
-            if (ask is { IfNoneMatch: false } && !current.IsStill(context)) return Reply.Error("modified");
-            // Who writes where there is nothing replaces the tombstone.
+            if (request.IfNoneMatch && current.Etag is not null) return Reply.Error("match_found");
+            if (request is { IfNoneMatch: false } && current.Etag is null) return Reply.Error("notfound");
+            if (request is { IfNoneMatch: false } && !current.IsStill(context)) return Reply.Error("modified");
+            // With no live value, the write supersedes any tombstone.
             if (context.IsEmpty && current.Etag is null) context = current.Context;
         }
 
         var outcome = await node.Execute(new PutRequest(key, context, value, options)).ConfigureAwait(false);
         if (outcome is not Stored stored) return Reply.Failure(outcome);
-        var answer = new RpbPutResp();
-        if (made is not null) answer.Key = made;
+        var response = new RpbPutResp();
+        if (generatedKey is not null) response.Key = generatedKey;
         if (options.ReturnBody)
         {
-            answer.Content.AddRange(Contents.Write(stored.Siblings, ask.ReturnHead));
-            answer.Vclock = Bytes(stored.Context);
+            response.Content.AddRange(Contents.Write(stored.Siblings, request.ReturnHead));
+            response.Vclock = Bytes(stored.Context);
         }
 
-        return Reply.To(Codes.Put, answer);
+        return Reply.To(Codes.Put, response);
     }
 
-    public static async Task<Reply> Delete(INodePort node, RpbDelReq ask)
+    public static async Task<Reply> Delete(INodePort node, RpbDelReq request)
     {
-        var wrong = Names.Key(node, ask.Type, ask.Bucket, ask.Key, out var key);
-        if (wrong.Length > 0) return Reply.Error(wrong);
-        if (IsOver(ask.HasTimeout, ask.Timeout)) return Reply.Error("timeout");
+        var error = Names.Key(node, request.Type, request.Bucket, request.Key, out var key);
+        if (error.Length > 0) return Reply.Error(error);
+        if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
-        var sizes = new Sizes(bucket, ask.NVal);
-        var rw = sizes.ReadSome(ask.HasRw, ask.Rw, bucket.RW);
+        var quorums = new Sizes(bucket, request.NVal);
+        var rw = quorums.ReadSome(request.HasRw, request.Rw, bucket.RW);
         var query = new OperationQuery(
             new GetOptions
             {
-                R = sizes.ReadSome(ask.HasR, ask.R, bucket.R).Or(rw),
-                PR = sizes.Read(ask.HasPr, ask.Pr, bucket.PR),
-                Timeout = Timeout(ask.Timeout),
+                R = quorums.ReadSome(request.HasR, request.R, bucket.R).Or(rw),
+                PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
+                Timeout = Timeout(request.Timeout),
             },
             new PutOptions
             {
-                W = sizes.ReadSome(ask.HasW, ask.W, bucket.W).Or(rw),
-                PW = sizes.Read(ask.HasPw, ask.Pw, bucket.PW),
-                DW = sizes.Read(ask.HasDw, ask.Dw, bucket.DW),
-                Timeout = Timeout(ask.Timeout),
+                W = quorums.ReadSome(request.HasW, request.W, bucket.W).Or(rw),
+                PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
+                DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
+                Timeout = Timeout(request.Timeout),
             },
             null).ForDelete(bucket);
-        if (sizes.IsViolated) return Reply.Violation(bucket.NVal);
-        if (ask is { HasSloppyQuorum: true, SloppyQuorum: false })
+        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             query = query with { Put = query.Put with { PW = query.Put.W.Or(bucket.W) } };
         DataTarget data = null!;
         var isData = bucket.DataType is not (null or DataKind.Counter);
-        if (isData && DataTarget.TryName(node, key, out data) is { Length: > 0 } none) return Reply.Error(none);
-        var outcome = isData ? await data.Delete(ask.Vclock.Memory, query.Get, query.Put).ConfigureAwait(false)
-            : await node.Execute(new DeleteRequest(key, ask.Vclock.Memory, query.Put, query.Get)).ConfigureAwait(false);
-        // Some clients delete with the context of another key what is not there, and Riak has nothing against it.
+        if (isData && DataTarget.TryName(node, key, out data) is { Length: > 0 } nameError) return Reply.Error(nameError);
+        var outcome = isData ? await data.Delete(request.Vclock.Memory, query.Get, query.Put).ConfigureAwait(false)
+            : await node.Execute(new DeleteRequest(key, request.Vclock.Memory, query.Put, query.Get)).ConfigureAwait(false);
+        // Some clients delete a missing key using another key's context, and Riak accepts that.
         if (outcome is BadContext && await node.Execute(new GetRequest(key, query.Get)).ConfigureAwait(false) is NotFound)
             return Reply.To(Codes.Delete);
         return outcome is Stored or NotFound ? Reply.To(Codes.Delete) : Reply.Failure(outcome);
     }
 
-    /// <summary>How long a request may take that says so in milliseconds: an hour at most, or as set for 0.</summary>
+    /// <summary>Converts a timeout in milliseconds, capped at one hour. Returns null (the default) for 0.</summary>
     public static TimeSpan? Timeout(uint milliseconds) =>
         milliseconds == 0 ? null
             : TimeSpan.FromMilliseconds(Math.Min(milliseconds, TimeSpan.FromHours(1).TotalMilliseconds));
 
-    // Who says 0 has no time at all.
-    private static bool IsOver(bool isSaid, uint milliseconds) => isSaid && milliseconds == 0;
+    // An explicit timeout of 0 expires immediately.
+    private static bool IsZeroTimeout(bool isSet, uint milliseconds) => isSet && milliseconds == 0;
 
     private static ByteString Bytes(ReadOnlyMemory<byte> context) => UnsafeByteOperations.UnsafeWrap(context);
 }
 
-/// <summary>Values as messages have them, in both directions; what HTTP stores is shown here and vice versa.</summary>
+/// <summary>Converts between values and RpbContent, using the same metadata layout as the HTTP API.</summary>
 internal static class Contents
 {
-    /// <summary>The value that a message stores; "" when it can be, else one sentence.</summary>
+    /// <summary>Converts a message to a value. Returns an error message, or "".</summary>
     public static string Read(RpbContent content, out Value value)
     {
         var metadata = new KeptMetadata();
@@ -159,12 +159,12 @@ internal static class Contents
         {
             var name = pair.Key.ToStringUtf8();
             if (name.StartsWith(StoredHeader.Prefix, StringComparison.Ordinal))
-                return $"No metadata can be named {name}.";
+                return $"The metadata name {name} is reserved.";
             metadata.Keep(name, Encoding.Latin1.GetString(pair.Value.Span));
         }
 
         foreach (var field in content.Indexes.GroupBy(static pair => pair.Key.ToStringUtf8().ToLowerInvariant()))
-            if (metadata.KeepIndex(field.Key, field.Select(static pair => pair.Value.ToByteArray())) is { Length: > 0 } wrong) return wrong;
+            if (metadata.KeepIndex(field.Key, field.Select(static pair => pair.Value.ToByteArray())) is { Length: > 0 } error) return error;
 
         var links = content.Links
             .Select(static link => LinkHeader.Write(link.Bucket.Span, link.Key.Span, link.Tag.Span));
@@ -172,7 +172,7 @@ internal static class Contents
         if (content.Charset.Length > 0)
             metadata.Keep(StoredHeader.CharsetEntry, Encoding.Latin1.GetString(content.Charset.Span));
         if (SingleHeaders.Type(content.ContentType.ToStringUtf8()) is not { } type)
-            return "The value has several content types, and can have one.";
+            return "The value has several content types; only one is allowed.";
         value = new Value
         {
             Body = content.Value.Memory,
@@ -183,14 +183,11 @@ internal static class Contents
         return value.Check();
     }
 
-    /// <summary>The messages of live versions, the latest first, as Riak has them: some clients take the first.</summary>
+    /// <summary>Converts live siblings, newest first as in Riak, because some clients use only the first.</summary>
     public static IEnumerable<RpbContent> Write(ImmutableArray<Sibling> siblings, bool withoutValue) =>
         siblings.Length == 1 ? [Write(siblings[0], withoutValue)]
         : siblings.OrderByDescending(static sibling => sibling.Timestamp).Select(one => Write(one, withoutValue));
 
-    /// <summary>The message of a live version.</summary>
-    /// <param name="sibling">The version.</param>
-    /// <param name="withoutValue">Whether everything but the value is asked for.</param>
     private static RpbContent Write(Sibling sibling, bool withoutValue)
     {
         const long microseconds = 1_000_000;

@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Riak;
 
-/// <summary>A client's connection: its requests one after the other, each answered before the next is read.</summary>
-/// <remarks>A request that is refused, or is none, is answered with an error, and the connection serves on.</remarks>
+/// <summary>One client connection. Each request is completed before the next one is read.</summary>
+/// <remarks>A rejected or malformed request gets an error response, and the connection stays open.</remarks>
 internal sealed class Session(ConnectionContext connection, Server server) : IAsyncDisposable
 {
     // Riak's own wording, which clients may match on.
@@ -25,74 +25,74 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
     private Frames _frames = new(connection.Transport.Input, connection.Transport.Output, server.Time);
     private SslStream? _tls;
     private ByteString _clientId = NoClientId;
-    private readonly ConnectionLimiter.Place? _place = connection.Features.Get<ConnectionLimiter.Place>();
-    private byte[]? _login;
+    private readonly ConnectionLimiter.Place? _slot = connection.Features.Get<ConnectionLimiter.Place>();
+    private byte[]? _tokenHash;
 
-    /// <summary>Serves until the client has gone, the server stops, or either side takes too long.</summary>
+    /// <summary>Serves requests until the client disconnects, the server stops or a timeout expires.</summary>
     public async Task Run()
     {
         using var closing = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested
             .Register(() => _input.CancelPendingRead());
         try
         {
-            while (await _frames.Next(mayRest: MayIdle).ConfigureAwait(false) is { } head && await Serve(head).ConfigureAwait(false))
+            while (await _frames.Next(mayIdle: MayIdle).ConfigureAwait(false) is { } head && await Serve(head).ConfigureAwait(false))
             {
             }
         }
-        catch (TimeoutException fault)
+        catch (TimeoutException ex)
         {
-            const string stopped = "The other side has stopped in the middle of a message, or says nothing and has not logged in.";
-            connection.Abort(new ConnectionAbortedException(stopped, fault));
+            const string stopped = "The client stalled in mid-message, or was idle without authenticating.";
+            connection.Abort(new ConnectionAbortedException(stopped, ex));
         }
-        catch (Exception fault) when (IsOfConnection(fault))
+        catch (Exception ex) when (IsConnectionError(ex))
         {
-            // The client has gone, or does not speak TLS; there is nobody to answer.
+            // The client has disconnected or failed the TLS handshake.
         }
     }
 
     private bool AwaitsTls => server.RequiresTls && _tls is null;
 
-    private bool MayIdle => !AwaitsTls && (_login is not null || !server.Secrets.AsksForToken);
+    private bool MayIdle => !AwaitsTls && (_tokenHash is not null || !server.Secrets.AsksForToken);
 
-    private CancellationToken Gone => connection.ConnectionClosed;
+    private CancellationToken Closed => connection.ConnectionClosed;
 
     public ValueTask DisposeAsync() => _tls?.DisposeAsync() ?? default;
 
-    private static bool IsOfConnection(Exception fault) =>
-        fault is IOException or ConnectionAbortedException or OperationCanceledException or AuthenticationException;
+    private static bool IsConnectionError(Exception ex) =>
+        ex is IOException or ConnectionAbortedException or OperationCanceledException or AuthenticationException;
 
-    // False when the connection has ended.
+    // Returns false if the connection has ended.
     private async Task<bool> Serve(FrameHead head)
     {
         // As in Riak, this includes ping. It includes authentication, so no token is accepted in plaintext.
         if (AwaitsTls && head.Code != Codes.StartTls)
-            return await Plain(head, Reply.Error(StartTlsFirst)).ConfigureAwait(false);
+            return await SkipAndReply(head, Reply.Error(StartTlsFirst)).ConfigureAwait(false);
 
-        // Asked anew each time: a token that is taken out of use ends with the next message.
-        var grant = server.Secrets.AsksForToken ? _login is null ? Grant.Nothing : server.Secrets.Find(_login) : Grant.Everything;
+        // Looked up for every message, so that revoking a token takes effect on open connections.
+        var grant = server.Secrets.AsksForToken ? _tokenHash is null ? Grant.Nothing : server.Secrets.Find(_tokenHash) : Grant.Everything;
         if (grant is null)
         {
-            // Whoever has another one connects again.
-            await Plain(head, Reply.Error("The token that this connection has logged in with is no longer taken.")).ConfigureAwait(false);
+            // Close the connection, so that the client reconnects with a new token.
+            await SkipAndReply(head, Reply.Error("The token that this connection authenticated with is no longer valid.")).ConfigureAwait(false);
             return false;
         }
 
-        if (grant != Grant.Nothing && !AwaitsTls) _place?.Keep();
-        if (Refuse(head, grant) is { } refusal) return await Plain(head, refusal).ConfigureAwait(false);
+        if (grant != Grant.Nothing && !AwaitsTls) _slot?.Keep();
+        if (CheckAdmission(head, grant) is { } rejection) return await SkipAndReply(head, rejection).ConfigureAwait(false);
         if (!server.Begin(out var overloaded)) return await _frames.Skip(head).ConfigureAwait(false) && await Send(Reply.Error(overloaded)).ConfigureAwait(false);
         try
         {
-            return await Answer(head).ConfigureAwait(false);
+            return await Dispatch(head).ConfigureAwait(false);
         }
-        catch (InvalidProtocolBufferException fault)
+        catch (InvalidProtocolBufferException ex)
         {
-            return await Send(Reply.Error($"The message with code {head.Code} cannot be read: {fault.Message}")).ConfigureAwait(false);
+            return await Send(Reply.Error($"The message with code {head.Code} cannot be read: {ex.Message}")).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is not TimeoutException && !IsOfConnection(fault))
+        catch (Exception ex) when (ex is not TimeoutException && !IsConnectionError(ex))
         {
-            server.Log.LogError(fault, "A request of protocol buffers with code {Code} failed.", head.Code);
+            server.Log.LogError(ex, "A Protocol Buffers request with code {Code} failed.", head.Code);
             return await Send(Reply.Error(
-                "The node failed to answer because of a fault of its own, which its log describes.")).ConfigureAwait(false);
+                "Internal error; see the node's log for details.")).ConfigureAwait(false);
         }
         finally
         {
@@ -100,120 +100,120 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
         }
     }
 
-    // Before anything is read of the message.
-    private Reply? Refuse(FrameHead head, Grant grant)
+    // Runs before the message body is read.
+    private Reply? CheckAdmission(FrameHead head, Grant grant)
     {
         if (head.Length > server.MaxMessageBytes)
-            return Reply.Error($"The message has {head.Length} bytes; at most {server.MaxMessageBytes} are taken.");
+            return Reply.Error($"The message has {head.Length} bytes; the limit is {server.MaxMessageBytes}.");
         var needed = Codes.Needs(head.Code) ?? Right.Read;
         if (grant.May == Right.None && needed > Right.None)
             return Reply.Error(_tls is null && server.Secrets.Tls is not null
                 ? StartTlsFirst
-                : "This node asks for its token: authenticate with it as the password first.");
+                : "This node requires a token: authenticate with it as the password first.");
         if (grant.Refuse(needed) is { Length: > 0 } denied) return Reply.Error($"Permission denied: {denied}");
         if (Codes.Needs(head.Code) is null) return Unknown(head);
-        var isAboutKey = head.Code is Codes.Get or Codes.Put or Codes.Delete or Codes.GetCounter or Codes.UpdateCounter
+        var accessesKeys = head.Code is Codes.Get or Codes.Put or Codes.Delete or Codes.GetCounter or Codes.UpdateCounter
             or Codes.FetchData or Codes.UpdateData or Codes.Index;
-        return isAboutKey && server.Node.Refusal() is { } overloaded ? Reply.Failure(overloaded) : null;
+        return accessesKeys && server.Node.Refusal() is { } overloaded ? Reply.Failure(overloaded) : null;
     }
 
     private static Reply Unknown(FrameHead head) => Reply.Error($"Unknown message code: {head.Code}");
 
-    private Task<bool> Answer(FrameHead head)
+    private Task<bool> Dispatch(FrameHead head)
     {
         var node = server.Node;
         return head.Code switch
         {
-            Codes.Get => With(head, RpbGetReq.Parser, ask => ObjectRequests.Get(node, ask)),
-            Codes.Put => With(head, RpbPutReq.Parser, ask => ObjectRequests.Put(node, ask, server.MaxValueBytes)),
-            Codes.Delete => With(head, RpbDelReq.Parser, ask => ObjectRequests.Delete(node, ask)),
-            Codes.GetCounter => With(head, RpbCounterGetReq.Parser, ask => CounterRequests.Get(node, ask)),
-            Codes.UpdateCounter => With(head, RpbCounterUpdateReq.Parser, ask => CounterRequests.Update(node, ask)),
-            Codes.FetchData => With(head, DtFetchReq.Parser, ask => DataRequests.Fetch(node, ask)),
-            Codes.UpdateData => With(head, DtUpdateReq.Parser, ask => DataRequests.Update(node, ask)),
-            Codes.GetBucket => With(
-                head, RpbGetBucketReq.Parser, ask => Task.FromResult(BucketRequests.Get(node, ask))),
-            Codes.SetBucket => With(head, RpbSetBucketReq.Parser, ask => BucketRequests.Set(node, ask)),
-            Codes.ResetBucket => With(head, RpbGetBucketReq.Parser, ask => BucketRequests.Reset(node, ask)),
-            Codes.GetBucketType => With(
-                head, RpbGetBucketTypeReq.Parser, ask => Task.FromResult(BucketRequests.GetType(node, ask))),
-            Codes.SetBucketType => With(head, RpbSetBucketTypeReq.Parser, ask => BucketRequests.SetType(node, ask)),
-            Codes.Preflist => With(head, RpbGetBucketKeyPreflistReq.Parser, ask => BucketRequests.Preflist(node, ask)),
+            Codes.Get => Handle(head, RpbGetReq.Parser, request => ObjectRequests.Get(node, request)),
+            Codes.Put => Handle(head, RpbPutReq.Parser, request => ObjectRequests.Put(node, request, server.MaxValueBytes)),
+            Codes.Delete => Handle(head, RpbDelReq.Parser, request => ObjectRequests.Delete(node, request)),
+            Codes.GetCounter => Handle(head, RpbCounterGetReq.Parser, request => CounterRequests.Get(node, request)),
+            Codes.UpdateCounter => Handle(head, RpbCounterUpdateReq.Parser, request => CounterRequests.Update(node, request)),
+            Codes.FetchData => Handle(head, DtFetchReq.Parser, request => DataRequests.Fetch(node, request)),
+            Codes.UpdateData => Handle(head, DtUpdateReq.Parser, request => DataRequests.Update(node, request)),
+            Codes.GetBucket => Handle(
+                head, RpbGetBucketReq.Parser, request => Task.FromResult(BucketRequests.Get(node, request))),
+            Codes.SetBucket => Handle(head, RpbSetBucketReq.Parser, request => BucketRequests.Set(node, request)),
+            Codes.ResetBucket => Handle(head, RpbGetBucketReq.Parser, request => BucketRequests.Reset(node, request)),
+            Codes.GetBucketType => Handle(
+                head, RpbGetBucketTypeReq.Parser, request => Task.FromResult(BucketRequests.GetType(node, request))),
+            Codes.SetBucketType => Handle(head, RpbSetBucketTypeReq.Parser, request => BucketRequests.SetType(node, request)),
+            Codes.Preflist => Handle(head, RpbGetBucketKeyPreflistReq.Parser, request => BucketRequests.Preflist(node, request)),
             Codes.ListKeys => Stream(
-                head, RpbListKeysReq.Parser, ask => ListRequests.Keys(_frames, node, ask, Gone)),
+                head, RpbListKeysReq.Parser, request => ListRequests.Keys(_frames, node, request, Closed)),
             Codes.ListBuckets => Stream(
-                head, RpbListBucketsReq.Parser, ask => ListRequests.Buckets(_frames, node, ask, Gone)),
-            Codes.Index => Stream(head, RpbIndexReq.Parser, ask => IndexRequests.Find(_frames, node, ask, Gone)),
+                head, RpbListBucketsReq.Parser, request => ListRequests.Buckets(_frames, node, request, Closed)),
+            Codes.Index => Stream(head, RpbIndexReq.Parser, request => IndexRequests.Find(_frames, node, request, Closed)),
             Codes.Ping => Ping(head),
-            Codes.GetClientId => Plain(head, Reply.To(Codes.GetClientId, new RpbClientId { ClientId = _clientId })),
-            Codes.SetClientId => With(head, RpbClientId.Parser, SetClientId),
-            Codes.GetServerInfo => Plain(head, Reply.To(Codes.GetServerInfo, new RpbGetServerInfoResp
+            Codes.GetClientId => SkipAndReply(head, Reply.To(Codes.GetClientId, new RpbClientId { ClientId = _clientId })),
+            Codes.SetClientId => Handle(head, RpbClientId.Parser, SetClientId),
+            Codes.GetServerInfo => SkipAndReply(head, Reply.To(Codes.GetServerInfo, new RpbGetServerInfoResp
             {
                 Node = ByteString.CopyFromUtf8(node.Self.Name),
                 ServerVersion = ByteString.CopyFromUtf8(StatsEndpoint.RiakVersion),
             })),
-            // Clients that begin TLS always log in.
-            Codes.Authenticate when server.Secrets is { AsksForToken: true } or { Tls: not null } => With(head, RpbAuthReq.Parser, Authenticate),
+            // Clients that use TLS always authenticate.
+            Codes.Authenticate when server.Secrets is { AsksForToken: true } or { Tls: not null } => Handle(head, RpbAuthReq.Parser, Authenticate),
             Codes.StartTls when _tls is null => StartTls(head),
-            Codes.MapReduce => Plain(
+            Codes.MapReduce => SkipAndReply(
                 head,
-                Reply.Error("There is no MapReduce here; read the keys, or list them, and compute in the client.")),
-            Codes.Search => Plain(head, Reply.Error("There is no search here.")),
-            _ => Plain(head, Unknown(head)),
+                Reply.Error("MapReduce is not supported; read or list the keys and compute in the client.")),
+            Codes.Search => SkipAndReply(head, Reply.Error("Search is not supported.")),
+            _ => SkipAndReply(head, Unknown(head)),
         };
     }
 
-    private async Task<bool> With<T>(FrameHead head, MessageParser<T> parser, Func<T, Task<Reply>> answer)
+    private async Task<bool> Handle<T>(FrameHead head, MessageParser<T> parser, Func<T, Task<Reply>> handler)
         where T : class, IMessage<T> =>
-        await _frames.Message(head, parser).ConfigureAwait(false) is { } ask && await Send(await answer(ask).ConfigureAwait(false)).ConfigureAwait(false);
+        await _frames.Message(head, parser).ConfigureAwait(false) is { } request && await Send(await handler(request).ConfigureAwait(false)).ConfigureAwait(false);
 
-    private async Task<bool> Stream<T>(FrameHead head, MessageParser<T> parser, Func<T, Task<bool>> answer)
+    private async Task<bool> Stream<T>(FrameHead head, MessageParser<T> parser, Func<T, Task<bool>> handler)
         where T : class, IMessage<T> =>
-        await _frames.Message(head, parser).ConfigureAwait(false) is { } ask && await answer(ask).ConfigureAwait(false);
+        await _frames.Message(head, parser).ConfigureAwait(false) is { } request && await handler(request).ConfigureAwait(false);
 
-    private async Task<bool> Plain(FrameHead head, Reply reply) => await _frames.Skip(head).ConfigureAwait(false) && await Send(reply).ConfigureAwait(false);
+    private async Task<bool> SkipAndReply(FrameHead head, Reply reply) => await _frames.Skip(head).ConfigureAwait(false) && await Send(reply).ConfigureAwait(false);
 
     private async Task<bool> Send(Reply reply) => await _frames.Send(reply.Code, reply.Message).ConfigureAwait(false);
 
-    // Clients and proxies ask so whether they may send requests here; other probes there are none.
+    // Ping is the protocol's only probe, so it doubles as the readiness check.
     private async Task<bool> Ping(FrameHead head) =>
-        await Plain(head, await HealthEndpoints.WhyNot(server.Node).ConfigureAwait(false) is { Length: > 0 } why ? Reply.Error(why) : Reply.To(Codes.Ping)).ConfigureAwait(false);
+        await SkipAndReply(head, await HealthEndpoints.WhyNot(server.Node).ConfigureAwait(false) is { Length: > 0 } reason ? Reply.Error(reason) : Reply.To(Codes.Ping)).ConfigureAwait(false);
 
-    private Task<Reply> SetClientId(RpbClientId ask)
+    private Task<Reply> SetClientId(RpbClientId request)
     {
-        _clientId = ask.ClientId;
+        _clientId = request.ClientId;
         return Task.FromResult(Reply.To(Codes.SetClientId));
     }
 
-    private Task<Reply> Authenticate(RpbAuthReq ask)
+    private Task<Reply> Authenticate(RpbAuthReq request)
     {
-        var login = Grant.HashOf(ask.Password.Span);
-        _login = server.Secrets.Find(login) is null ? null : login;
-        return Task.FromResult(_login is null ? Reply.Error("Authentication failed") : Reply.To(Codes.Authenticate));
+        var tokenHash = Grant.HashOf(request.Password.Span);
+        _tokenHash = server.Secrets.Find(tokenHash) is null ? null : tokenHash;
+        return Task.FromResult(_tokenHash is null ? Reply.Error("Authentication failed") : Reply.To(Codes.Authenticate));
     }
 
-    // Whoever asks for TLS is told that it comes; then the connection goes on within it.
+    // Acknowledges in plaintext, then continues the connection over TLS.
     private async Task<bool> StartTls(FrameHead head)
     {
         if (server.Secrets.Tls is not { } options)
-            return await Plain(head, Reply.Error("Security not enabled; STARTTLS not allowed.")).ConfigureAwait(false);
+            return await SkipAndReply(head, Reply.Error("Security not enabled; STARTTLS not allowed.")).ConfigureAwait(false);
         if (!await _frames.Skip(head).ConfigureAwait(false) || !await Send(new Reply(Codes.StartTls)).ConfigureAwait(false)) return false;
         _tls = new SslStream(new TwoWayStream(connection.Transport));
-        using var late = new CancellationTokenSource(Frames.MaxWait, server.Time);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, late.Token);
-        await _tls.AuthenticateAsServerAsync(options, patience.Token).ConfigureAwait(false);
+        using var timeout = new CancellationTokenSource(Frames.MaxWait, server.Time);
+        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, timeout.Token);
+        await _tls.AuthenticateAsServerAsync(options, cancel.Token).ConfigureAwait(false);
         _input = PipeReader.Create(_tls);
         _frames = new Frames(_input, PipeWriter.Create(_tls), server.Time);
         return true;
     }
 }
 
-/// <summary>What all connections of a node share: its limits, its tokens and its certificate.</summary>
+/// <summary>The state shared by all Protocol Buffers connections of a node: limits, tokens and certificate.</summary>
 internal sealed class Server(INodePort node, HttpOptions options, Secrets secrets)
 {
-    // Beside the value: a key, metadata, a context, and what frames them.
-    private const int MostBesideValue = 256 << 10;
-    private volatile string _stopping = "";
+    // Allowance for the key, metadata, context and encoding overhead.
+    private const int MaxOverheadBytes = 256 << 10;
+    private volatile string _shutdownMessage = "";
     private int _inFlight;
 
     public INodePort Node { get; } = node;
@@ -224,54 +224,52 @@ internal sealed class Server(INodePort node, HttpOptions options, Secrets secret
 
     public int MaxValueBytes { get; } = options.MaxValueBytes;
 
-    public int MaxMessageBytes => MaxValueBytes + MostBesideValue;
+    public int MaxMessageBytes => MaxValueBytes + MaxOverheadBytes;
 
-    /// <summary>Who may what, and how TLS is begun.</summary>
     public Secrets Secrets { get; } = secrets;
 
     /// <summary>Whether a client must send StartTLS before any other message.</summary>
     public bool RequiresTls { get; } = options.RequireStartTls;
 
-    /// <summary>Requests under way.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
 
-    /// <summary>Takes no more requests.</summary>
-    public void Stop() => _stopping = $"{Node.Self} is stopping; other nodes take requests.";
+    /// <summary>Starts rejecting new requests.</summary>
+    public void Stop() => _shutdownMessage = $"{Node.Self} is stopping; other nodes take requests.";
 
-    /// <summary>A request begins, which <see cref="End"/> must follow; false, with what to say, when not.</summary>
-    public bool Begin(out string refusal)
+    /// <summary>Attempts to admit a request. On success, the caller must call <see cref="End"/>.</summary>
+    public bool Begin(out string rejection)
     {
-        refusal = _stopping.Length > 0 ? _stopping
+        rejection = _shutdownMessage.Length > 0 ? _shutdownMessage
             : Interlocked.Increment(ref _inFlight) > options.MaxConcurrentRequests ? "overload" : "";
-        if (refusal == "overload") Interlocked.Decrement(ref _inFlight);
-        return refusal.Length == 0;
+        if (rejection == "overload") Interlocked.Decrement(ref _inFlight);
+        return rejection.Length == 0;
     }
 
     public void End() => Interlocked.Decrement(ref _inFlight);
 }
 
-/// <summary>What one request is answered with.</summary>
-/// <param name="Code">The answer's code.</param>
-/// <param name="Message">The answer; null for one without fields.</param>
+/// <summary>A response message and its code.</summary>
+/// <param name="Code">The response code.</param>
+/// <param name="Message">The message, or null if it has no fields.</param>
 internal readonly record struct Reply(byte Code, IMessage? Message = null)
 {
-    /// <summary>The answer to a request that went well.</summary>
+    /// <summary>Creates the success response for a request code.</summary>
     public static Reply To(byte request, IMessage? message = null) => new((byte)(request + 1), message);
 
-    /// <summary>An error in Riak's form; some clients read its words.</summary>
-    public static Reply Error(string says) =>
-        new(Codes.Error, new RpbErrorResp { Errmsg = ByteString.CopyFrom(says, Encoding.UTF8), Errcode = 0 });
+    /// <summary>Creates a Riak error response. Some clients match on the text.</summary>
+    public static Reply Error(string text) =>
+        new(Codes.Error, new RpbErrorResp { Errmsg = ByteString.CopyFrom(text, Encoding.UTF8), Errcode = 0 });
 
-    /// <summary>A message without a part that it must have; texts that are missing are empty ones.</summary>
+    /// <summary>Creates the error for a missing required field. Missing strings are treated as empty instead.</summary>
     public static Reply Lacks(string part) => Error(SentenceOfLack(part));
 
     /// <inheritdoc cref="Lacks"/>
     public static string SentenceOfLack(string part) => $"The message has no {part}.";
 
-    /// <summary>A count above n_val.</summary>
+    /// <summary>Creates the error for a quorum that exceeds n_val.</summary>
     public static Reply Violation(int n) => Error($"{{n_val_violation,{n}}}");
 
-    /// <summary>An outcome that is not what was asked for.</summary>
+    /// <summary>Maps an unsuccessful outcome to an error response.</summary>
     public static Reply Failure(Outcome outcome) => outcome switch
     {
         Unavailable(var kind, var needed, var got, _) =>

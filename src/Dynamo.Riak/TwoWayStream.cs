@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace Dynamo.Riak;
 
-/// <summary>Both halves of a connection as the one stream that TLS wants.</summary>
+/// <summary>Adapts a duplex pipe to the single stream that SslStream requires.</summary>
 internal sealed class TwoWayStream(IDuplexPipe connection) : Stream
 {
     private readonly Stream _input = connection.Input.AsStream(leaveOpen: true);

@@ -1,8 +1,8 @@
-// What the node is about: how fast it answers, what it keeps for others, what is being repaired, and its store.
+// The activity panels: traffic, hints, transfers, anti-entropy and storage.
 import { $, announce, bar, h, show } from "./dom.js";
 import { post } from "./api.js";
 import { count, micros, plural, rate } from "./format.js";
-import { latencyChart, latest, minutes, rateChart, topOf, topRate } from "./history.js";
+import { latencyChart, latest, minutes, rateChart, maxLatency, maxRate } from "./history.js";
 import { named } from "./palette.js";
 
 export function drawTraffic(now) {
@@ -12,82 +12,82 @@ export function drawTraffic(now) {
   traffic("puts", "put", last, now);
 }
 
-function traffic(rateOf, timesOf, last, now) {
+function traffic(rateKey, latencyKey, last, now) {
   const names = ["median", "95 %", "99 %"];
-  show($(rateOf),
+  show($(rateKey),
     h("dl", { class: "figures-row" },
-      figure("per second", rate(last[rateOf]), "rate"),
-      names.map((name, i) => figure(name, micros(last[timesOf][i]), `p${i}`))),
-    h("p", { class: "axis" }, `latency, up to ${micros(topOf(timesOf))}`),
-    latencyChart(timesOf, now),
-    h("p", { class: "axis" }, `per second, up to ${count(topRate(rateOf))}`),
-    rateChart(rateOf, now),
+      figure("per second", rate(last[rateKey]), "rate"),
+      names.map((name, i) => figure(name, micros(last[latencyKey][i]), `p${i}`))),
+    h("p", { class: "axis" }, `latency, up to ${micros(maxLatency(latencyKey))}`),
+    latencyChart(latencyKey, now),
+    h("p", { class: "axis" }, `per second, up to ${count(maxRate(rateKey))}`),
+    rateChart(rateKey, now),
     h("p", { class: "axis ends" }, h("span", null, `${minutes(now)} min ago`), h("span", null, "now")));
 }
 
 const figure = (name, value, key) => h("div", { class: `figure ${key}` }, h("dt", null, name), h("dd", null, value));
 
-let mostTransfers = 0;
+let peakTransfers = 0;
 
-export function drawComing(cluster, node, stats, repair, refresh) {
+export function drawConvergence(cluster, node, stats, repair, refresh) {
   const hints = Object.entries(node.hints).filter(([, n]) => n > 0);
-  const most = Math.max(1, ...hints.map(([, n]) => n));
+  const maxHints = Math.max(1, ...hints.map(([, n]) => n));
   const left = cluster.membership?.transfers_left ?? 0;
-  mostTransfers = left === 0 ? 0 : Math.max(mostTransfers, left);
+  peakTransfers = left === 0 ? 0 : Math.max(peakTransfers, left);
   show($("coming"), h("div", null,
-    h("h4", null, "Hints waiting here"),
+    h("h4", null, "Hints stored on this node"),
     hints.length === 0
-      ? h("p", { class: "quiet" }, "None: nobody was away, or all has been handed over.")
+      ? h("p", { class: "quiet" }, "None: no writes are waiting for handoff.")
       : h("ul", { class: "bars" }, hints.map(([owner, n]) => h("li", { "data-key": owner },
-        named(owner), bar(n, most), h("b", null, count(n))))),
+        named(owner), bar(n, maxHints), h("b", null, count(n))))),
     h("h4", null, "Transfers"),
     left === 0
-      ? h("p", { class: "quiet" }, cluster.membership?.next ? "This node holds all that it gains." : "None: the ring is settled.")
+      ? h("p", { class: "quiet" }, cluster.membership?.next ? "This node has received all of its new partitions." : "None: the ring is settled.")
       : h("div", { class: "progress" },
-        h("progress", { max: mostTransfers, value: mostTransfers - left, "aria-label": "Transfers to this node" }),
-        h("span", null, `${plural(left, "exchange")} left of ${count(mostTransfers)}`))),
+        h("progress", { max: peakTransfers, value: peakTransfers - left, "aria-label": "Transfers to this node" }),
+        h("span", null, `${plural(left, "exchange")} left of ${count(peakTransfers)}`))),
   h("div", null,
     h("h4", null, "Anti-entropy"),
     repair && h("dl", { class: "facts" },
-      fact("Pairs compared in turn", count(repair.pairs)), fact("Exchanges", count(repair.exchanges)),
+      fact("Replica pairs", count(repair.pairs)), fact("Exchanges", count(repair.exchanges)),
       fact("Failed", count(repair.failed)), fact("Keys repaired", count(repair.keys_repaired)),
       fact("Read repairs", count(stats.read_repairs_total ?? 0)), fact("Hints delivered", count(stats.hints_delivered_total ?? 0))),
-    repair && repairing(repair, refresh)));
+    repair && repairControls(repair, refresh)));
 }
 
-function repairing(repair, refresh) {
+function repairControls(repair, refresh) {
   const done = repair.pairs_of_repair - repair.pairs_left;
-  const isUnderWay = repair.pairs_of_repair > 0 && repair.pairs_left > 0;
+  const isRunning = repair.pairs_of_repair > 0 && repair.pairs_left > 0;
   return h("div", { class: "progress" },
-    h("button", { type: "button", id: "repair", onclick: () => begin(refresh), "aria-disabled": String(isUnderWay) },
-      "Repair what this node holds"),
+    h("button", { type: "button", id: "repair", onclick: () => startRepair(refresh), "aria-disabled": String(isRunning) },
+      "Repair this node's data"),
     repair.pairs_of_repair > 0 && h("progress", { max: repair.pairs_of_repair, value: done, "aria-label": "Repair" }),
-    repair.pairs_of_repair > 0 && h("span", { id: "repair-said" }, isUnderWay
+    repair.pairs_of_repair > 0 && h("span", { id: "repair-said" }, isRunning
       ? `${count(done)} of ${plural(repair.pairs_of_repair, "pair")} compared`
       : `Finished: ${plural(repair.pairs_of_repair, "pair")} compared`));
 }
 
-async function begin(refresh) {
+async function startRepair(refresh) {
   if ($("repair").getAttribute("aria-disabled") === "true") return;
   try {
     await post("/admin/repair");
-    announce("The repair has begun.");
-  } catch (fault) {
-    announce(fault.message);
+    announce("The repair has started.");
+  } catch (error) {
+    announce(error.message);
   }
   refresh();
 }
 
-export function drawHere(node, stats) {
+export function drawLocalNode(node, stats) {
   show($("here"), h("dl", { class: "facts" },
     fact("Storage", node.storage.error ? h("span", { class: "chip bad" }, "failing") : h("span", { class: "chip good" }, "healthy"), node.storage.engine),
     fact("Runtime", node.runtime, `process ${node.pid}`),
     fact("Records", count(node.keys), `in ${plural(node.partitions, "partition")}`),
     fact("Tombstones", count(node.tombstones), `${plural(stats.keys_reaped_total ?? 0, "key")} reaped`),
-    fact("Requests under way", count(node.requests_in_flight), `${count(stats.requests_rejected_total ?? 0)} turned away`),
-    fact("Gets that failed", count(stats.node_get_fsm_errors_total ?? 0), `of ${count(stats.node_gets_total ?? 0)}`),
-    fact("Puts that failed", count(stats.node_put_fsm_errors_total ?? 0), `of ${count(stats.node_puts_total ?? 0)}`),
-    fact("Damaged records", count(stats.corrupt_records_total ?? 0), `${plural(stats.store_failures_total ?? 0, "refusal")} of the store`)),
+    fact("Requests in flight", count(node.requests_in_flight), `${count(stats.requests_rejected_total ?? 0)} rejected`),
+    fact("Failed gets", count(stats.node_get_fsm_errors_total ?? 0), `of ${count(stats.node_gets_total ?? 0)}`),
+    fact("Failed puts", count(stats.node_put_fsm_errors_total ?? 0), `of ${count(stats.node_puts_total ?? 0)}`),
+    fact("Corrupt records", count(stats.corrupt_records_total ?? 0), plural(stats.store_failures_total ?? 0, "storage failure"))),
   node.storage.error && h("p", { class: "wrong" }, node.storage.error));
 }
 

@@ -1,70 +1,70 @@
-// Speaks with the node that served this page, and with no other.
+// The HTTP client. It only contacts the node that served this page.
 
-const KEPT = "dynamo-token";
-let token = sessionStorage.getItem(KEPT) ?? "";
+const TOKEN_KEY = "dynamo-token";
+let token = sessionStorage.getItem(TOKEN_KEY) ?? "";
 
-// Whom the page was asked for, by a link of another node's page. Who else answers refuses.
+// Links from another node's console name the intended node. Any other node rejects these requests.
 const link = new URLSearchParams(location.search);
-const meant = {};
-if (link.get("node")) meant["X-Dynamo-Node"] = link.get("node");
-if (link.get("cluster")) meant["X-Dynamo-Cluster"] = link.get("cluster");
-let shown = "";
+const targetHeaders = {};
+if (link.get("node")) targetHeaders["X-Dynamo-Node"] = link.get("node");
+if (link.get("cluster")) targetHeaders["X-Dynamo-Cluster"] = link.get("cluster");
+let pinnedNode = "";
 
-// From now on what changes a node is asked of this one alone, whoever answers behind a proxy.
-export function speakTo(self) {
-  shown = self;
+// Pins admin writes to the displayed node, in case a proxy routes them to a different one.
+export function pinNode(self) {
+  pinnedNode = self;
 }
 
-export function keepToken(text) {
+export function saveToken(text) {
   token = text;
-  sessionStorage.setItem(KEPT, text);
+  sessionStorage.setItem(TOKEN_KEY, text);
 }
 
 export function dropToken() {
   const had = token !== "";
   token = "";
-  sessionStorage.removeItem(KEPT);
+  sessionStorage.removeItem(TOKEN_KEY);
   return had;
 }
 
 export const hasToken = () => token !== "";
 
-// The node has answered, and said no: its own sentence.
-export class Refused extends Error {
-  constructor(status, sentence) {
-    super(sentence);
+// An error response from the node, with its message.
+export class HttpError extends Error {
+  constructor(status, message) {
+    super(message);
     this.status = status;
   }
 }
 
-// The node has not answered at all.
-class Silent extends Error {}
+// The node did not respond.
+class NetworkError extends Error {}
 
-export async function ask(path, { method = "GET", headers = {}, body } = {}) {
-  const sent = { Accept: "application/json", ...meant, ...headers };
-  if (shown && method !== "GET" && path.startsWith("/admin/")) sent["X-Dynamo-Node"] = shown;
-  if (token) sent.Authorization = `Bearer ${token}`;
-  let answer;
+export async function request(path, { method = "GET", headers = {}, body } = {}) {
+  const allHeaders = { Accept: "application/json", ...targetHeaders, ...headers };
+  if (pinnedNode && method !== "GET" && path.startsWith("/admin/")) allHeaders["X-Dynamo-Node"] = pinnedNode;
+  if (token) allHeaders.Authorization = `Bearer ${token}`;
+  let response;
   let text;
   try {
-    answer = await fetch(path, {
-      method, headers: sent, body, cache: "no-store", credentials: "omit", signal: AbortSignal.timeout(15000),
+    response = await fetch(path, {
+      method, headers: allHeaders, body, cache: "no-store", credentials: "omit", signal: AbortSignal.timeout(15000),
     });
-    text = await answer.text();
-  } catch (fault) {
-    throw new Silent(fault.name === "TimeoutError" ? "it took longer than 15 s" : "the connection failed");
+    text = await response.text();
+  } catch (error) {
+    throw new NetworkError(error.name === "TimeoutError" ? "timed out after 15 s" : "the connection failed");
   }
-  // Somebody may have one that may more.
-  if (answer.status === 403 && hasToken()) document.dispatchEvent(new Event("denied"));
-  if (!answer.ok) throw new Refused(answer.status, text.trim() || `It answered ${answer.status}.`);
-  return text && answer.headers.get("Content-Type")?.startsWith("application/json") ? JSON.parse(text) : null;
+  // Offer to enter a token with more permissions.
+  if (response.status === 403 && hasToken()) document.dispatchEvent(new Event("denied"));
+  if (!response.ok) throw new HttpError(response.status, text.trim() || `HTTP status ${response.status}.`);
+  return text && response.headers.get("Content-Type")?.startsWith("application/json") ? JSON.parse(text) : null;
 }
 
-export const post = (path, body) => ask(path, {
+export const post = (path, body) => request(path, {
   method: "POST",
   headers: body === undefined ? {} : { "Content-Type": "application/json" },
   body: body === undefined ? undefined : JSON.stringify(body),
 });
 
-// Header values are bytes for a browser, and UTF-8 for the node.
+// fetch() treats header values as bytes, and the node expects UTF-8.
 export const headerText = (text) => String.fromCharCode(...new TextEncoder().encode(text.replace(/[\u0000-\u001f]/g, " ")));

@@ -1,70 +1,70 @@
-// Asks the node every two seconds while somebody looks, and shows what it says.
+// The entry point: polls the node every two seconds while the page is visible, and routes between views.
 import { $, h, show } from "./dom.js";
-import { Refused, ask, dropToken, hasToken, keepToken, speakTo } from "./api.js";
-import { drawComing, drawHere, drawTraffic } from "./activity.js";
+import { HttpError, request, dropToken, hasToken, saveToken, pinNode } from "./api.js";
+import { drawConvergence, drawLocalNode, drawTraffic } from "./activity.js";
 import { listenForFinds, openFind } from "./find.js";
 import { clock, plural } from "./format.js";
-import { remember } from "./history.js";
-import { know, listenForKeys, openKey } from "./keys.js";
-import { drawLink, sayLink } from "./link.js";
+import { recordSample } from "./history.js";
+import { setCluster, listenForKeys, openKey } from "./keys.js";
+import { drawLink, addLinkBanner } from "./link.js";
 import { drawMembership, listenForChanges } from "./membership.js";
 import { drawNodes, rows } from "./nodes.js";
-import { place } from "./palette.js";
+import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
 import { drawTypes, listenForTypes } from "./types.js";
 
-const EVERY = 2000;
+const POLL_MS = 2000;
 const views = ["ring", "keys", "types", "membership"];
-const state = { cluster: null, link: null, ring: null, ringMark: "", heard: null, trouble: "", polling: null, timer: 0, opened: false };
+const state = { cluster: null, link: null, ring: null, ringKey: "", lastResponseAt: null, error: "", polling: null, timer: 0, opened: false };
 
 function poll() {
-  state.polling ??= once().finally(() => { state.polling = null; });
+  state.polling ??= pollOnce().finally(() => { state.polling = null; });
   return state.polling;
 }
 
-async function once() {
+async function pollOnce() {
   clearTimeout(state.timer);
   try {
     const [cluster, node, stats, repair, linked] = await Promise.all([
-      ask("/admin/cluster"), ask("/admin/node"), ask("/stats"), ask("/admin/repair").catch(() => null), ask("/admin/link").catch(() => null),
+      request("/admin/cluster"), request("/admin/node"), request("/stats"), request("/admin/repair").catch(() => null), request("/admin/link").catch(() => null),
     ]);
-    await Promise.all([look(cluster), drawTypes()]);
-    state.heard = new Date();
+    await Promise.all([refreshRing(cluster), drawTypes()]);
+    state.lastResponseAt = new Date();
     state.link = linked?.link;
-    state.trouble = "";
+    state.error = "";
     draw(cluster, node, stats, repair);
-  } catch (fault) {
-    if (fault instanceof Refused && fault.status === 401) return askForToken(fault);
-    state.trouble = fault.message;
-    banners();
+  } catch (error) {
+    if (error instanceof HttpError && error.status === 401) return askForToken(error);
+    state.error = error.message;
+    drawBanners();
   }
-  again();
+  schedulePoll();
   return undefined;
 }
 
-function again() {
+function schedulePoll() {
   clearTimeout(state.timer);
-  if (!document.hidden && !$("token-dialog").open) state.timer = setTimeout(poll, EVERY);
+  if (!document.hidden && !$("token-dialog").open) state.timer = setTimeout(poll, POLL_MS);
 }
 
-// A ring is large, so it is asked for only when another one must have come.
-async function look(cluster) {
+// The ring is large, so fetch it only when the membership has changed.
+async function refreshRing(cluster) {
   const { membership } = cluster;
-  const mark = JSON.stringify([membership?.settled?.digest, membership?.next?.digest, cluster.members]);
-  if (mark !== state.ringMark || !state.ring) {
-    state.ring = await ask("/admin/ring");
-    state.ringMark = mark;
+  const ringKey = JSON.stringify([membership?.settled?.digest, membership?.next?.digest, cluster.members]);
+  if (ringKey !== state.ringKey || !state.ring) {
+    state.ring = await request("/admin/ring");
+    state.ringKey = ringKey;
   }
-  rows(cluster).forEach((row) => place(row.name));
+  rows(cluster).forEach((row) => styleIndex(row.name));
 }
 
 function draw(cluster, node, stats, repair) {
   const now = Date.now();
   state.cluster = cluster;
   state.node = node;
-  speakTo(cluster.self);
-  know(cluster);
-  remember(stats, now);
+  pinNode(cluster.self);
+  setCluster(cluster);
+  recordSample(stats, now);
   document.title = `${cluster.self} – Dynamo console`;
   $("node-name").textContent = cluster.self;
   $("cluster-name").textContent = `cluster ${cluster.name}`;
@@ -72,52 +72,52 @@ function draw(cluster, node, stats, repair) {
   const reachable = all.filter((row) => row.reachable).length;
   const down = new Set(all.filter((row) => !row.reachable).map((row) => row.name));
   const headline = `${reachable} of ${all.length} nodes reachable`;
-  drawRing(state.ring, state.ringMark, down, headline);
+  drawRing(state.ring, state.ringKey, down, headline);
   drawNodes(cluster);
   drawTraffic(now);
-  drawComing(cluster, node, stats, repair, poll);
-  drawHere(node, stats);
+  drawConvergence(cluster, node, stats, repair, poll);
+  drawLocalNode(node, stats);
   drawMembership(cluster);
   drawLink(state.link);
-  banners();
+  drawBanners();
   if (!state.opened) { state.opened = true; route(); }
 }
 
-function banners() {
+function drawBanners() {
   const list = [];
-  const say = (kind, ...words) => list.push(h("p", { class: `banner ${kind}` }, ...words));
-  if (state.trouble) say("bad", h("b", null, `${state.cluster?.self ?? "The node"} does not answer: ${state.trouble.replace(/\.$/, "")}. `),
-    state.heard ? `What is shown is from ${clock(state.heard)}. ` : "", "It is asked again every two seconds.");
-  if (state.cluster) standing(say);
+  const addBanner = (kind, ...content) => list.push(h("p", { class: `banner ${kind}` }, ...content));
+  if (state.error) addBanner("bad", h("b", null, `${state.cluster?.self ?? "The node"} is not responding: ${state.error.replace(/\.$/, "")}. `),
+    state.lastResponseAt ? `Showing data from ${clock(state.lastResponseAt)}. ` : "", "Retrying every two seconds.");
+  if (state.cluster) addStatusBanners(addBanner);
   show($("banners"), list);
-  document.body.classList.toggle("stale", state.trouble !== "" && state.heard !== null);
-  $("pulse").className = `pulse ${state.trouble ? "bad" : "good"}`;
-  $("pulse").textContent = state.trouble ? "no answer" : state.heard ? "live" : "connecting";
+  document.body.classList.toggle("stale", state.error !== "" && state.lastResponseAt !== null);
+  $("pulse").className = `pulse ${state.error ? "bad" : "good"}`;
+  $("pulse").textContent = state.error ? "no response" : state.lastResponseAt ? "live" : "connecting";
 }
 
-function standing(say) {
+function addStatusBanners(addBanner) {
   const { cluster, node } = state;
-  if (node.absence) say("bad", h("b", null, "This node takes no requests: "), node.absence);
-  if (node.storage.error) say("bad", h("b", null, "The store fails: "), node.storage.error);
-  const silent = rows(cluster).filter((row) => !row.reachable && row.step !== "gone");
-  const away = silent.filter((row) => !row.stands.includes("joining")).map((row) => row.name);
-  const coming = silent.filter((row) => row.stands.includes("joining")).map((row) => row.name);
-  if (coming.length > 0) say("busy", h("b", null, `${cluster.self} does not reach ${coming.join(" and ")} yet. `),
-    "The change waits until the new node runs and has heard of it.");
-  if (away.length > 0) say("bad", h("b", null, `${cluster.self} cannot reach ${away.join(" and ")}. `),
-    "Puts and gets go on: fallbacks stand in, and hand over what they took when it is back.");
-  sayLink(state.link, say);
+  if (node.absence) addBanner("bad", h("b", null, "This node is not serving requests: "), node.absence);
+  if (node.storage.error) addBanner("bad", h("b", null, "Storage is failing: "), node.storage.error);
+  const unreachable = rows(cluster).filter((row) => !row.reachable && row.step !== "gone");
+  const downMembers = unreachable.filter((row) => !row.states.includes("joining")).map((row) => row.name);
+  const joiners = unreachable.filter((row) => row.states.includes("joining")).map((row) => row.name);
+  if (joiners.length > 0) addBanner("busy", h("b", null, `${cluster.self} cannot reach ${joiners.join(" and ")} yet. `),
+    "The change waits until the new node is running and has acknowledged it.");
+  if (downMembers.length > 0) addBanner("bad", h("b", null, `${cluster.self} cannot reach ${downMembers.join(" and ")}. `),
+    "Reads and writes continue on fallback nodes, which hand off their hints once the owner is reachable schedulePoll.");
+  addLinkBanner(state.link, addBanner);
   const { next, transfers_left: left } = cluster.membership ?? {};
-  if (next) say("busy", h("b", null, "The ring is changing. "), left > 0 ? `${plural(left, "exchange")} left at this node. ` : "",
-    h("a", { href: "#membership" }, "See how far each node is"));
+  if (next) addBanner("busy", h("b", null, "The ring is changing. "), left > 0 ? `${plural(left, "exchange")} left at this node. ` : "",
+    h("a", { href: "#membership" }, "See each node's progress"));
 }
 
-function askForToken(fault) {
-  $("token-wrong").textContent = dropToken() ? "The node does not take that token." : "";
+function askForToken(error) {
+  $("token-wrong").textContent = dropToken() ? "The node rejected that token." : "";
   $("cluster-name").textContent = "waiting for the token";
   $("pulse").textContent = "no token";
   openDialog();
-  return fault;
+  return error;
 }
 
 function openDialog() {
@@ -128,13 +128,13 @@ function openDialog() {
 
 $("token-form").onsubmit = (event) => {
   event.preventDefault();
-  keepToken($("token").value);
+  saveToken($("token").value);
   $("token").value = "";
   $("other-token").hidden = true;
   $("token-dialog").close();
 };
 
-// Without a token nothing can be shown, so Escape does not send the question away.
+// Nothing can be shown without a token, so Escape must not close the dialog.
 $("token-dialog").oncancel = (event) => { if (!hasToken()) event.preventDefault(); };
 $("token-dialog").onclose = () => poll();
 
@@ -151,7 +151,7 @@ function route() {
     if (name === current) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
-  // The first answer tells whether there is a token to send.
+  // Wait for the first response, which reveals whether a token is required.
   if (view === "find" && state.opened) openFind(address.split("/").slice(1), type);
   else if (current === "keys" && state.opened) openKey(bucket, key, type);
   if (current === "types" && state.opened) poll();

@@ -1,4 +1,4 @@
-// Elements out of data. Texts become text nodes and nothing else, so a key or a value can never become markup.
+// DOM helpers. Strings only ever become text nodes, so a key or value cannot inject markup.
 
 const SVG = "http://www.w3.org/2000/svg";
 
@@ -25,21 +25,21 @@ function fill(element, properties, children) {
   return element;
 }
 
-// A share as a bar; the figure itself stands beside it.
-export const bar = (value, most) => s("svg", { class: "bar", viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
-  s("rect", { class: "rail", width: 100, height: 6 }), s("rect", { class: "filled", width: (100 * value / Math.max(1, most)).toFixed(1), height: 6 }));
+// A proportional bar. It is decorative: the number is displayed next to it.
+export const bar = (value, max) => s("svg", { class: "bar", viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
+  s("rect", { class: "rail", width: 100, height: 6 }), s("rect", { class: "filled", width: (100 * value / Math.max(1, max)).toFixed(1), height: 6 }));
 
-// One thing at a time is shown of what is looked for: whoever has asked last may draw. The answer tells whether it is still so.
-let turns = 0;
-export function takeTurn() {
-  const mine = ++turns;
-  return () => mine === turns;
+// Only the latest lookup may render. Returns a function that reports whether this one is still the latest.
+let lastLookup = 0;
+export function startLookup() {
+  const id = ++lastLookup;
+  return () => id === lastLookup;
 }
 
 export const $ = (id) => document.getElementById(id);
 
-// Makes a container look as if its children were the new ones, and touches only what differs: what has the focus, is
-// selected or scrolled stays so while numbers change around it.
+// Patches a container to match the new children, changing only what differs. This preserves focus, selection and scroll
+// position while numbers update.
 export function show(container, ...children) {
   const wanted = container.cloneNode(false);
   fill(wanted, null, children);
@@ -52,15 +52,15 @@ function morph(old, wanted) {
   after.forEach((next, i) => {
     const now = before[i];
     if (!now) old.append(next);
-    else if (!alike(now, next)) now.replaceWith(next);
+    else if (!isSameElement(now, next)) now.replaceWith(next);
     else if (now.nodeType !== Node.ELEMENT_NODE) { if (now.data !== next.data) now.data = next.data; }
     else { attributes(now, next); morph(now, next); }
   });
   before.slice(after.length).forEach((extra) => extra.remove());
 }
 
-// An element with another key is another thing and is not made over into it.
-const alike = (a, b) => a.nodeName === b.nodeName && (a.dataset?.key ?? "") === (b.dataset?.key ?? "");
+// Elements with different data-key values are replaced rather than patched.
+const isSameElement = (a, b) => a.nodeName === b.nodeName && (a.dataset?.key ?? "") === (b.dataset?.key ?? "");
 
 function attributes(now, next) {
   for (const { name } of [...now.attributes])
@@ -69,8 +69,8 @@ function attributes(now, next) {
   for (const event of ["onclick", "onpointerenter", "onpointerleave", "onfocus", "onblur"]) now[event] = next[event];
 }
 
-// Tells those who do not see the page what has happened.
-export function announce(sentence) {
+// Announces a message to screen readers.
+export function announce(message) {
   $("announce").textContent = "";
-  setTimeout(() => { $("announce").textContent = sentence; }, 50);
+  setTimeout(() => { $("announce").textContent = message; }, 50);
 }

@@ -1,6 +1,6 @@
-// Keys of a bucket, all of them or those that an index field finds, a page at a time.
-import { $, announce, h, show, takeTurn } from "./dom.js";
-import { ask } from "./api.js";
+// Paged key search: all keys of a bucket, or a secondary index query.
+import { $, announce, h, show, startLookup } from "./dom.js";
+import { request } from "./api.js";
 import { decodeName, encodeName, plural } from "./format.js";
 
 const PAGE = 100;
@@ -9,24 +9,24 @@ const ids = ["find-bucket", "find-field", "find-from", "find-to", "find-type"];
 export function listenForFinds() {
   $("find-form").onsubmit = (event) => {
     event.preventDefault();
-    const words = ids.map((id) => encodeName($(id).value, false));
-    const address = findAddress(...words);
-    if (location.hash === address) return find(...words);
+    const params = ids.map((id) => encodeName($(id).value, false));
+    const address = findAddress(...params);
+    if (location.hash === address) return find(...params);
     location.hash = address;
     return undefined;
   };
-  $("find-field").oninput = fit;
-  fit();
+  $("find-field").oninput = toggleTermInputs;
+  toggleTermInputs();
 }
 
-// Without a field all keys are asked for, and there is no term.
-function fit() {
+// Without an index field all keys are listed, so the term inputs are disabled.
+function toggleTermInputs() {
   const hasField = $("find-field").value !== "";
   $("find-from").disabled = !hasField;
   $("find-to").disabled = !hasField;
 }
 
-// The address of the page: #find/bucket, #find/bucket/field/term or #find/bucket/field/from/to, percent-encoded, and ?type=type.
+// Builds the URL fragment: #find/bucket[/field/term or /field/from/to][?type=type], percent-encoded.
 export function findAddress(bucket, field, from, to, type) {
   const parts = field === "" ? [bucket] : to === "" ? [bucket, field, from] : [bucket, field, from, to];
   return `#find/${parts.join("/")}${type && `?type=${type}`}`;
@@ -34,56 +34,56 @@ export function findAddress(bucket, field, from, to, type) {
 
 export function openFind([bucket, field = "", from = "", to = ""], type = "") {
   if (!bucket) return;
-  const words = [bucket, field, from, to, type];
-  words.forEach((word, i) => { $(ids[i]).value = decodeName(word).text; });
+  const params = [bucket, field, from, to, type];
+  params.forEach((param, i) => { $(ids[i]).value = decodeName(param).text; });
   $("find-details").open = true;
-  fit();
-  find(...words);
+  toggleTermInputs();
+  find(...params);
 }
 
 async function find(bucket, field, from, to, type) {
   const range = field === "" ? ["$bucket", bucket] : to === "" ? [field.toLowerCase(), from] : [field.toLowerCase(), from, to];
-  if ([bucket, ...range].some((word) => word === "." || word === ".."))
-    return complain("A browser cannot ask for a word that is . or .. alone: it takes them for folders. The dynamo command can.");
-  // The terms are news only where there may be several, and where they are not the keys themselves.
+  if ([bucket, ...range].some((param) => param === "." || param === ".."))
+    return showError("Browsers treat . and .. as directories and cannot request them. Use the dynamo command instead.");
+  // Terms are only informative for range queries on fields other than $key.
   const hasTerms = range.length === 3 && range[0] !== "%24key";
   const path = `${type && `/types/${type}`}/buckets/${bucket}/index/${range.join("/")}?return_terms=${hasTerms}&max_results=${PAGE}`;
-  const mine = { bucket, type, hasTerms, path, isShown: takeTurn(), matches: [], next: "", isBusy: false };
-  await more(mine);
+  const search = { bucket, type, hasTerms, path, isCurrent: startLookup(), matches: [], next: "", isBusy: false };
+  await loadMore(search);
   return undefined;
 }
 
-async function more(mine) {
-  if (mine.isBusy) return;
-  mine.isBusy = true;
+async function loadMore(search) {
+  if (search.isBusy) return;
+  search.isBusy = true;
   try {
-    const page = await ask(`${mine.path}${mine.next && `&continuation=${encodeURIComponent(mine.next)}`}`);
-    if (!mine.isShown()) return;
+    const page = await request(`${search.path}${search.next && `&continuation=${encodeURIComponent(search.next)}`}`);
+    if (!search.isCurrent()) return;
     const found = page.results?.flatMap((match) => Object.entries(match)) ?? page.keys.map((key) => ["", key]);
-    mine.matches.push(...found);
-    mine.next = page.continuation ?? "";
-    draw(mine);
-    announce(`${plural(found.length, "key")}${mine.next ? ", and there are more." : "."}`);
-  } catch (fault) {
-    if (mine.isShown()) complain(fault.message);
+    search.matches.push(...found);
+    search.next = page.continuation ?? "";
+    draw(search);
+    announce(`${plural(found.length, "key")}${search.next ? ", and there are more." : "."}`);
+  } catch (error) {
+    if (search.isCurrent()) showError(error.message);
   } finally {
-    mine.isBusy = false;
+    search.isBusy = false;
   }
 }
 
-function complain(sentence) {
-  takeTurn();
-  show($("key-result"), h("p", { class: "banner bad", role: "alert" }, sentence));
+function showError(message) {
+  startLookup();
+  show($("key-result"), h("p", { class: "banner bad", role: "alert" }, message));
 }
 
-function draw(mine) {
-  const { bucket, type, hasTerms, matches, next } = mine;
+function draw(search) {
+  const { bucket, type, hasTerms, matches, next } = search;
   const link = (key) => h("a", { href: `#keys/${bucket}/${encodeName(key, false)}${type && `?type=${type}`}` }, key);
   show($("key-result"), h("section", { class: "card found", "aria-labelledby": "head-found" },
-    h("h3", { id: "head-found" }, matches.length === 0 ? "No key is found" : `${next ? "The first " : ""}${plural(matches.length, "key")}`),
+    h("h3", { id: "head-found" }, matches.length === 0 ? "No keys found" : `${next ? "The first " : ""}${plural(matches.length, "key")}`),
     matches.length > 0 && (hasTerms
       ? h("table", null, h("thead", null, h("tr", null, h("th", { scope: "col" }, "Term"), h("th", { scope: "col" }, "Key"))),
         h("tbody", null, matches.map(([term, key]) => h("tr", null, h("td", null, term), h("td", null, link(key))))))
       : h("ul", { class: "elements" }, matches.map(([, key]) => h("li", null, link(key))))),
-    next && h("div", { class: "buttons" }, h("button", { type: "button", id: "find-more", onclick: () => more(mine) }, "Show more"))));
+    next && h("div", { class: "buttons" }, h("button", { type: "button", id: "find-more", onclick: () => loadMore(search) }, "Show more"))));
 }

@@ -1,8 +1,8 @@
-// Numbers, times and bytes as people read them.
+// Formatting of numbers, times and bytes, and encoding of names.
 
-const thin = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
-export const count = (n) => thin.format(n);
+export const count = (n) => integerFormat.format(n);
 
 export const plural = (n, one, many = `${one}s`) => `${count(n)} ${n === 1 ? one : many}`;
 
@@ -31,7 +31,7 @@ export function fromBase64(text) {
   return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
 }
 
-// The text that bytes are; null when they are none.
+// Decodes UTF-8 text. Returns null for binary data.
 export function asText(data) {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data);
@@ -41,19 +41,19 @@ export function asText(data) {
   }
 }
 
-export function asHex(data, most = 256) {
+export function asHex(data, maxBytes = 256) {
   const lines = [];
-  for (let at = 0; at < Math.min(data.length, most); at += 16) {
-    const row = [...data.slice(at, Math.min(at + 16, most))];
+  for (let at = 0; at < Math.min(data.length, maxBytes); at += 16) {
+    const row = [...data.slice(at, Math.min(at + 16, maxBytes))];
     const hex = row.map((b) => b.toString(16).padStart(2, "0")).join(" ");
     const plain = row.map((b) => (b >= 32 && b < 127 ? String.fromCharCode(b) : "·")).join("");
     lines.push(`${at.toString(16).padStart(4, "0")}  ${hex.padEnd(47)}  ${plain}`);
   }
-  if (data.length > most) lines.push(`… ${count(data.length - most)} bytes more`);
+  if (data.length > maxBytes) lines.push(`… ${count(data.length - maxBytes)} bytes more`);
   return lines.join("\n");
 }
 
-// A name as the node's paths have it. Percent-encoded ones keep their bytes; null when a % has no two digits after it.
+// Percent-encodes a name for a path. With isEncoded, existing escapes are kept, and a malformed one yields null.
 export function encodeName(text, isEncoded) {
   if (isEncoded && /%(?![0-9a-fA-F]{2})/.test(text)) return null;
   const parts = isEncoded ? text.split(/(%[0-9a-fA-F]{2})/) : [text];
@@ -66,7 +66,7 @@ const encodePlain = (text) => [...new TextEncoder().encode(text)]
     : `%${b.toString(16).toUpperCase().padStart(2, "0")}`))
   .join("");
 
-// What a reader sees of an encoded name, and whether it had to stay encoded.
+// Decodes a name for display. A name that is not valid UTF-8 stays encoded.
 export function decodeName(encoded) {
   try {
     return { text: decodeURIComponent(encoded), isEncoded: false };

@@ -1,7 +1,7 @@
-// The key inspector: where a key lives, what a get shows, and what this node itself holds of it.
-import { $, announce, h, show, takeTurn } from "./dom.js";
-import { Refused, ask } from "./api.js";
-import { beginnings, dataParts, describe, isData, readData } from "./datatypes.js";
+// The key inspector: a key's preference list, the result of a get, and this node's local record.
+import { $, announce, h, show, startLookup } from "./dom.js";
+import { HttpError, request } from "./api.js";
+import { createForms, dataParts, describe, isData, readData } from "./datatypes.js";
 import { count, decodeName, encodeName, plural } from "./format.js";
 import { consoleLink } from "./nodes.js";
 import { named, swatch } from "./palette.js";
@@ -10,14 +10,14 @@ import { editor, siblingCards, versionFacts } from "./siblings.js";
 let shown = null;
 let cluster = null;
 
-// What is known of the nodes, for links to them.
-export const know = (now) => { cluster = now; };
+// Supplies the member list for links to other nodes' consoles.
+export const setCluster = (now) => { cluster = now; };
 
 export function listenForKeys() {
   $("key-form").onsubmit = (event) => {
     event.preventDefault();
     const [bucket, key] = ["bucket", "key"].map((id) => encodeName($(id).value, id === "key" && $("encoded").checked));
-    if (key === null) return complain("A % in the key must be followed by two hexadecimal digits, such as %FF.");
+    if (key === null) return showError("A % in the key must be followed by two hexadecimal digits, such as %FF.");
     const type = encodeName($("bucket-type").value, false);
     const address = `#keys/${bucket}/${key}${type && `?type=${type}`}`;
     if (location.hash === address) return lookUp(bucket, key, type);
@@ -26,7 +26,7 @@ export function listenForKeys() {
   };
 }
 
-// Follows the address of the page: #keys/bucket/key or #keys/bucket/key?type=type, all percent-encoded.
+// Opens the key from the URL fragment: #keys/bucket/key[?type=type], percent-encoded.
 export function openKey(bucket, key, type = "") {
   if (bucket === undefined || key === undefined) return;
   const name = decodeName(key);
@@ -40,39 +40,39 @@ export function openKey(bucket, key, type = "") {
 
 async function lookUp(bucket, key, type) {
   if ([bucket, key].some((name) => name === "." || name === ".."))
-    return complain("A browser cannot ask for a name that is . or .. alone: it takes them for folders. The dynamo command can.");
-  const isMine = takeTurn();
+    return showError("Browsers treat . and .. as directories and cannot request them. Use the dynamo command instead.");
+  const isCurrent = startLookup();
   const names = `${bucket}/${key}`;
   const of = type ? `type=${type}` : "";
   const quorum = $("quorum").value;
   const dataPath = `${type && `/types/${type}`}/buckets/${bucket}/datatypes/${key}`;
   try {
     const [list, seen, local, data] = await Promise.all([
-      ask(`/admin/preflist/${names}?${of}`), ask(`/admin/inspect/${names}?${of}${quorum && `&r=${quorum}`}`).catch(refusal),
-      ask(`/admin/local/${names}?${of}`).catch(refusal), readData(dataPath, quorum),
+      request(`/admin/preflist/${names}?${of}`), request(`/admin/inspect/${names}?${of}${quorum && `&r=${quorum}`}`).catch(toErrorResult),
+      request(`/admin/local/${names}?${of}`).catch(toErrorResult), readData(dataPath, quorum),
     ]);
-    if (!isMine()) return undefined;
+    if (!isCurrent()) return undefined;
     shown = { names, type, list, seen, local, data, dataPath };
     draw();
     announce(isData(data) ? describe(data) : summary(seen));
-  } catch (fault) {
-    if (isMine()) complain(fault.message);
+  } catch (error) {
+    if (isCurrent()) showError(error.message);
   }
   return undefined;
 }
 
-// A refusal is part of what is shown; a node that is silent, or a token that is missing, is not.
-function refusal(fault) {
-  if (fault instanceof Refused && fault.status !== 401) return { refused: fault.message, status: fault.status };
-  throw fault;
+// Error responses are displayed as part of the result. Network errors and 401 are rethrown.
+function toErrorResult(error) {
+  if (error instanceof HttpError && error.status !== 401) return { refused: error.message, status: error.status };
+  throw error;
 }
 
-const again = () => { const [bucket, key] = shown.names.split("/"); return lookUp(bucket, key, shown.type); };
+const reload = () => { const [bucket, key] = shown.names.split("/"); return lookUp(bucket, key, shown.type); };
 
-function complain(sentence) {
+function showError(message) {
   shown = null;
-  takeTurn();
-  show($("key-result"), h("p", { class: "banner bad", role: "alert" }, sentence));
+  startLookup();
+  show($("key-result"), h("p", { class: "banner bad", role: "alert" }, message));
 }
 
 function summary(seen) {
@@ -84,29 +84,29 @@ function summary(seen) {
 
 function draw() {
   const { list, seen, local, data } = shown;
-  const target = { path: shown.dataPath, data, again };
-  // Beside a data type there can be a value of the same name.
+  const target = { path: shown.dataPath, data, reload };
+  // A plain value can exist under the same name as a CRDT.
   const hasValue = !isData(data) || seen.siblings?.length > 0;
-  const isFree = !isData(data) && seen.siblings?.length === 0;
+  const isEmpty = !isData(data) && seen.siblings?.length === 0;
   const parts = [
     h("section", { class: "card", "aria-labelledby": "head-where" },
-      h("h3", { id: "head-where" }, "Where it lives"), where(list)),
+      h("h3", { id: "head-where" }, "Placement"), placement(list)),
     isData(data) && h("section", { class: "card", "aria-labelledby": "head-data" },
-      h("h3", { id: "head-data", tabindex: -1 }, "What it holds"), dataParts(target)),
+      h("h3", { id: "head-data", tabindex: -1 }, "Contents"), dataParts(target)),
     hasValue && h("section", { class: "card", "aria-labelledby": "head-versions" },
-      h("h3", { id: "head-versions", tabindex: -1 }, "What a get shows"), versions(seen),
-      isFree && beginnings(target)),
+      h("h3", { id: "head-versions", tabindex: -1 }, "Read result"), versions(seen),
+      isEmpty && createForms(target)),
     hasValue && h("section", { class: "card", "aria-labelledby": "head-local" },
-      h("h3", { id: "head-local" }, `What ${cluster?.self ?? "this node"} itself holds`), held(local)),
+      h("h3", { id: "head-local" }, `Local copy on ${cluster?.self ?? "this node"}`), localCopy(local)),
   ];
   const box = $("key-result");
   const hadFocus = box.contains(document.activeElement);
   box.replaceChildren(h("div", { class: "key-parts" }, parts));
-  // What had the focus is gone; whoever works by the keyboard goes on where the change is to be seen.
+  // The focused element was replaced, so move keyboard focus to the updated section.
   if (hadFocus) ($("head-data") ?? $("head-versions")).focus();
 }
 
-function where(list) {
+function placement(list) {
   const nodes = [...list.primaries.map((x, i) => ({ ...x, role: i === 0 ? "first owner" : "owner" })),
     ...list.fallbacks.map((x) => ({ ...x, role: "fallback" }))];
   return [
@@ -114,27 +114,27 @@ function where(list) {
     h("ol", { class: "chain", "aria-label": "Preference list" }, nodes.map((x) => h("li", {
       class: `${x.role === "fallback" ? "fallback" : "owner"}${x.reachable ? "" : " away"}`,
     }, swatch(x.node), h("b", null, x.node), h("small", null, x.role),
-    h("small", { class: x.reachable ? "" : "wrong" }, x.reachable ? "reachable" : "unreachable"), elsewhere(x.node)))),
-    list.fallbacks.length > 0 && h("p", { class: "quiet" }, "A fallback takes writes for an owner that is away, and hands them over when it is back."),
+    h("small", { class: x.reachable ? "" : "wrong" }, x.reachable ? "reachable" : "unreachable"), remoteLink(x.node)))),
+    list.fallbacks.length > 0 && h("p", { class: "quiet" }, "A fallback stores writes for an unreachable owner and hands them off when it returns."),
   ];
 }
 
-// Another node's own record is looked at where it lies: pages of one node are not let into another.
-function elsewhere(node) {
+// Links to the other node's console, because the same-origin policy prevents fetching its record.
+function remoteLink(node) {
   if (!cluster || node === cluster.self) return null;
   const url = cluster.members.find((m) => m.name === node)?.url;
-  return consoleLink({ name: node, cluster: cluster.id, url }, `What ${node} itself holds of this key, in its own console`, `#keys/${shown.names}${shown.type && `?type=${shown.type}`}`);
+  return consoleLink({ name: node, cluster: cluster.id, url }, `Open this key in the console of ${node}`, `#keys/${shown.names}${shown.type && `?type=${shown.type}`}`);
 }
 
 function versions(seen) {
   if (seen.refused) return [
-    h("p", { class: "wrong" }, seen.refused), h("p", { class: "quiet" }, "With quorum one, whoever can be reached answers."),
-    h("button", { type: "button", onclick: again }, "Read again"),
+    h("p", { class: "wrong" }, seen.refused), h("p", { class: "quiet" }, "With quorum one, any reachable replica can serve the read."),
+    h("button", { type: "button", onclick: reload }, "Read again"),
   ];
   const [bucket, key] = shown.names.split("/");
   const { type } = shown;
   const target = {
-    bucket, type, path: `${type && `/types/${type}`}/buckets/${bucket}/keys/${key}`, inspect: `/admin/inspect/${shown.names}?${type && `type=${type}&`}`, seen, again,
+    bucket, type, path: `${type && `/types/${type}`}/buckets/${bucket}/keys/${key}`, inspect: `/admin/inspect/${shown.names}?${type && `type=${type}&`}`, seen, reload,
   };
   if (seen.counter !== null) return [
     h("p", { class: "counter" }, h("span", { class: "quiet" }, "Counter"), h("output", null, count(BigInt(seen.counter)))),
@@ -143,17 +143,17 @@ function versions(seen) {
   ];
   return [
     seen.siblings.length === 0 && h("p", null, seen.deleted
-      ? "Deleted: a tombstone is left, and its context." : "Nothing is stored under this key."),
+      ? "Deleted: only a tombstone and its context remain." : "Nothing is stored under this key."),
     seen.siblings.length > 1 && h("p", { class: "banner busy" },
-      `${plural(seen.siblings.length, "sibling")}: versions that were written without knowing of each other. `,
+      `${plural(seen.siblings.length, "sibling")}: versions from concurrent writes. `,
       "Keep one of them, or merge them into one value."),
     siblingCards(target), editor(target),
     seen.context && h("details", null, h("summary", null, "Context"), h("code", { class: "block" }, seen.context)),
   ];
 }
 
-function held(local) {
-  if (local.refused) return h("p", { class: "quiet" }, local.status === 404 ? "Nothing, neither a record nor a hint." : local.refused);
+function localCopy(local) {
+  if (local.refused) return h("p", { class: "quiet" }, local.status === 404 ? "No record and no hint." : local.refused);
   return [
     local.record ? record(local.record) : h("p", { class: local.status === "missing" ? "quiet" : "wrong" }, `No record here: ${local.status}.`),
     local.hints.map((hint) => [h("h4", null, "Hint for ", named(hint.owner)), record(hint.record)]),

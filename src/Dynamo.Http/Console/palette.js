@@ -1,16 +1,16 @@
-// Which node looks how. A colour and a pattern each, so that nobody needs to see colours to tell nodes apart.
+// Assigns each node a colour and a pattern, so that nodes can be told apart without colour vision.
 import { h, s } from "./dom.js";
 
 const COLOURS = 8;
-const places = new Map();
+const styleIndexes = new Map();
 
-// A node keeps its look for as long as the page is open, whoever comes and goes.
-export function place(node) {
-  if (!places.has(node)) {
-    places.set(node, places.size);
-    draw(places.get(node));
+// Returns a node's style index, which is stable for as long as the page is open.
+export function styleIndex(node) {
+  if (!styleIndexes.has(node)) {
+    styleIndexes.set(node, styleIndexes.size);
+    draw(styleIndexes.get(node));
   }
-  return places.get(node);
+  return styleIndexes.get(node);
 }
 
 const look = (at) => ({ colour: at % COLOURS, pattern: (at % COLOURS + 3 * Math.floor(at / COLOURS)) % COLOURS });
@@ -26,7 +26,7 @@ const marks = [
   () => [s("circle", { cx: 2, cy: 2, r: 1.1, class: "dot" }), s("circle", { cx: 6, cy: 6, r: 1.1, class: "dot" })],
 ];
 
-export const fillOf = (node) => `url(#look-${place(node)})`;
+export const fillOf = (node) => `url(#look-${styleIndex(node)})`;
 
 // One set of patterns serves every drawing on the page.
 const looks = s("svg", { id: "looks", width: 0, height: 0, "aria-hidden": "true" });

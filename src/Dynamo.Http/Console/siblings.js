@@ -1,6 +1,6 @@
-// Versions of a key, and the ways to end their disagreement: each write here says, by the context, what it has seen.
+// Displays and resolves siblings. Every write sends the context of the versions displayed.
 import { $, announce, h } from "./dom.js";
-import { ask, headerText } from "./api.js";
+import { request, headerText } from "./api.js";
 import { findAddress } from "./find.js";
 import { asHex, asText, bytes, encodeName, fromBase64, moment, plural } from "./format.js";
 import { named } from "./palette.js";
@@ -11,7 +11,7 @@ export function siblingCards(target) {
     h("h4", null, siblings.length > 1 ? `Sibling ${i + 1}` : "Value"),
     preview(sibling), versionFacts(sibling, (field, term) => findAddress(target.bucket, encodeName(field, false), encodeName(term, false), "", target.type)),
     siblings.length > 1 && h("button", { type: "button", onclick: (e) => keep(target, sibling, e.currentTarget) },
-      `Keep sibling ${i + 1} alone`))));
+      `Keep only sibling ${i + 1}`))));
 }
 
 function preview(sibling) {
@@ -21,7 +21,7 @@ function preview(sibling) {
   return h("pre", { class: "value", tabindex: 0, "aria-label": "Value" }, data.length === 0 ? "(empty)" : text ?? asHex(data));
 }
 
-// Where a search can be asked for, each term leads to the keys that have it, too.
+// If search is given, each index term links to a query for that term.
 export const versionFacts = (sibling, search) => h("dl", { class: "facts tight" },
   fact("Written", moment(sibling.timestamp)),
   fact("Dot", h("span", null, named(sibling.dot.node), " ", h("code", null, `${sibling.dot.generation.slice(0, 8)}… : ${sibling.dot.counter}`))),
@@ -36,18 +36,18 @@ export const versionFacts = (sibling, search) => h("dl", { class: "facts tight" 
     metadataOf(sibling).map(([name, text]) => fact(`Meta ${name}`, text)),
   ]);
 
-// Entries with a colon are headers of another kind, which the node keeps there.
+// Entries with a colon in the name are internal: they store links and other headers.
 const metadataOf = (sibling) => Object.entries(sibling.metadata ?? {}).filter(([name]) => !name.includes(":"));
 
 const fact = (name, value) => h("div", null, h("dt", null, name), h("dd", null, value));
 
-// What is proposed for a merge: every text, term and link once, and all metadata, later versions over earlier ones.
+// Proposes a merged value: distinct texts, terms and links, and all metadata with later versions winning.
 function proposal(siblings) {
   const ordered = [...siblings].sort((a, b) => a.timestamp - b.timestamp);
   const texts = ordered.map((x) => (x.value === undefined ? null : asText(fromBase64(x.value)))).filter((text) => text !== null);
   return {
     text: [...new Set(texts)].join("\n"),
-    isWhole: texts.length === siblings.length,
+    isComplete: texts.length === siblings.length,
     type: ordered.at(-1)?.content_type || "text/plain; charset=utf-8",
     metadata: Object.fromEntries(ordered.flatMap(metadataOf)),
     index: [...new Set(ordered.flatMap((x) => Object.entries(x.index ?? {}).flatMap(([field, terms]) => terms.map((term) => `${field}: ${term}`))))],
@@ -57,40 +57,40 @@ function proposal(siblings) {
 
 export function editor(target) {
   const { siblings, counter, context } = target.seen;
-  const words = siblings.length > 1 ? ["Put what they come to", "Put the merged value"]
+  const labels = siblings.length > 1 ? ["Merge the siblings", "Put the merged value"]
     : siblings.length === 1 ? ["Replace the value", "Put"] : ["Store a value", "Put"];
-  const isThere = siblings.length > 0;
-  if (counter !== null) return h("div", { class: "buttons" }, remover(target));
+  const exists = siblings.length > 0;
+  if (counter !== null) return h("div", { class: "buttons" }, deleteKeyButton(target));
   const merged = proposal(siblings);
   return h("form", { class: "editor", id: "editor", onsubmit: (event) => { event.preventDefault(); put(target, merged.links); } },
-    h("h4", null, words[0]),
-    !merged.isWhole && h("p", { class: "quiet" }, "Values that are bytes or long are left out of the text below."),
+    h("h4", null, labels[0]),
+    !merged.isComplete && h("p", { class: "quiet" }, "Binary and large values are omitted from the text below."),
     h("label", null, "Text", h("textarea", { id: "new-text", rows: 4, spellcheck: "false", value: merged.text })),
     h("div", { class: "pair" },
       h("label", null, "Content type", h("input", { id: "new-type", required: true, value: merged.type, autocomplete: "off", spellcheck: "false" })),
-      h("label", null, "Metadata, a name: value in each line", h("textarea", {
+      h("label", null, "Metadata, one name: value per line", h("textarea", {
         id: "new-meta", rows: 1, spellcheck: "false", value: Object.entries(merged.metadata).map(([n, v]) => `${n}: ${v}`).join("\n"),
       }))),
-    h("label", null, "Index fields, a name_bin: text or a name_int: number in each line", h("textarea", {
+    h("label", null, "Index fields, one name_bin: text or name_int: number per line", h("textarea", {
       id: "new-index", rows: Math.max(1, Math.min(4, merged.index.length)), spellcheck: "false", value: merged.index.join("\n"),
     })),
     h("p", { class: "quiet" }, context
       ? `It replaces ${siblings.length > 1 ? "all the values shown" : "the value shown"}.`
-      : "There is no context yet: should somebody else write meanwhile, both values are kept."),
-    h("div", { class: "buttons" }, h("button", { type: "submit", class: "main", id: "put" }, words[1]), isThere && remover(target)),
+      : "There is no context yet: if another client writes concurrently, both values are kept."),
+    h("div", { class: "buttons" }, h("button", { type: "submit", class: "main", id: "put" }, labels[1]), exists && deleteKeyButton(target)),
     h("p", { id: "put-wrong", class: "wrong", role: "alert" }));
 }
 
-const remover = (target) => deleter("the key", () => write(target, { method: "DELETE" }, "The key is deleted."));
+const deleteKeyButton = (target) => deleteButton("the key", () => write(target, { method: "DELETE" }, "The key is deleted."));
 
-// Deleting takes two steps, the second of which is another word.
-export function deleter(what, act) {
+// A delete button that requires a second, confirming click.
+export function deleteButton(what, act) {
   const button = h("button", { type: "button", id: "delete", class: "danger" }, `Delete ${what}`);
-  let isSure = false;
-  button.onblur = () => { isSure = false; button.textContent = `Delete ${what}`; };
+  let isConfirming = false;
+  button.onblur = () => { isConfirming = false; button.textContent = `Delete ${what}`; };
   button.onclick = () => {
-    if (isSure) return act();
-    isSure = true;
+    if (isConfirming) return act();
+    isConfirming = true;
     button.textContent = "Yes, delete it now";
     announce(`Press again to delete ${what}.`);
     return undefined;
@@ -104,7 +104,7 @@ function put(target, links) {
   for (const [id, what] of [["new-meta", "metadata"], ["new-index", "index fields"]]) {
     for (const line of $(id).value.split("\n").filter((text) => text.trim() !== "")) {
       const [, name, text] = /^\s*([A-Za-z0-9!#$%&'*+.^_`|~-]+)\s*: ?(.*)$/.exec(line) ?? [];
-      if (!name) return wrong(`A line of ${what} must be a name, a colon and a value; this one is not: ${line}`);
+      if (!name) return showError(`A line of ${what} must be a name, a colon and a value; this one is not: ${line}`);
       if (id === "new-meta") headers[`X-Riak-Meta-${name}`] = headerText(text.trim());
       else addTerm(headers, `X-Dynamo-Index-${name.toLowerCase()}`, text);
     }
@@ -112,45 +112,45 @@ function put(target, links) {
   return write(target, { method: "PUT", headers, body: new TextEncoder().encode($("new-text").value) }, "The value is stored.");
 }
 
-// In this header a term is percent-encoded, so it can have any characters, commas among them.
+// This header percent-encodes terms, so they may contain any character, including commas.
 function addTerm(headers, name, term) {
-  const written = term === "" ? '""' : encodeName(term, false);
-  headers[name] = headers[name] ? `${headers[name]},${written}` : written;
+  const encoded = term === "" ? '""' : encodeName(term, false);
+  headers[name] = headers[name] ? `${headers[name]},${encoded}` : encoded;
 }
 
 async function keep(target, sibling, button) {
-  // Not disabled in truth, which would take the focus away from it.
+  // Uses aria-disabled, because disabling the button would remove its focus.
   if (button.getAttribute("aria-disabled") === "true") return;
   button.setAttribute("aria-disabled", "true");
   try {
-    // Whatever its length and kind, it is put back byte for byte.
+    // Fetch a large value in full, so that it is written back byte for byte.
     const all = sibling.value !== undefined ? sibling
-      : (await ask(`${target.inspect}whole=true`)).siblings.find((x) => x.vtag === sibling.vtag);
-    if (!all) throw new Error("That sibling is not there any more; look the key up again.");
+      : (await request(`${target.inspect}whole=true`)).siblings.find((x) => x.vtag === sibling.vtag);
+    if (!all) throw new Error("That sibling no longer exists; look the key up again.");
     await write(target, { method: "PUT", headers: all.headers, body: fromBase64(all.value) }, "The siblings are resolved.");
-  } catch (fault) {
-    wrong(fault.message);
+  } catch (error) {
+    showError(error.message);
   } finally {
     button.setAttribute("aria-disabled", "false");
   }
 }
 
-async function write(target, request, done) {
-  const headers = { ...request.headers };
+async function write(target, options, done) {
+  const headers = { ...options.headers };
   if (target.seen.context) headers["X-Riak-Vclock"] = target.seen.context;
   const quorum = $("quorum").value;
   const before = target.seen.siblings.length;
   try {
-    await ask(`${target.path}${quorum ? `?w=${quorum}` : ""}`, { ...request, headers });
-    await target.again();
+    await request(`${target.path}${quorum ? `?w=${quorum}` : ""}`, { ...options, headers });
+    await target.reload();
     announce(before > 1 ? `${done} ${plural(before, "sibling")} replaced.` : done);
-  } catch (fault) {
-    wrong(fault.message);
+  } catch (error) {
+    showError(error.message);
   }
 }
 
-function wrong(sentence) {
-  const place = $("put-wrong");
-  if (place) place.textContent = sentence;
-  else announce(sentence);
+function showError(message) {
+  const element = $("put-wrong");
+  if (element) element.textContent = message;
+  else announce(message);
 }

@@ -1,7 +1,7 @@
-// Runs before the first paint, so that no reader of the dark page is shown a white one first.
+// Runs before the first paint, to avoid a white flash in the dark theme.
 (() => {
   const order = ["system", "light", "dark"];
-  const kept = () => {
+  const savedTheme = () => {
     try { return order.includes(localStorage.getItem("dynamo-theme")) ? localStorage.getItem("dynamo-theme") : "system"; }
     catch { return "system"; }
   };
@@ -11,13 +11,13 @@
     const button = document.getElementById("theme");
     if (button) button.textContent = `Theme: ${theme}`;
   };
-  let theme = kept();
+  let theme = savedTheme();
   apply(theme);
   document.addEventListener("DOMContentLoaded", () => {
     apply(theme);
     document.getElementById("theme").addEventListener("click", () => {
       theme = order[(order.indexOf(theme) + 1) % order.length];
-      try { localStorage.setItem("dynamo-theme", theme); } catch { /* Where nothing can be kept, it holds for this page. */ }
+      try { localStorage.setItem("dynamo-theme", theme); } catch { /* Without storage, the choice lasts until reload. */ }
       apply(theme);
     });
   });

@@ -1,9 +1,9 @@
-// Bucket types: those that there are, a form that creates one, and the step that lets its buckets be used.
+// The bucket types view: lists, creates and activates types.
 import { $, announce, h, show } from "./dom.js";
-import { ask, post } from "./api.js";
+import { request, post } from "./api.js";
 
-const columns = { n_val: "Copies", r: "r", w: "w" };
-const holds = { set: "sets", map: "maps", counter: "counters", gset: "sets that only grow", hll: "counts of different things" };
+const columns = { n_val: "Replicas", r: "r", w: "w" };
+const datatypeLabels = { set: "sets", map: "maps", counter: "counters", gset: "grow-only sets", hll: "HyperLogLogs" };
 let refresh = () => {};
 
 export function listenForTypes(poll) {
@@ -11,20 +11,20 @@ export function listenForTypes(poll) {
   $("type-form").onsubmit = (event) => { event.preventDefault(); create(); };
 }
 
-// They change seldom, so they are asked for while somebody looks at them.
+// Types rarely change, so they are fetched only while this view is visible.
 export async function drawTypes() {
   if ($("view-types").hidden) return;
-  const { types } = await ask("/admin/types");
+  const { types } = await request("/admin/types");
   show($("types"), h("table", null,
     h("thead", null, h("tr", null, ["Type", "Holds", ...Object.values(columns), "Concurrent writes", "State"].map((t) => h("th", { scope: "col" }, t)))),
-    h("tbody", null, types.map(line))));
+    h("tbody", null, types.map(typeRow))));
 }
 
-const line = ({ name, active, props }) => h("tr", { "data-key": name },
+const typeRow = ({ name, active, props }) => h("tr", { "data-key": name },
   h("th", { scope: "row" }, name),
-  h("td", null, holds[props.datatype] ?? "values"),
+  h("td", null, datatypeLabels[props.datatype] ?? "values"),
   Object.keys(columns).map((column) => h("td", null, props[column])),
-  h("td", null, props.datatype ? "merged" : props.allow_mult && !props.last_write_wins ? "kept as siblings" : "the last one wins"),
+  h("td", null, props.datatype ? "merged" : props.allow_mult && !props.last_write_wins ? "kept as siblings" : "last write wins"),
   h("td", null, active ? h("span", { class: "chip good" }, "active")
     : h("button", { type: "button", onclick: () => attempt("activate", { type: name }, `Buckets of ${name} can be used.`) }, "Activate")));
 
@@ -40,7 +40,7 @@ async function attempt(verb, body, done) {
     $("type-wrong").textContent = "";
     announce(done);
     await refresh();
-  } catch (fault) {
-    $("type-wrong").textContent = fault.message;
+  } catch (error) {
+    $("type-wrong").textContent = error.message;
   }
 }
