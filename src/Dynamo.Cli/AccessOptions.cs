@@ -7,11 +7,11 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli;
 
-/// <summary>The options that say how a cluster's nodes let one in, and how one knows them.</summary>
-/// <param name="terminal">Has the variables that stand in for options that are not given.</param>
-/// <param name="prefix">What the options' names begin with.</param>
-/// <param name="variables">What the variables' names begin with.</param>
-/// <param name="isRecursive">Whether the commands below take them too.</param>
+/// <summary>The authentication and TLS options for one cluster.</summary>
+/// <param name="terminal">Provides the environment variables that supply defaults.</param>
+/// <param name="prefix">The prefix of the option names.</param>
+/// <param name="variables">The prefix of the environment variable names.</param>
+/// <param name="isRecursive">Whether subcommands inherit the options.</param>
 internal sealed class AccessOptions(Terminal terminal, string prefix, string variables, bool isRecursive)
 {
     private readonly Option<string?> _token = new($"{prefix}token")
@@ -44,27 +44,33 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
         Recursive = isRecursive,
     };
 
-    /// <summary>The options.</summary>
+    /// <summary>All four options.</summary>
     public IReadOnlyList<Option> All => [_token, _tokenFile, _authorityFile, _insecure];
 
-    /// <summary>What they say.</summary>
-    /// <exception cref="CommandFailure">A file that was named cannot be used.</exception>
+    /// <summary>Gives each option an alias with another prefix.</summary>
+    public void AddAliases(string aliasPrefix)
+    {
+        foreach (var option in All) option.Aliases.Add(aliasPrefix + option.Name[prefix.Length..]);
+    }
+
+    /// <summary>Returns the credentials and TLS settings that the options and environment specify.</summary>
+    /// <exception cref="CommandFailure">The token file or CA file cannot be used.</exception>
     public NodeAccess Read(ParseResult parse) => new(
         Token(parse),
-        Named(parse, _authorityFile, "CA_FILE") is { } file ? Authorities(file) : null,
+        PathOf(parse, _authorityFile, "CA_FILE") is { } file ? Authorities(file) : null,
         parse.GetValue(_insecure));
 
     private string? Token(ParseResult parse)
     {
-        if (Files.Tidy(parse.GetValue(_token) ?? "") is { Length: > 0 } given) return OneLine(given, _token.Name);
-        if (parse.GetValue(_tokenFile) is null && terminal.Variable($"{variables}TOKEN") is { } set) return OneLine(set, $"{variables}TOKEN");
-        if (Named(parse, _tokenFile, "TOKEN_FILE") is not { } file) return null;
+        if (Files.Tidy(parse.GetValue(_token) ?? "") is { Length: > 0 } given) return RequireSingleLine(given, _token.Name);
+        if (parse.GetValue(_tokenFile) is null && terminal.Variable($"{variables}TOKEN") is { } set) return RequireSingleLine(set, $"{variables}TOKEN");
+        if (PathOf(parse, _tokenFile, "TOKEN_FILE") is not { } file) return null;
         // A node's own token file works here: of several tokens, the first is valid on every node.
         List<string> lines = [.. Files.ReadText(new FileInfo(file)).Split('\n').Select(Files.Tidy)
             .Where(static line => line.Length > 0)];
-        if (lines.Find(static line => !TokenFile.IsComment(line)) is { } token) return OneLine(token, file);
+        if (lines.Find(static line => !TokenFile.IsComment(line)) is { } token) return RequireSingleLine(token, file);
         // The source of a copy can be Riak, whose passwords may start with #.
-        if (prefix == "--from-" && lines is [var password]) return OneLine(password, file);
+        if (prefix == "--from-" && lines is [var password]) return RequireSingleLine(password, file);
         throw new CommandFailure(
             ExitCode.Usage,
             lines.Count == 0
@@ -72,11 +78,11 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
                 : $"{file} contains only comments (lines that start with #); add a token.");
     }
 
-    // What it says is in no sentence.
-    private static string OneLine(string token, string from) => !token.Any(char.IsControl) ? token
-        : throw new CommandFailure(ExitCode.Usage, $"{from} has several lines, or a tab or the like; a token is one word.");
+    // The error must not quote the token.
+    private static string RequireSingleLine(string token, string from) => !token.Any(char.IsControl) ? token
+        : throw new CommandFailure(ExitCode.Usage, $"{from} contains a line break or control character; a token must be a single line.");
 
-    private string? Named(ParseResult parse, Option<FileInfo?> option, string variable) =>
+    private string? PathOf(ParseResult parse, Option<FileInfo?> option, string variable) =>
         parse.GetValue(option)?.FullName ?? terminal.Variable(variables + variable);
 
     private static X509Certificate2Collection Authorities(string file)
@@ -94,6 +100,6 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
 
         return authorities.Count > 0
             ? authorities
-            : throw new CommandFailure(ExitCode.Usage, $"{file} holds no certificate; it should be a PEM file such as ca.crt.");
+            : throw new CommandFailure(ExitCode.Usage, $"{file} contains no certificate; it should be a PEM file such as ca.crt.");
     }
 }

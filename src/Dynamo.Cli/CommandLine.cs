@@ -9,30 +9,30 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli;
 
-/// <summary>The whole command line: the root, its commands and what happens when it is not understood.</summary>
+/// <summary>The entry point: builds the command tree, runs a command and maps errors to exit codes.</summary>
 internal static class CommandLine
 {
-    private const string Summary = "Talks to a Dynamo key-value cluster, and starts one on this machine.";
+    private const string Summary = "Query and administer a Dynamo key-value cluster, or start one on this machine.";
 
-    private const string Lesson = """
-        A first minute:
-          dynamo up                                     start three nodes here; leave it running
+    private const string Details = """
+        Getting started:
+          dynamo up                                     start three local nodes; leave it running
           dynamo put carts alice "milk, bread"          store a value under bucket carts, key alice
-          dynamo get carts alice                        read it back, byte for byte
-          dynamo counter visits home --add 1            count something
-          dynamo set add carts bob milk bread           put something into a set
-          dynamo status                                 see the nodes, their keys and waiting hints
-          dynamo preflist carts alice                   see which nodes hold the key
-          dynamo cluster status                         see the membership; 'dynamo cluster --help' changes it
+          dynamo get carts alice                        read it back
+          dynamo counter visits home --add 1            increment a counter
+          dynamo set add carts bob milk bread           add elements to a set
+          dynamo status                                 show the nodes, their keys and pending hints
+          dynamo preflist carts alice                   show which nodes store the key
+          dynamo cluster status                         show the membership; see 'dynamo cluster --help' to change it
 
-        Everything but 'up' asks one node over HTTP; any node will do. 'dynamo COMMAND --help' has examples.
+        Most commands send HTTP requests to the node at --url, which can be any node. 'dynamo COMMAND --help' has examples.
 
         Exit codes:
-          0  done
-          1  the answer is no: not found, refused, or a cluster that did not start
-          2  the command line was not understood
-          3  no node answered at the address
-          4  the node cannot do it now: too few replicas, a time-out, or too many requests
+          0  success
+          1  failure: not found, rejected, or the cluster did not start
+          2  invalid command line
+          3  no node responded at the address
+          4  temporarily unavailable: too few replicas, a timeout, or overload
         """;
 
     /// <summary>Runs one command line.</summary>
@@ -42,15 +42,15 @@ internal static class CommandLine
         var parse = Parse(args, terminal);
         if (parse.Errors.Count > 0 && parse.Action is ParseErrorAction)
         {
-            foreach (var sentence in Slips.Explain(parse))
-                await terminal.Error.WriteLineAsync(MaskPasswords(sentence, args));
-            await terminal.Error.WriteLineAsync($"'{Slips.NameOf(parse.CommandResult)} --help' explains.");
+            foreach (var message in Slips.Explain(parse))
+                await terminal.Error.WriteLineAsync(MaskPasswords(message, args));
+            await terminal.Error.WriteLineAsync($"See '{Slips.NameOf(parse.CommandResult)} --help'.");
             return ExitCode.Usage;
         }
 
         try
         {
-            // Termination is left to the system: one request may die at any time, and 'up' listens for signals itself.
+            // Keep the default signal handling: a request is safe to abort, and 'up' handles signals itself.
             return await parse.InvokeAsync(new InvocationConfiguration
             {
                 Output = terminal.Text,
@@ -66,7 +66,7 @@ internal static class CommandLine
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or StorageOpenException)
         {
-            // A file that a command was told to read or write; the message names it.
+            // A file named on the command line cannot be read or written. The message includes its path.
             await terminal.Error.WriteLineAsync(MaskPasswords(fault.Message, OptionValues(parse)));
             return ExitCode.Failure;
         }
@@ -80,7 +80,8 @@ internal static class CommandLine
     private static IEnumerable<string> OptionValues(ParseResult parse) => parse.CommandResult.Children
         .OfType<OptionResult>().SelectMany(static option => option.Tokens).Select(static token => token.Value);
 
-    // Every word is its user's: none names a file with more words. /h and /? ask for help where the line says nothing else; a key can be called so.
+    // Keys may look like @file, /h or /?. Response files are therefore disabled, and /h and /? request help only
+    // if the command line is otherwise invalid.
     private static ParseResult Parse(IReadOnlyList<string> args, Terminal terminal)
     {
         var literal = new ParserConfiguration { ResponseFileTokenReplacer = null };
@@ -92,7 +93,7 @@ internal static class CommandLine
     {
         var root = new RootCommand(Summary);
         var session = new Session(terminal);
-        TeachingHelp.Install(root, Lesson, session.ForNodes);
+        TeachingHelp.Install(root, Details, session.ForNodes);
         root.Options.Add(session.Json);
         foreach (var option in session.ForNodes) root.Options.Add(option);
         root.Subcommands.Add(UpCommand.Create(session));
@@ -128,20 +129,20 @@ internal static class CommandLine
     }
 }
 
-/// <summary>What is said of a command line that is not understood: the first thing that is wrong, and what was probably meant.</summary>
+/// <summary>Formats command line errors, with spelling suggestions.</summary>
 internal static class Slips
 {
-    /// <summary>A sentence a line.</summary>
+    /// <summary>Returns the error messages for a failed parse.</summary>
     public static IEnumerable<string> Explain(ParseResult parse)
     {
         var command = parse.CommandResult.Command;
-        // All that follows the first such word would be called unknown too.
+        // Report only the first unmatched token, because it leaves all later ones unmatched too.
         return parse.UnmatchedTokens is [var word, ..]
             ? [Unknown(command, word)]
             : parse.Errors.Select(static error => error.Message).Distinct();
     }
 
-    /// <summary>A command with those that it belongs to, such as <c>dynamo cluster join</c>.</summary>
+    /// <summary>Returns a command's full name, such as <c>dynamo cluster join</c>.</summary>
     public static string NameOf(SymbolResult? result)
     {
         List<string> names = [];
@@ -154,67 +155,65 @@ internal static class Slips
     {
         var name = command is RootCommand ? "dynamo" : command.Name;
         if (command.Subcommands.Count > 0 && !word.StartsWith('-'))
-            return $"'{word}' is no command of {name}{Meant(word, command.Subcommands.SelectMany(static c => c.Aliases.Append(c.Name)))}";
-        // The value after the separator may be a token.
+            return $"'{word}' is not a {name} command{Suggestion(word, command.Subcommands.SelectMany(static c => c.Aliases.Append(c.Name)))}";
+        // Do not echo the value after the separator: it may be a secret.
         if (word.Split('=', ':')[0] is ['-', ..] option)
-            return $"'{option}' is no option of {name}{Meant(option, Options(command))}";
-        var takes = string.Join(' ', command.Arguments.Select(static argument => argument.Name));
-        return takes.Length == 0
-            ? $"'{word}' is one word too many: {name} takes options alone."
-            : $"'{word}' is one word too many: {name} takes {takes}. A text with blanks goes in quotation marks.";
+            return $"'{option}' is not an option of {name}{Suggestion(option, Options(command))}";
+        var arguments = string.Join(' ', command.Arguments.Select(static argument => argument.Name));
+        return arguments.Length == 0
+            ? $"Unexpected argument '{word}': {name} takes only options."
+            : $"Unexpected argument '{word}': {name} takes {arguments}. Quote values that contain spaces.";
     }
 
-    private static string Meant(string word, IEnumerable<string> known) =>
-        Spelling.Nearest(word, known) is { } meant ? $"; did you mean {meant}?" : ".";
+    private static string Suggestion(string word, IEnumerable<string> known) =>
+        Spelling.Nearest(word, known) is { } nearest ? $"; did you mean {nearest}?" : ".";
 
     private static IEnumerable<string> Options(Command command)
     {
         var all = command.Options.ToList();
         for (Symbol? at = command; at is not null; at = at.Parents.FirstOrDefault())
             if (at is Command above) all.AddRange(above.Options.Where(static option => option.Recursive));
-        return all.Select(static option => option.Name);
+        return all.SelectMany(static option => option.Aliases
+            .Where(static alias => alias.StartsWith("--", StringComparison.Ordinal)).Prepend(option.Name));
     }
 }
 
-/// <summary>A command whose --help says more than what its options are.</summary>
-/// <param name="name">The word.</param>
-/// <param name="summary">One sentence, which its parent's help shows too.</param>
-/// <param name="lesson">What to know and examples, shown after the options.</param>
-/// <param name="asksNodes">Whether it asks a node; where it does not the help leaves out how nodes are found and let one in.</param>
-internal sealed class TaughtCommand(string name, string summary, string lesson, bool asksNodes = true) : Command(name, summary)
+/// <summary>A command whose <c>--help</c> ends with details and examples.</summary>
+/// <param name="name">The command's name.</param>
+/// <param name="summary">A one-line description, also shown in the parent's help.</param>
+/// <param name="details">The text shown after the options.</param>
+/// <param name="asksNodes">Whether the command contacts a node. If not, its help omits the connection options.</param>
+internal sealed class TaughtCommand(string name, string summary, string details, bool asksNodes = true) : Command(name, summary)
 {
-    public string Lesson { get; } = lesson;
+    public string Details { get; } = details;
 
     public bool AsksNodes { get; } = asksNodes;
 }
 
-/// <summary>The usual help, then the command's lesson.</summary>
-/// <remarks>The description cannot hold the lesson: the parent would print all of it in its list of commands.</remarks>
-internal sealed class TeachingHelp(HelpAction usual, string rootLesson, IReadOnlyList<Option> forNodes) : SynchronousCommandLineAction
+/// <summary>Prints the standard help, followed by the command's details and examples.</summary>
+/// <remarks>The details cannot go in the description, which the parent prints in its list of commands.</remarks>
+internal sealed class TeachingHelp(HelpAction standardHelp, string rootDetails, IReadOnlyList<Option> connectionOptions) : SynchronousCommandLineAction
 {
-    /// <summary>Makes a root's --help teach.</summary>
-    /// <param name="root">The root.</param>
-    /// <param name="lesson">Its own lesson.</param>
-    /// <param name="forNodes">The options of commands that ask a node.</param>
-    public static void Install(RootCommand root, string lesson, IReadOnlyList<Option> forNodes)
+    /// <summary>Replaces the root command's help action.</summary>
+    public static void Install(RootCommand root, string details, IReadOnlyList<Option> connectionOptions)
     {
         var help = root.Options.OfType<HelpOption>().Single();
-        help.Action = new TeachingHelp((HelpAction)help.Action!, lesson, forNodes);
+        help.Action = new TeachingHelp((HelpAction)help.Action!, details, connectionOptions);
         foreach (var alias in (string[])["/h", "/?"]) help.Aliases.Remove(alias);
     }
 
     public override int Invoke(ParseResult parseResult)
     {
         if (parseResult.CommandResult.Command is TaughtCommand { AsksNodes: false })
-            foreach (var option in forNodes) option.Hidden = true;
-        var result = usual.Invoke(parseResult);
-        var lesson = parseResult.CommandResult.Command switch
+            foreach (var option in connectionOptions) option.Hidden = true;
+        var result = standardHelp.Invoke(parseResult);
+        var details = parseResult.CommandResult.Command switch
         {
-            RootCommand => rootLesson,
-            TaughtCommand taught => taught.Lesson,
+            RootCommand => rootDetails,
+            TaughtCommand documented => documented.Details,
             _ => null,
         };
-        if (lesson is not null) parseResult.InvocationConfiguration.Output.WriteLine(lesson);
+        if (details is not null) parseResult.InvocationConfiguration.Output.WriteLine(details);
         return result;
     }
 }

@@ -10,7 +10,7 @@ using Spectre.Console;
 
 namespace Dynamo.Cli;
 
-/// <summary>Where a command writes: bytes and lines to standard output, sentences to standard error.</summary>
+/// <summary>A command's standard output, standard error and environment.</summary>
 internal sealed class Terminal
 {
     // One object per line, and text stays readable: the output goes to a terminal or a program, never into a web page.
@@ -22,9 +22,6 @@ internal sealed class Terminal
 
     private readonly Stream _output;
 
-    /// <param name="output">Standard output.</param>
-    /// <param name="error">Standard error.</param>
-    /// <param name="interactive">Whether a person sees it: then there are colours, and a value ends its line.</param>
     public Terminal(Stream output, TextWriter error, bool interactive)
     {
         _output = output;
@@ -36,14 +33,14 @@ internal sealed class Terminal
             Out = new AnsiConsoleOutput(Text),
             Ansi = interactive ? AnsiSupport.Detect : AnsiSupport.No,
             ColorSystem = interactive ? ColorSystemSupport.Detect : ColorSystemSupport.NoColors,
-            // Progress bars move only where somebody watches.
+            // Animate progress bars only on a terminal.
             Interactive = interactive ? InteractionSupport.Yes : InteractionSupport.No,
         });
         // A file or a pipe has no width, and a table squeezed into 80 columns would break its addresses apart.
         Pretty.Profile.Width = interactive ? Math.Max(40, Console.WindowWidth) : 200;
     }
 
-    /// <summary>Standard output as text; every line is on its way at once.</summary>
+    /// <summary>Standard output as text, flushed after every write.</summary>
     public TextWriter Text { get; }
 
     /// <summary>Standard error.</summary>
@@ -52,16 +49,16 @@ internal sealed class Terminal
     /// <summary>Tables and colours on standard output.</summary>
     public IAnsiConsole Pretty { get; }
 
-    /// <summary>Whether a person sees the output.</summary>
+    /// <summary>Whether the output is a terminal, which enables colours and a newline after raw values.</summary>
     public bool IsInteractive { get; }
 
-    /// <summary>The variables of the environment, by name.</summary>
+    /// <summary>The lookup function for environment variables.</summary>
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
-    /// <summary>A variable without what editors and shells leave about it: <see cref="Files.Tidy"/>; null when it is not set or empty.</summary>
+    /// <summary>Returns an environment variable, trimmed by <see cref="Files.Tidy"/>; null if unset or empty.</summary>
     public string? Variable(string name) => Files.Tidy(Environment(name) ?? "") is { Length: > 0 } set ? set : null;
 
-    /// <summary>The process's own terminal.</summary>
+    /// <summary>Returns the terminal of this process.</summary>
     public static Terminal Standard() =>
         new(Console.OpenStandardOutput(), Console.Error, interactive: !Console.IsOutputRedirected);
 
@@ -77,7 +74,7 @@ internal sealed class Terminal
     public void Json<T>(T document) => Text.WriteLine(JsonSerializer.Serialize(document, JsonStyle));
 }
 
-/// <summary>What every command shares: the terminal, and the options that stand on the root.</summary>
+/// <summary>The state shared by all commands: the terminal and the global options.</summary>
 internal sealed class Session(Terminal terminal)
 {
     private const string DefaultUrl = "http://127.0.0.1:8098";
@@ -86,10 +83,10 @@ internal sealed class Session(Terminal terminal)
 
     public Terminal Terminal { get; } = terminal;
 
-    /// <summary>The node to ask.</summary>
+    /// <summary>The address of the node to contact.</summary>
     public Option<Uri> Url { get; } = new("--url")
     {
-        Description = "The HTTP address of any node; the environment's DYNAMO_URL sets another default.",
+        Description = "The HTTP address of any node. DYNAMO_URL overrides the default.",
         HelpName = "URL",
         Recursive = true,
         DefaultValueFactory = result => Parse(terminal.Variable("DYNAMO_URL") ?? DefaultUrl, result),
@@ -103,27 +100,27 @@ internal sealed class Session(Terminal terminal)
         Recursive = true,
     };
 
-    /// <summary>The type of the bucket that a command names.</summary>
+    /// <summary>The bucket type, for commands that take a bucket.</summary>
     public Option<string?> BucketType { get; } = new("--type")
     {
         Description = "The bucket's type; see 'dynamo bucket-type'.",
         HelpName = "TYPE",
     };
 
-    /// <summary>How nodes are found and let one in.</summary>
+    /// <summary>The options for the node's address, authentication and TLS.</summary>
     public IReadOnlyList<Option> ForNodes => [Url, .. _access.All];
 
-    /// <summary>Whether JSON was asked for.</summary>
+    /// <summary>Returns whether <c>--json</c> was given.</summary>
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
 
-    /// <summary>How the nodes let one in, and how one knows them.</summary>
-    /// <exception cref="CommandFailure">A file that was named cannot be used.</exception>
+    /// <summary>Returns the credentials and TLS settings.</summary>
+    /// <exception cref="CommandFailure">The token file or CA file cannot be used.</exception>
     public NodeAccess Access(ParseResult parse) => _access.Read(parse);
 
     /// <summary>Reads an option's HTTP address.</summary>
     public static Uri Address(ArgumentResult result) => Parse(Files.Tidy(result.Tokens[0].Value), result);
 
-    /// <summary>Lets a command ask the node of --url.</summary>
+    /// <summary>Sets a command's action, which receives a client for the node at <c>--url</c>.</summary>
     public void Bind(Command command, Func<ParseResult, NodeClient, CancellationToken, Task<int>> action)
     {
         if (command.Arguments.Any(static argument => argument.Name == KeyArguments.BucketName)) command.Options.Add(BucketType);
@@ -142,30 +139,30 @@ internal sealed class Session(Terminal terminal)
     }
 }
 
-/// <summary>What the tool's exit codes mean; the root's --help lists them.</summary>
+/// <summary>The exit codes, as listed by <c>dynamo --help</c>.</summary>
 internal static class ExitCode
 {
-    /// <summary>Done.</summary>
+    /// <summary>The command succeeded.</summary>
     public const int Success = 0;
 
-    /// <summary>The answer is no: not found, refused by the node, or a cluster that did not start.</summary>
+    /// <summary>The item was not found, the request was rejected, or the cluster did not start.</summary>
     public const int Failure = 1;
 
-    /// <summary>The command line was not understood.</summary>
+    /// <summary>The command line is invalid.</summary>
     public const int Usage = 2;
 
-    /// <summary>No node answered at the address.</summary>
+    /// <summary>No node responded at the address.</summary>
     public const int Unreachable = 3;
 
-    /// <summary>The node answered that it cannot do it now: too few replicas, a time-out, or too much to do.</summary>
+    /// <summary>The request failed temporarily: too few replicas, a timeout, or overload.</summary>
     public const int Unavailable = 4;
 }
 
-/// <summary>Ends a command with an exit code and one sentence on standard error.</summary>
-internal sealed class CommandFailure(int exitCode, string sentence) : Exception(sentence)
+/// <summary>An error that ends a command with an exit code and a message on standard error.</summary>
+internal sealed class CommandFailure(int exitCode, string message) : Exception(message)
 {
     public int ExitCode { get; } = exitCode;
 
-    /// <summary>Whether another node than the one that is meant has answered.</summary>
+    /// <summary>Whether a node other than the expected one responded.</summary>
     public bool IsOfAnother { get; init; }
 }

@@ -33,7 +33,7 @@ internal sealed class BackupRotation
         if (_before.Id != cluster.Id)
             throw new CommandFailure(
                 ExitCode.Usage,
-                $"{folder} has the backups of another cluster, {_before.Name}. Each has a folder of its own.");
+                $"{folder} contains the backups of another cluster, {_before.Name}. Use a separate directory for each cluster.");
 
         PrivateFiles.CreateDirectory(folder);
         foreach (var node in _before.Members.Union(_after.Members).Where(Gathering.IsDirectoryName))

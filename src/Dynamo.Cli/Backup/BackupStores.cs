@@ -11,7 +11,7 @@ namespace Dynamo.Cli.Backup;
 internal sealed class BackupStores : INodeStore, IDisposable
 {
     private readonly List<ReaderPool> _stores;
-    private readonly List<NodeId> _hinted;
+    private readonly List<NodeId> _hintOwners;
     private readonly int _partitionCount;
 
     // Listed keys that are stored in another partition than they hash to, which means that their names are corrupt.
@@ -21,11 +21,11 @@ internal sealed class BackupStores : INodeStore, IDisposable
         List<ReaderPool> stores, List<BackupManifest> manifests, IEnumerable<string> members, bool allowStale)
     {
         (_stores, Manifests) = (stores, manifests);
-        _hinted = [.. Each(OwnersOf).SelectMany(static owners => owners).Distinct().Order()];
+        _hintOwners = [.. Each(OwnersOf).SelectMany(static owners => owners).Distinct().Order()];
         Partitions = [.. Each(static store => store.Partitions()).SelectMany(static all => all).Distinct().Order()];
         var entries = Gossip.Recall((ReadOnlyMemory<byte>?)null);
-        foreach (var kept in Each(static store => CellsOf(store).ToList()).SelectMany(static cells => cells))
-            foreach (var (bucket, entry) in Gossip.Recall(kept))
+        foreach (var encoded in Each(static store => PropertyEntriesOf(store).ToList()).SelectMany(static cells => cells))
+            foreach (var (bucket, entry) in Gossip.Recall(encoded))
                 if (entry.CompareTo(entries.GetValueOrDefault(bucket)) > 0) entries = entries.SetItem(bucket, entry);
         Properties = PropertyTable.Of(entries);
         Infos = Each(static store => StoreInfo.Of(store.Cell));
@@ -91,8 +91,8 @@ internal sealed class BackupStores : INodeStore, IDisposable
         var corrupt = new List<byte[]>();
         foreach (var backup in Used(partition, key.Bucket))
         {
-            found = found.Merge(backup.Read(store => _hinted.Select(owner => Hinted(store, owner, key))
-                .Aggregate(Own(store, partition, key, corrupt), static (all, one) => all.Merge(one))));
+            found = found.Merge(backup.Read(store => _hintOwners.Select(owner => ReadHinted(store, owner, key))
+                .Aggregate(ReadStored(store, partition, key, corrupt), static (all, one) => all.Merge(one))));
         }
 
         isDamaged = (found.IsEmpty && _misplaced.ContainsKey(key))
@@ -102,7 +102,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     /// <summary>Returns the keys that the backups hold as hints; a key may occur several times.</summary>
     public IEnumerable<Key> HintedKeys() =>
-        from owner in _hinted
+        from owner in _hintOwners
         from backup in Enumerable.Range(0, _stores.Count)
         from key in _stores[backup].Read(store => store.Hints(owner, null).Select(static hint => hint.Key).ToList())
         where Coverage.IsUsed(backup, PartitionId.Of(key.Position, _partitionCount), NValOf(key.Bucket))
@@ -136,7 +136,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     IReadOnlyList<PartitionId> INodeStore.Partitions() => Partitions;
 
-    public IReadOnlyList<NodeId> HintOwners() => _hinted;
+    public IReadOnlyList<NodeId> HintOwners() => _hintOwners;
 
     public long HintCount(NodeId owner) => 0;
 
@@ -160,7 +160,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
     private IEnumerable<ReaderPool> Used(PartitionId partition, string bucket) =>
         _stores.Where((_, backup) => Coverage.IsUsed(backup, partition, NValOf(bucket)));
 
-    private static Record Own(ReaderConnection store, PartitionId partition, Key key, List<byte[]> corrupt)
+    private static Record ReadStored(ReaderConnection store, PartitionId partition, Key key, List<byte[]> corrupt)
     {
         if (!key.IsData)
         {
@@ -191,7 +191,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
     private ImmutableArray<ReapMark> MarksOf(ReaderConnection store) =>
         [.. Enumerable.Range(0, _partitionCount).Select(p => ReapMark.Read(store.Cell(ReapMark.CellOf(new(p)))))];
 
-    private static Record Hinted(ReaderConnection store, NodeId owner, Key key) => !key.IsData
+    private static Record ReadHinted(ReaderConnection store, NodeId owner, Key key) => !key.IsData
         ? store.Hint(new HintRow(owner, key), out _)?.Stored.Record ?? Record.Empty
         : Record.Of(DataRows.Of([.. store.Hints(owner, key).TakeWhile(row => row.Key.IsRowOf(key))
             .Where(static row => row.Item.Hint is not null)
@@ -205,12 +205,12 @@ internal sealed class BackupStores : INodeStore, IDisposable
         return owners;
     }
 
-    private static IEnumerable<ReadOnlyMemory<byte>> CellsOf(ReaderConnection store) =>
+    private static IEnumerable<ReadOnlyMemory<byte>> PropertyEntriesOf(ReaderConnection store) =>
         Enumerable.Range(0, PropertyParts.Count).Select(static part => $"{Gossip.PropertiesCell}/{part}")
             .Prepend(Gossip.PropertiesCell)
             .Select(store.Cell).OfType<ReadOnlyMemory<byte>>();
 
-    // A key's place among so many partitions says in which it lies: any record that is not in the first one tells.
+    // Infers the partition count from a key in the last partition: the smallest count that maps the key there.
     private int CountPartitions()
     {
         var (last, all) = (Partitions.Count == 0 ? default : Partitions[^1], new KeyRange(null, null));

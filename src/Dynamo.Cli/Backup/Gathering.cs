@@ -9,64 +9,64 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Backup;
 
-/// <summary>Brings a node's backup into a folder of this machine: what is there from the last time is not sent.</summary>
-/// <param name="folder">Where those of all nodes are gathered.</param>
-/// <param name="rate">The most that the node reads in a second, in bytes; null for what it does by itself.</param>
+/// <summary>Downloads a node's backup, transferring only the chunks that changed since the last one.</summary>
+/// <param name="folder">The local directory that holds the backups of all nodes.</param>
+/// <param name="rate">The node's maximum read rate in bytes per second; null for its default.</param>
 /// <param name="force">Whether a node that is refilling is backed up anyway.</param>
 internal sealed class Gathering(string folder, long? rate, bool force)
 {
     private const string Path = "/admin/backup/image";
 
-    // A backup of terabytes takes days. A node that says nothing for long is another matter.
+    // A backup of terabytes can take days, so a stalled transfer is detected by the idle timeout instead.
     private static readonly Persistence Persistence = new(TimeSpan.FromMinutes(1), TimeSpan.FromDays(20));
-    private static readonly TimeSpan Silence = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Returns whether a node name is safe to use as the name of a directory.</summary>
     public static bool IsDirectoryName(string name) => NodeId.TryParse(name, out _) && name.Trim('.').Length > 0;
 
     /// <summary>Downloads and stages the backup, resuming an interrupted download.</summary>
-    /// <param name="node">The node, which has answered for its name.</param>
-    /// <param name="name">Its name.</param>
-    /// <param name="progress">Told the bytes that are there and those in all.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <exception cref="CommandFailure">The node does not answer, or cannot be backed up.</exception>
-    /// <exception cref="IOException">The folder cannot be written.</exception>
+    /// <param name="node">A client for the node, whose identity has been verified.</param>
+    /// <param name="name">The node's name.</param>
+    /// <param name="progress">Receives the completed and total numbers of bytes.</param>
+    /// <param name="cancel">Cancels the download.</param>
+    /// <exception cref="CommandFailure">The node does not respond, or cannot be backed up.</exception>
+    /// <exception cref="IOException">The directory cannot be written.</exception>
     public async Task<StagedBackup> Run(NodeClient node, string name, Action<long, long> progress, CancellationToken cancel)
     {
         if (!IsDirectoryName(name))
-            throw new CommandFailure(ExitCode.Failure, $"'{name}' can be no folder.");
+            throw new CommandFailure(ExitCode.Failure, $"'{name}' cannot be used as a directory name.");
         using (var known = await node.Ask(HttpMethod.Head, Path, "", cancel))
             if (known.StatusCode == HttpStatusCode.NotFound)
-                throw new CommandFailure(ExitCode.Failure, $"Its version can only be backed up on its own machine: 'dynamo backup {name} --to FOLDER'.");
+                throw new CommandFailure(ExitCode.Failure, $"Its version can only be backed up on its own host: 'dynamo backup {name} --to DIRECTORY'.");
         var sent = 0L;
         return await Persistence.Try(token => Attempt(node, new NodeId(name), bytes => sent += bytes, () => sent, progress, token), cancel);
     }
 
     private async Task<StagedBackup> Attempt(
-        NodeClient node, NodeId name, Action<long> came, Func<long> sent, Action<long, long> progress, CancellationToken cancel)
+        NodeClient node, NodeId name, Action<long> onReceived, Func<long> sent, Action<long, long> progress, CancellationToken cancel)
     {
         using var backup = OnDisk(() => new GatheredBackup(folder, name));
         var chunk = ImageForm.ChunkFor(backup.Bytes);
         var path = $"{Path}?force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
-        using var answer = await node.Open(path, ImageForm.ContentType, OnDisk(() => Known(backup, chunk)), cancel);
-        await using var frames = await answer.Content.ReadAsStreamAsync(cancel);
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var response = await node.Open(path, ImageForm.ContentType, OnDisk(() => ChunkHashes(backup, chunk)), cancel);
+        await using var frames = await response.Content.ReadAsStreamAsync(cancel);
+        using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var (head, bytes) = (new byte[ImageForm.HeadBytes], new byte[ImageForm.LargestChunk]);
         (BackupMark Mark, string Runtime, long Bytes)? image = null;
         for (var at = 0L; ;)
         {
-            silence.CancelAfter(Silence);
-            await frames.ReadExactlyAsync(head, silence.Token);
+            idle.CancelAfter(IdleTimeout);
+            await frames.ReadExactlyAsync(head, idle.Token);
             var number = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(1));
-            if (number < 0 || (head[0] is ImageForm.Head or ImageForm.Chunk && number > bytes.Length)) throw Nonsense(name);
+            if (number < 0 || (head[0] is ImageForm.Head or ImageForm.Chunk && number > bytes.Length)) throw MalformedResponse(name);
             var content = head[0] is ImageForm.Same or ImageForm.End ? default : bytes.AsMemory(0, number);
-            await frames.ReadExactlyAsync(content, silence.Token);
-            came(content.Length);
+            await frames.ReadExactlyAsync(content, idle.Token);
+            onReceived(content.Length);
             switch (head[0])
             {
                 case ImageForm.Head:
-                    image = ImageForm.ReadHead(content.Span) ?? throw Nonsense(name);
-                    CheckRoom(image.Value.Bytes - backup.Bytes);
+                    image = ImageForm.ReadHead(content.Span) ?? throw MalformedResponse(name);
+                    CheckFreeSpace(image.Value.Bytes - backup.Bytes);
                     break;
                 case ImageForm.Same when image is not null:
                     at += (long)number * chunk;
@@ -79,14 +79,14 @@ internal sealed class Gathering(string folder, long? rate, bool force)
                     var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.Runtime));
                     return new StagedBackup(name.Name, backup, manifest, sent());
                 default:
-                    throw Nonsense(name);
+                    throw MalformedResponse(name);
             }
 
             if (image is { } known) progress(Math.Min(at, known.Bytes), known.Bytes);
         }
     }
 
-    private static byte[] Known(GatheredBackup backup, int chunk)
+    private static byte[] ChunkHashes(GatheredBackup backup, int chunk)
     {
         var chunks = (int)Math.Min((backup.Bytes + chunk - 1) / chunk, ImageForm.MostChunks);
         var body = new byte[4 + (chunks * ImageForm.HashBytes)];
@@ -101,10 +101,10 @@ internal sealed class Gathering(string folder, long? rate, bool force)
         return body;
     }
 
-    private void CheckRoom(long more)
+    private void CheckFreeSpace(long neededBytes)
     {
-        if (DiskSpace.Free(folder) is { } free && free < more)
-            throw new CommandFailure(ExitCode.Failure, $"{folder} has {free >> 20} MiB free, and {more >> 20} MiB more are to come.");
+        if (DiskSpace.Free(folder) is { } free && free < neededBytes)
+            throw new CommandFailure(ExitCode.Failure, $"{folder} has {free >> 20} MiB free, but the backup needs {neededBytes >> 20} MiB more.");
     }
 
     /// <summary>Runs local file operations, turning their errors into failures that are not retried.</summary>
@@ -127,8 +127,8 @@ internal sealed class Gathering(string folder, long? rate, bool force)
         return true;
     });
 
-    private static CommandFailure Nonsense(NodeId name) =>
-        new(ExitCode.Failure, $"What {name} sends cannot be read: it may have a newer version.");
+    private static CommandFailure MalformedResponse(NodeId name) =>
+        new(ExitCode.Failure, $"The response from {name} cannot be decoded. It may run a newer version.");
 }
 
 /// <summary>The result of backing up one node.</summary>
@@ -144,10 +144,10 @@ internal sealed record GatheredNode(
     string Node, long Bytes, long BytesSent, long Records, DateTime TakenAt, string? StoreId, bool Refilling,
     string? PreviousKeptIn);
 
-/// <summary>Whose backups a folder gathers: the file <c>cluster.json</c> in it.</summary>
+/// <summary>The <c>cluster.json</c> file of a backup directory, which identifies the cluster.</summary>
 /// <param name="Name">The cluster's name.</param>
 /// <param name="Id">The cluster's id.</param>
-/// <param name="Members">Its nodes when the last gathering began; what there is of others is old.</param>
+/// <param name="Members">The members when the last run started. Backups of other nodes are obsolete.</param>
 internal sealed record GatheredCluster(string Name, string Id, IReadOnlyList<string> Members)
 {
     private const string FileName = "cluster.json";
@@ -158,7 +158,7 @@ internal sealed record GatheredCluster(string Name, string Id, IReadOnlyList<str
     public void Write(string folder) =>
         PrivateFiles.WriteAllText(Path.Combine(folder, FileName), JsonSerializer.Serialize(this, Json) + "\n");
 
-    /// <summary>Whose backups a folder gathers; null when it gathers none.</summary>
+    /// <summary>Reads the file from a backup directory; returns null if there is none.</summary>
     /// <exception cref="CommandFailure">The file cannot be read.</exception>
     public static GatheredCluster? Read(string folder)
     {

@@ -10,13 +10,13 @@ using Google.Protobuf;
 
 namespace Dynamo.Cli.Bench;
 
-/// <summary>One connection to a node, kept open, on a bare socket: a client that weighs little beside what it measures.</summary>
-/// <remarks>One that broke is made anew for the next operation.</remarks>
-internal abstract class SocketConnection(EndPoint to) : IBenchConnection
+/// <summary>A persistent connection on a raw socket, which keeps the benchmark's own overhead low.</summary>
+/// <remarks>A broken connection is reopened for the next operation.</remarks>
+internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
 {
     private Socket? _socket;
-    private long _began;
-    private volatile bool _gaveUp;
+    private long _startedAt;
+    private volatile bool _timedOut;
 
     /// <inheritdoc/>
     public abstract ValueTask<Ending> Get(long key);
@@ -27,20 +27,20 @@ internal abstract class SocketConnection(EndPoint to) : IBenchConnection
     /// <inheritdoc/>
     public void GiveUp(long before)
     {
-        var began = Volatile.Read(ref _began);
-        if (began == 0 || began > before) return;
-        _gaveUp = true;
+        var startedAt = Volatile.Read(ref _startedAt);
+        if (startedAt == 0 || startedAt > before) return;
+        _timedOut = true;
         _socket?.Dispose();
     }
 
     /// <inheritdoc/>
     public void Dispose() => _socket?.Dispose();
 
-    /// <summary>Sends a request and reads its answer.</summary>
-    protected async ValueTask<Ending> Exchange(ReadOnlyMemory<byte> request, bool keepContext)
+    /// <summary>Sends a request and reads its response.</summary>
+    protected async ValueTask<Ending> RoundTrip(ReadOnlyMemory<byte> request, bool keepContext)
     {
-        _gaveUp = false;
-        Volatile.Write(ref _began, Stopwatch.GetTimestamp());
+        _timedOut = false;
+        Volatile.Write(ref _startedAt, Stopwatch.GetTimestamp());
         try
         {
             var socket = _socket ??= await Open();
@@ -50,18 +50,18 @@ internal abstract class SocketConnection(EndPoint to) : IBenchConnection
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException or IOException)
         {
             Close();
-            return _gaveUp ? Ending.TimedOut : Ending.Failed;
+            return _timedOut ? Ending.TimedOut : Ending.Failed;
         }
         finally
         {
-            Volatile.Write(ref _began, 0);
+            Volatile.Write(ref _startedAt, 0);
         }
     }
 
-    /// <summary>Reads an answer, and its context when that is to be kept.</summary>
+    /// <summary>Reads a response, and optionally keeps its context for the next put.</summary>
     protected abstract ValueTask<Ending> Receive(Socket socket, bool keepContext);
 
-    /// <summary>The node goes on with another connection.</summary>
+    /// <summary>Closes the socket, so that the next operation reconnects.</summary>
     protected void Close()
     {
         _socket?.Dispose();
@@ -70,22 +70,22 @@ internal abstract class SocketConnection(EndPoint to) : IBenchConnection
 
     private async Task<Socket> Open()
     {
-        var socket = new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         _socket = socket;
-        await socket.ConnectAsync(to);
-        await Begin(socket);
+        await socket.ConnectAsync(endpoint);
+        await Handshake(socket);
         return socket;
     }
 
-    /// <summary>Says what comes before the first request.</summary>
-    protected virtual ValueTask Begin(Socket socket) => default;
+    /// <summary>Performs any handshake that must precede the first request.</summary>
+    protected virtual ValueTask Handshake(Socket socket) => default;
 }
 
-/// <summary>A connection that speaks HTTP.</summary>
-/// <remarks>It understands what a node of this product answers: a status, headers, a body with its length.</remarks>
-internal sealed class HttpConnection(HttpTarget target, EndPoint to, string head) : SocketConnection(to)
+/// <summary>A minimal HTTP/1.1 connection.</summary>
+/// <remarks>It supports only what nodes return for a key: a status, headers, and a body with Content-Length.</remarks>
+internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, string head) : SocketConnection(endpoint)
 {
-    private readonly byte[] _putTail = target.Value;
+    private readonly byte[] _value = target.Value;
     private byte[] _out = new byte[1024 + target.Value.Length];
     private byte[] _in = new byte[16 * 1024];
     private byte[] _context = [];
@@ -94,14 +94,14 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint to, string head
     public override ValueTask<Ending> Get(long key)
     {
         var length = Write(0, $"GET /buckets/{target.Bucket}/keys/{key:d10} HTTP/1.1\r\n{head}Accept: */*\r\n\r\n");
-        return Exchange(_out.AsMemory(0, length), keepContext: true);
+        return RoundTrip(_out.AsMemory(0, length), keepContext: true);
     }
 
     /// <inheritdoc/>
     public override ValueTask<Ending> Put(long key, bool asRead)
     {
         if (!asRead) _context = [];
-        var need = 1024 + _context.Length + _putTail.Length;
+        var need = 1024 + _context.Length + _value.Length;
         if (_out.Length < need) _out = new byte[need];
         var length = Write(0, $"PUT /buckets/{target.Bucket}/keys/{key:d10} HTTP/1.1\r\n{head}");
         if (_context.Length > 0)
@@ -111,9 +111,9 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint to, string head
             length = Write(length + _context.Length, "\r\n");
         }
 
-        length = Write(length, $"Content-Type: application/octet-stream\r\nContent-Length: {_putTail.Length}\r\n\r\n");
-        _putTail.CopyTo(_out, length);
-        return Exchange(_out.AsMemory(0, length + _putTail.Length), keepContext: false);
+        length = Write(length, $"Content-Type: application/octet-stream\r\nContent-Length: {_value.Length}\r\n\r\n");
+        _value.CopyTo(_out, length);
+        return RoundTrip(_out.AsMemory(0, length + _value.Length), keepContext: false);
     }
 
     private int Write(int at, string text) => at + Encoding.ASCII.GetBytes(text, 0, text.Length, _out, at);
@@ -131,49 +131,49 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint to, string head
             end = _in.AsSpan(0, filled).IndexOf("\r\n\r\n"u8);
         }
 
-        var answer = ReadHead(_in.AsSpan(0, end + 2));
-        if (keepContext) _context = answer.Context.Equals(default(Range)) ? [] : _in[answer.Context];
-        // The body is of no interest beyond its being there.
-        for (var rest = answer.Length - (filled - end - 4); rest > 0;)
+        var response = ParseHeaders(_in.AsSpan(0, end + 2));
+        if (keepContext) _context = response.Context.Equals(default(Range)) ? [] : _in[response.Context];
+        // Read and discard the body.
+        for (var rest = response.Length - (filled - end - 4); rest > 0;)
         {
             var read = await socket.ReceiveAsync(_in.AsMemory(0, (int)Math.Min(rest, _in.Length)));
             if (read == 0) throw new IOException("The node closed the connection.");
             rest -= read;
         }
 
-        if (answer.MustClose) Close();
-        return answer.Ending;
+        if (response.MustClose) Close();
+        return response.Ending;
     }
 
-    private static Head ReadHead(ReadOnlySpan<byte> head)
+    private static ResponseHeaders ParseHeaders(ReadOnlySpan<byte> head)
     {
-        var answer = new Head(EndingOf(head));
+        var response = new ResponseHeaders(OutcomeOf(head));
         var at = head.IndexOf("\r\n"u8) + 2;
         while (at < head.Length)
         {
             var line = head[at..];
             line = line[..line.IndexOf("\r\n"u8)];
             var colon = line.IndexOf((byte)':');
-            if (colon < 0) throw new IOException("The node answered with a header that is none.");
+            if (colon < 0) throw new IOException("The node returned a malformed header.");
             var name = line[..colon];
             var value = line[(colon + 1)..].Trim((byte)' ');
             if (Ascii.EqualsIgnoreCase(name, "Content-Length"u8))
-                answer.Length = long.Parse(value, System.Globalization.CultureInfo.InvariantCulture);
+                response.Length = long.Parse(value, System.Globalization.CultureInfo.InvariantCulture);
             else if (Ascii.EqualsIgnoreCase(name, "X-Riak-Vclock"u8))
-                answer.Context = (at + line.Length - value.Length)..(at + line.Length);
+                response.Context = (at + line.Length - value.Length)..(at + line.Length);
             else if (Ascii.EqualsIgnoreCase(name, "Connection"u8) && Ascii.EqualsIgnoreCase(value, "close"u8))
-                answer.MustClose = true;
-            else if (answer.Ending == Ending.Unavailable && Ascii.EqualsIgnoreCase(name, "Retry-After"u8))
-                answer.Ending = Ending.Refused;
+                response.MustClose = true;
+            else if (response.Ending == Ending.Unavailable && Ascii.EqualsIgnoreCase(name, "Retry-After"u8))
+                response.Ending = Ending.Refused;
             else if (Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8))
-                throw new IOException("The node answered in chunks, which no answer about one key is.");
+                throw new IOException("The node returned an unexpected chunked response.");
             at += line.Length + 2;
         }
 
-        return answer;
+        return response;
     }
 
-    private static Ending EndingOf(ReadOnlySpan<byte> head)
+    private static Ending OutcomeOf(ReadOnlySpan<byte> head)
     {
         if (head.Length < 12) return Ending.Failed;
         return head[9..12] switch
@@ -185,8 +185,8 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint to, string head
         };
     }
 
-    // What an answer's head says. Context is where in it the context stands.
-    private record struct Head(Ending Ending)
+    // The parsed response headers. Context is the position of the X-Riak-Vclock value in the buffer.
+    private record struct ResponseHeaders(Ending Ending)
     {
         public long Length { get; set; }
 
@@ -196,42 +196,42 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint to, string head
     }
 }
 
-/// <summary>A connection that speaks Riak's protocol buffers.</summary>
-internal sealed class RiakConnection(HttpTarget target, EndPoint to, string? token) : SocketConnection(to)
+/// <summary>A connection to Riak's Protocol Buffers API.</summary>
+internal sealed class RiakConnection(HttpTarget target, EndPoint endpoint, string? token) : SocketConnection(endpoint)
 {
-    private const int HeadBytes = 5;
+    private const int HeaderBytes = 5;
     private readonly ByteString _bucket = ByteString.CopyFromUtf8(target.Bucket), _value = UnsafeByteOperations.UnsafeWrap(target.Value);
     private byte[] _out = new byte[1024 + target.Value.Length], _in = new byte[16 * 1024];
     private ByteString _context = ByteString.Empty;
 
     /// <inheritdoc/>
     public override ValueTask<Ending> Get(long key) =>
-        Exchange(Frame(Codes.Get, new RpbGetReq { Bucket = _bucket, Key = Name(key) }), keepContext: true);
+        RoundTrip(Frame(Codes.Get, new RpbGetReq { Bucket = _bucket, Key = Name(key) }), keepContext: true);
 
     /// <inheritdoc/>
     public override ValueTask<Ending> Put(long key, bool asRead)
     {
         var put = new RpbPutReq { Bucket = _bucket, Key = Name(key), Content = new RpbContent { Value = _value } };
         if (asRead && _context.Length > 0) put.Vclock = _context;
-        return Exchange(Frame(Codes.Put, put), keepContext: false);
+        return RoundTrip(Frame(Codes.Put, put), keepContext: false);
     }
 
     /// <inheritdoc/>
     protected override async ValueTask<Ending> Receive(Socket socket, bool keepContext)
     {
         var filled = 0;
-        for (var need = HeadBytes; filled < need;)
+        for (var need = HeaderBytes; filled < need;)
         {
             var read = await socket.ReceiveAsync(_in.AsMemory(filled));
             if (read == 0) throw new IOException("The node closed the connection.");
             filled += read;
-            if (filled < HeadBytes) continue;
+            if (filled < HeaderBytes) continue;
             need = 4 + BinaryPrimitives.ReadInt32BigEndian(_in);
             if (need > _in.Length) Array.Resize(ref _in, need);
         }
 
-        var message = _in.AsSpan(HeadBytes..filled);
-        switch (_in[HeadBytes - 1])
+        var message = _in.AsSpan(HeaderBytes..filled);
+        switch (_in[HeaderBytes - 1])
         {
             case Codes.Error:
                 return RpbErrorResp.Parser.ParseFrom(message).Errmsg.ToStringUtf8() switch
@@ -250,11 +250,11 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint to, string? tok
     }
 
     /// <inheritdoc/>
-    protected override async ValueTask Begin(Socket socket)
+    protected override async ValueTask Handshake(Socket socket)
     {
         if (token is null) return;
         await socket.SendAsync(Frame(Codes.Authenticate, new RpbAuthReq { User = ByteString.Empty, Password = ByteString.CopyFromUtf8(token) }).ToArray());
-        if (await Receive(socket, keepContext: false) != Ending.Ok) throw new IOException("The node did not take the token.");
+        if (await Receive(socket, keepContext: false) != Ending.Ok) throw new IOException("The node rejected the token.");
     }
 
     private static ByteString Name(long key) => ByteString.CopyFromUtf8(key.ToString("d10", CultureInfo.InvariantCulture));
@@ -262,10 +262,10 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint to, string? tok
     private ReadOnlyMemory<byte> Frame(byte code, IMessage message)
     {
         var size = message.CalculateSize();
-        if (_out.Length < size + HeadBytes) _out = new byte[size + HeadBytes];
+        if (_out.Length < size + HeaderBytes) _out = new byte[size + HeaderBytes];
         BinaryPrimitives.WriteInt32BigEndian(_out, size + 1);
-        _out[HeadBytes - 1] = code;
-        message.WriteTo(_out.AsSpan(HeadBytes, size));
-        return _out.AsMemory(0, HeadBytes + size);
+        _out[HeaderBytes - 1] = code;
+        message.WriteTo(_out.AsSpan(HeaderBytes, size));
+        return _out.AsMemory(0, HeaderBytes + size);
     }
 }

@@ -1,74 +1,74 @@
 namespace Dynamo.Cli.Bench;
 
-/// <summary>Durations of one kind in milliseconds, as they appear in JSON.</summary>
+/// <summary>Latency statistics in milliseconds, as printed in JSON.</summary>
 internal sealed record Latencies(double Mean, double P50, double P90, double P99, double P999, double Max)
 {
-    /// <summary>What a histogram says; null when it has counted nothing.</summary>
-    public static Latencies? Of(LatencyHistogram seen)
+    /// <summary>Summarizes a histogram; returns null if it is empty.</summary>
+    public static Latencies? Of(LatencyHistogram histogram)
     {
-        return seen.Count == 0 ? null : new Latencies(
-            Round(seen.Mean), At(0.5), At(0.9), At(0.99), At(0.999), Round(seen.Max));
+        return histogram.Count == 0 ? null : new Latencies(
+            Round(histogram.Mean), At(0.5), At(0.9), At(0.99), At(0.999), Round(histogram.Max));
 
-        double At(double share) => Round(seen.Percentile(share));
+        double At(double quantile) => Round(histogram.Percentile(quantile));
         static double Round(TimeSpan span) => Math.Round(span.TotalMilliseconds, 3);
     }
 }
 
-/// <summary>What ended in a stretch or a second, as it appears in JSON.</summary>
+/// <summary>The outcome counts and latencies of a phase or a second, as printed in JSON.</summary>
 internal record Ended(
     long Ok, long NotFound, long Refused, long Unavailable, long TimedOut, long Failed, Latencies? Accepted, Latencies? TimeToRefuse)
 {
-    /// <summary>What a tally says.</summary>
+    /// <summary>Summarizes a tally.</summary>
     public static Ended Of(Tally tally) => new(
         tally[Ending.Ok], tally[Ending.NotFound], tally[Ending.Refused], tally[Ending.Unavailable], tally[Ending.TimedOut],
         tally[Ending.Failed], Latencies.Of(tally.Accepted), Latencies.Of(tally.Refused));
 }
 
-/// <summary>A stretch of a run.</summary>
-/// <param name="Rate">Operations begun per second; null for a closed loop.</param>
-/// <param name="Seconds">How long it was.</param>
-/// <param name="OpsPerSecond">Answered as asked, per second.</param>
-/// <param name="Outcomes">What became of the operations begun in it.</param>
+/// <summary>The results of one phase of a run.</summary>
+/// <param name="Rate">The operations started per second; null for a closed loop.</param>
+/// <param name="Seconds">The duration.</param>
+/// <param name="OpsPerSecond">The successful operations per second.</param>
+/// <param name="Outcomes">The outcomes of the operations started in the phase.</param>
 internal sealed record StretchReport(double? Rate, double Seconds, double OpsPerSecond, Ended Outcomes);
 
-/// <summary>A second of a run.</summary>
-/// <param name="Second">Its number, from the run's begin.</param>
-/// <param name="Rate">What was begun per second then; null for a closed loop.</param>
-/// <param name="Outcomes">What ended in it.</param>
-/// <param name="NodeMebibytes">Memory of each node's process, where it can be seen.</param>
-/// <param name="NodeProcessors">Processors that each node's process kept busy in it.</param>
+/// <summary>The results of one second of a run.</summary>
+/// <param name="Second">The number of seconds since the start.</param>
+/// <param name="Rate">The operations started per second; null for a closed loop.</param>
+/// <param name="Outcomes">The outcomes of the operations completed in this second.</param>
+/// <param name="NodeMebibytes">The memory usage of each local node process.</param>
+/// <param name="NodeProcessors">The CPU usage of each local node process, in cores.</param>
 internal sealed record SecondReport(
     int Second, double? Rate, Ended Outcomes, IReadOnlyList<double> NodeMebibytes, IReadOnlyList<double> NodeProcessors);
 
-/// <summary>All that a run has to say.</summary>
-/// <param name="Mix">The mix's name.</param>
-/// <param name="Keys">How keys were chosen.</param>
-/// <param name="KeyCount">Among how many.</param>
-/// <param name="ValueBytes">The size of values.</param>
-/// <param name="Clients">Clients of a closed loop, connections of an open one.</param>
-/// <param name="ClientProcessors">Processors that the benchmark itself kept busy on average.</param>
-/// <param name="Stretches">The stretches but for warm-up.</param>
-/// <param name="Timeline">Second by second, warm-up included.</param>
+/// <summary>The results of a benchmark run.</summary>
+/// <param name="Mix">The workload's name.</param>
+/// <param name="Keys">The key distribution.</param>
+/// <param name="KeyCount">The number of keys.</param>
+/// <param name="ValueBytes">The size of each value.</param>
+/// <param name="Clients">The clients of a closed loop, or the connections of an open one.</param>
+/// <param name="ClientProcessors">The benchmark's own average CPU usage, in cores.</param>
+/// <param name="Stretches">The phases, excluding the warm-up.</param>
+/// <param name="Timeline">The results of each second, including the warm-up.</param>
 internal sealed record BenchReport(
     string Mix, string Keys, long KeyCount, int ValueBytes, int Clients, double ClientProcessors,
     IReadOnlyList<StretchReport> Stretches, IReadOnlyList<SecondReport> Timeline)
 {
-    /// <summary>A line for a person about one stretch.</summary>
-    public static string Describe(StretchReport stretch)
+    /// <summary>Formats a one-line summary of a phase.</summary>
+    public static string Describe(StretchReport phase)
     {
-        var ended = stretch.Outcomes;
-        var what = stretch.Rate is { } rate ? $"{rate:0}/s asked for" : "closed loop";
-        var line = $"{what}, {stretch.Seconds:0} s: {stretch.OpsPerSecond:0} ops/s";
-        if (ended.Accepted is { } took)
-            line += $"; p50 {took.P50:0.0}, p90 {took.P90:0.0}, p99 {took.P99:0.0}, p99.9 {took.P999:0.0}, max {took.Max:0.0} ms";
-        if (ended.TimeToRefuse is { } refused)
-            line += $"; {ended.Refused} refused in p50 {refused.P50:0.0}, p99 {refused.P99:0.0}, p99.9 {refused.P999:0.0} ms";
-        if (ended.Unavailable > 0) line += $"; {ended.Unavailable} unavailable";
-        if (ended.TimedOut > 0) line += $"; {ended.TimedOut} timed out";
-        return ended.Failed > 0 ? line + $"; {ended.Failed} failed" : line;
+        var outcomes = phase.Outcomes;
+        var load = phase.Rate is { } rate ? $"{rate:0}/s asked for" : "closed loop";
+        var line = $"{load}, {phase.Seconds:0} s: {phase.OpsPerSecond:0} ops/s";
+        if (outcomes.Accepted is { } latency)
+            line += $"; p50 {latency.P50:0.0}, p90 {latency.P90:0.0}, p99 {latency.P99:0.0}, p99.9 {latency.P999:0.0}, max {latency.Max:0.0} ms";
+        if (outcomes.TimeToRefuse is { } refused)
+            line += $"; {outcomes.Refused} refused in p50 {refused.P50:0.0}, p99 {refused.P99:0.0}, p99.9 {refused.P999:0.0} ms";
+        if (outcomes.Unavailable > 0) line += $"; {outcomes.Unavailable} unavailable";
+        if (outcomes.TimedOut > 0) line += $"; {outcomes.TimedOut} timed out";
+        return outcomes.Failed > 0 ? line + $"; {outcomes.Failed} failed" : line;
     }
 
-    /// <summary>A line for a person about one second.</summary>
+    /// <summary>Formats a one-line summary of a second.</summary>
     public static string Describe(int second, Tally tally, string nodes) =>
         $"{second,5} s {tally.Answered,8} ok {tally.Accepted.Percentile(0.5).TotalMilliseconds,8:0.0} ms p50 "
         + $"{tally.Accepted.Percentile(0.99).TotalMilliseconds,8:0.0} p99 {tally[Ending.Refused],8} refused "

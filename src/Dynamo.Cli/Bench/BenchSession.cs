@@ -9,11 +9,11 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Bench;
 
-/// <summary>A benchmark of one cluster: its bucket is made ready, its keys are loaded, its runs are told.</summary>
+/// <summary>A benchmark of one cluster: prepares the bucket, loads the keys, and runs and reports plans.</summary>
 internal sealed class BenchSession : IAsyncDisposable
 {
     private const int LoadClients = 64;
-    private static readonly int[] Ladder = [8, 16, 32, 64, 128, 256, 512];
+    private static readonly int[] ClientCounts = [8, 16, 32, 64, 128, 256, 512];
     private readonly Terminal _terminal;
     private readonly IBenchTarget _target;
     private readonly int _valueBytes;
@@ -23,12 +23,12 @@ internal sealed class BenchSession : IAsyncDisposable
     private BenchSession(Terminal terminal, IBenchTarget target, int valueBytes, NodeWatch watch, bool json) =>
         (_terminal, _target, _valueBytes, _watch, _json) = (terminal, target, valueBytes, watch, json);
 
-    /// <summary>Starts a cluster in this process, whose memory and processor time are then those of nodes and benchmark together.</summary>
+    /// <summary>Starts an in-process cluster. Its memory and CPU figures include the benchmark itself.</summary>
     public static async Task<BenchSession> OpenEmbedded(Terminal terminal, string bucket, int valueBytes, bool json, CancellationToken cancel) => new(
         terminal, await EmbeddedTarget.Start(bucket, HttpTarget.MakeValue(valueBytes), cancel), valueBytes, NodeWatch.OfThisProcess(), json);
 
-    /// <summary>Makes the bucket of nodes over HTTP ready and finds the nodes' processes.</summary>
-    /// <exception cref="CommandFailure">A node does not answer, or refuses.</exception>
+    /// <summary>Prepares the bucket on running nodes, and finds their processes.</summary>
+    /// <exception cref="CommandFailure">A node does not respond, or rejects the request.</exception>
     public static async Task<BenchSession> Open(
         Terminal terminal, IReadOnlyList<Uri> nodes, string bucket, int valueBytes, string? token, bool speaksRiak, bool json,
         CancellationToken cancel)
@@ -38,22 +38,22 @@ internal sealed class BenchSession : IAsyncDisposable
         try
         {
             using var props = new StringContent("""{"props":{"allow_mult":false}}""", Encoding.UTF8, "application/json");
-            using var answer = await http.PutAsync(new Uri(nodes[0], $"/buckets/{bucket}/props"), props, cancel);
-            if (!answer.IsSuccessStatusCode)
-                throw new CommandFailure(ExitCode.Failure, (await answer.Content.ReadAsStringAsync(cancel)).Trim());
-            List<(EndPoint, string)> ends = [];
+            using var response = await http.PutAsync(new Uri(nodes[0], $"/buckets/{bucket}/props"), props, cancel);
+            if (!response.IsSuccessStatusCode)
+                throw new CommandFailure(ExitCode.Failure, (await response.Content.ReadAsStringAsync(cancel)).Trim());
+            List<(EndPoint, string)> endpoints = [];
             foreach (var node in nodes)
-                ends.Add((new IPEndPoint((await Dns.GetHostAddressesAsync(node.Host, cancel))[0], node.Port), node.Authority));
-            var target = new HttpTarget(ends, bucket, valueBytes, token) { SpeaksRiak = speaksRiak };
+                endpoints.Add((new IPEndPoint((await Dns.GetHostAddressesAsync(node.Host, cancel))[0], node.Port), node.Authority));
+            var target = new HttpTarget(endpoints, bucket, valueBytes, token) { SpeaksRiak = speaksRiak };
             return new BenchSession(terminal, target, valueBytes, await NodeWatch.Find(nodes, http, cancel), json);
         }
         catch (Exception fault) when (fault is HttpRequestException or System.Net.Sockets.SocketException)
         {
-            throw new CommandFailure(ExitCode.Unreachable, $"A node of {string.Join(' ', nodes)} does not answer: {fault.Message}.");
+            throw new CommandFailure(ExitCode.Unreachable, $"A node of {string.Join(' ', nodes)} did not respond: {fault.Message}.");
         }
     }
 
-    /// <summary>Writes each key once; one that is refused is written again.</summary>
+    /// <summary>Writes each key once, retrying failed writes.</summary>
     public Task Load(long keys, CancellationToken cancel) => _terminal.IsInteractive && !_json
         ? _terminal.Pretty.Progress().StartAsync(context =>
         {
@@ -62,25 +62,25 @@ internal sealed class BenchSession : IAsyncDisposable
         })
         : Load(keys, static () => { }, cancel);
 
-    /// <summary>Carries a plan out and tells how it went; success when anything was answered and nothing failed.</summary>
+    /// <summary>Runs a plan and prints its report. Succeeds if some operations completed and none failed.</summary>
     public async Task<int> Run(BenchPlan plan, CancellationToken cancel)
     {
-        var report = await Measure(plan, isTold: !_json, cancel);
+        var report = await Measure(plan, printProgress: !_json, cancel);
         if (_json) _terminal.Json(report);
-        else Tell(report);
+        else Print(report);
         return report.Stretches.All(static s => s.Outcomes is { Failed: 0, TimedOut: 0, Accepted: not null })
             ? ExitCode.Success : ExitCode.Failure;
     }
 
-    /// <summary>Doubles the clients until throughput rises by less than a twentieth, and tells the best.</summary>
+    /// <summary>Doubles the clients until throughput rises by less than 5%, and reports the best run.</summary>
     public async Task<int> FindLimit(BenchPlan plan, CancellationToken cancel)
     {
         List<BenchReport> runs = [];
-        foreach (var clients in Ladder)
+        foreach (var clients in ClientCounts)
         {
             var run = await Measure(
                 plan with { Clients = clients, Stretches = [.. plan.Stretches.Select(static s => new Stretch(s.Rate, s.Length, s.IsWarmUp))] },
-                isTold: false, cancel);
+                printProgress: false, cancel);
             if (!_json) _terminal.Text.WriteLine($"{clients,4} clients: {BenchReport.Describe(run.Stretches[0])}");
             runs.Add(run with { Timeline = [] });
             if (runs.Count > 1 && Throughput(run) < Throughput(runs[^2]) * 1.05) break;
@@ -101,18 +101,18 @@ internal sealed class BenchSession : IAsyncDisposable
         if (_target is IAsyncDisposable owned) await owned.DisposeAsync();
     }
 
-    private void Tell(BenchReport report)
+    private void Print(BenchReport report)
     {
-        foreach (var stretch in report.Stretches)
+        foreach (var phase in report.Stretches)
         {
-            _terminal.Text.WriteLine(BenchReport.Describe(stretch));
-            LatencyPlot.Draw(_terminal, stretch);
+            _terminal.Text.WriteLine(BenchReport.Describe(phase));
+            LatencyPlot.Draw(_terminal, phase);
         }
 
-        _terminal.Text.WriteLine($"the benchmark itself kept {report.ClientProcessors:0.00} processors busy");
+        _terminal.Text.WriteLine($"the benchmark itself used {report.ClientProcessors:0.00} CPU cores");
     }
 
-    private async Task<BenchReport> Measure(BenchPlan plan, bool isTold, CancellationToken cancel)
+    private async Task<BenchReport> Measure(BenchPlan plan, bool printProgress, CancellationToken cancel)
     {
         List<SecondReport> timeline = [];
         var run = new BenchRun(_target, plan);
@@ -121,14 +121,14 @@ internal sealed class BenchSession : IAsyncDisposable
             plan.Mix.Name, plan.Keys, plan.KeyCount, _valueBytes, plan.Clients, Math.Round(run.OwnProcessors, 2),
             [.. plan.Stretches.Where(static s => !s.IsWarmUp).Select(Report)], timeline);
 
-        void OnSecond(int second, Tally tally, Stretch stretch)
+        void OnSecond(int second, Tally tally, Stretch phase)
         {
-            var (memory, busy) = _watch.Read();
-            timeline.Add(new SecondReport(second, RateOf(stretch), Ended.Of(tally), memory, busy));
-            if (isTold) _terminal.Text.WriteLine(BenchReport.Describe(second, tally, $"{string.Join(' ', memory.Select(static m => $"{m:0}"))} MiB"));
+            var (memory, cores) = _watch.Read();
+            timeline.Add(new SecondReport(second, RateOf(phase), Ended.Of(tally), memory, cores));
+            if (printProgress) _terminal.Text.WriteLine(BenchReport.Describe(second, tally, $"{string.Join(' ', memory.Select(static m => $"{m:0}"))} MiB"));
         }
 
-        static double? RateOf(Stretch stretch) => stretch.Rate > 0 ? stretch.Rate : null;
+        static double? RateOf(Stretch phase) => phase.Rate > 0 ? phase.Rate : null;
         static StretchReport Report(Stretch s) => new(
             RateOf(s), s.Length.TotalSeconds, Math.Round(s.Tally.Answered / s.Length.TotalSeconds, 1), Ended.Of(s.Tally));
     }
@@ -155,16 +155,14 @@ internal sealed class BenchSession : IAsyncDisposable
     }
 }
 
-/// <summary>
-/// A benchmark over Dynamo.Client, in a process of its own: this tool does without Akka.NET. It is a program of the checkout
-/// (tests/Dynamo.Actors.Benchmarks) whose last line of output is its report.
-/// </summary>
+/// <summary>Runs a Dynamo.Client benchmark in a separate process, since this tool does not use Akka.NET.</summary>
+/// <remarks>The program is tests/Dynamo.Actors.Benchmarks. Its last line of output is its report.</remarks>
 internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
 {
-    /// <summary>What it is called.</summary>
+    /// <summary>The file name of the program.</summary>
     public const string ProgramName = "Dynamo.Actors.Benchmarks.dll";
 
-    /// <summary>Carries it out; success when anything was answered and nothing failed.</summary>
+    /// <summary>Runs the program and prints its report. Succeeds if operations completed and none failed.</summary>
     /// <exception cref="CommandFailure">The program ended without a report.</exception>
     public async Task<int> Run(IReadOnlyList<string> arguments, CancellationToken cancel)
     {
@@ -172,7 +170,7 @@ internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";
         string[] command = [.. isAssembly ? [program] : Array.Empty<string>(), "client-bench", .. arguments];
         var start = new ProcessStartInfo(isAssembly ? host : program, command) { RedirectStandardOutput = true };
-        // As this tool's own: threads of its pool would look for work on processors that the nodes may need.
+        // As in this tool, disable thread pool spinning, which would take CPU time from the nodes.
         start.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
         using var process = Process.Start(start)!;
         using var stop = cancel.Register(() => Signals.Terminate(process));
@@ -182,16 +180,16 @@ internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
         await process.WaitForExitAsync(CancellationToken.None);
         cancel.ThrowIfCancellationRequested();
         if (report is null)
-            throw new CommandFailure(ExitCode.Failure, $"{program} ended with exit code {process.ExitCode} and without a report.");
+            throw new CommandFailure(ExitCode.Failure, $"{program} exited with code {process.ExitCode} without a report.");
         using var json = JsonDocument.Parse(report);
         if (isJson) terminal.Text.WriteLine(report);
-        else Tell(json.RootElement);
+        else Print(json.RootElement);
         var measured = json.RootElement.GetProperty("measured");
         var hasFailed = measured.GetProperty("errors").EnumerateObject().Any();
         return measured.TryGetProperty("all", out _) && !hasFailed ? ExitCode.Success : ExitCode.Failure;
     }
 
-    private void Tell(JsonElement report)
+    private void Print(JsonElement report)
     {
         var measured = report.GetProperty("measured");
         var (seconds, ops) = (measured.GetProperty("seconds").GetDouble(), measured.GetProperty("ops_per_second").GetDouble());
@@ -200,34 +198,34 @@ internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
         terminal.Text.WriteLine(line);
         foreach (var kind in (string[])["gets", "puts"])
         {
-            if (!measured.TryGetProperty(kind, out var took)) continue;
+            if (!measured.TryGetProperty(kind, out var latency)) continue;
             LatencyPlot.Draw(terminal, kind, ("p50", At("p50_ms")), ("p99", At("p99_ms")), ("p99.9", At("p999_ms")), ("max", At("max_ms")));
 
-            double At(string name) => took.GetProperty(name).GetDouble();
+            double At(string name) => latency.GetProperty(name).GetDouble();
         }
 
-        var processor = report.GetProperty("client_cpu_seconds").GetDouble();
-        terminal.Text.WriteLine(FormattableString.Invariant($"the client's process took {processor:0.00} s of a processor"));
+        var cpuSeconds = report.GetProperty("client_cpu_seconds").GetDouble();
+        terminal.Text.WriteLine(FormattableString.Invariant($"the client's process used {cpuSeconds:0.00} s of CPU time"));
     }
 }
 
-/// <summary>What the nodes' own processes take, where they run on this machine.</summary>
+/// <summary>Samples the memory and CPU usage of node processes on this machine.</summary>
 internal sealed class NodeWatch : IDisposable
 {
     private readonly List<Process> _processes = [];
     private TimeSpan[] _before = [];
     private long _at;
 
-    /// <summary>Asks each node for its process's number; one on another machine, or that does not say, is left out.</summary>
+    /// <summary>Queries each node's process id, skipping remote nodes and those that do not report one.</summary>
     public static async Task<NodeWatch> Find(IEnumerable<Uri> nodes, HttpClient http, CancellationToken cancel)
     {
         var watch = new NodeWatch();
         foreach (var node in nodes.Where(static n => n.IsLoopback))
         {
-            using var answer = await http.GetAsync(new Uri(node, "/admin/node"), cancel);
-            if (!answer.IsSuccessStatusCode) continue;
-            using var said = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancel));
-            if (!said.RootElement.TryGetProperty("pid", out var pid)) continue;
+            using var response = await http.GetAsync(new Uri(node, "/admin/node"), cancel);
+            if (!response.IsSuccessStatusCode) continue;
+            using var status = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancel));
+            if (!status.RootElement.TryGetProperty("pid", out var pid)) continue;
             try
             {
                 // Nodes of an embedded cluster share one process.
@@ -236,7 +234,7 @@ internal sealed class NodeWatch : IDisposable
             }
             catch (ArgumentException)
             {
-                // Behind a forwarded port, say: no process of this machine has the number.
+                // No local process has this id, for example because the port is forwarded.
             }
         }
 
@@ -251,16 +249,16 @@ internal sealed class NodeWatch : IDisposable
         return watch.Begin();
     }
 
-    /// <summary>Memory in MiB, and processors kept busy since the last look, of each process.</summary>
+    /// <summary>Returns each process's memory in MiB, and its CPU usage in cores since the last call.</summary>
     public (IReadOnlyList<double> MiB, IReadOnlyList<double> Processors) Read()
     {
         foreach (var process in _processes) process.Refresh();
-        TimeSpan[] now = [.. _processes.Select(Processor)];
-        var passed = Stopwatch.GetElapsedTime(_at);
+        TimeSpan[] now = [.. _processes.Select(CpuTime)];
+        var elapsed = Stopwatch.GetElapsedTime(_at);
         _at = Stopwatch.GetTimestamp();
-        double[] busy = [.. now.Zip(_before, (n, b) => Math.Round((n - b) / passed, 2))];
+        double[] cores = [.. now.Zip(_before, (n, b) => Math.Round((n - b) / elapsed, 2))];
         _before = now;
-        return ([.. _processes.Select(static p => Math.Round(Memory(p) / 1024.0 / 1024, 1))], busy);
+        return ([.. _processes.Select(static p => Math.Round(Memory(p) / 1024.0 / 1024, 1))], cores);
     }
 
     /// <inheritdoc/>
@@ -271,21 +269,21 @@ internal sealed class NodeWatch : IDisposable
 
     private NodeWatch Begin()
     {
-        _before = [.. _processes.Select(Processor)];
+        _before = [.. _processes.Select(CpuTime)];
         _at = Stopwatch.GetTimestamp();
         return this;
     }
 
-    private static long Memory(Process process) => Ask(process, static p => p.WorkingSet64);
+    private static long Memory(Process process) => ReadOrDefault(process, static p => p.WorkingSet64);
 
-    private static TimeSpan Processor(Process process) => Ask(process, static p => p.TotalProcessorTime);
+    private static TimeSpan CpuTime(Process process) => ReadOrDefault(process, static p => p.TotalProcessorTime);
 
-    // A process that has ended takes nothing.
-    private static T? Ask<T>(Process process, Func<Process, T> question)
+    // Returns zero for a process that has exited.
+    private static T? ReadOrDefault<T>(Process process, Func<Process, T> read)
     {
         try
         {
-            return question(process);
+            return read(process);
         }
         catch (Exception fault) when (fault is InvalidOperationException or System.ComponentModel.Win32Exception)
         {

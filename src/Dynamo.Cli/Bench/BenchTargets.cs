@@ -5,36 +5,36 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Bench;
 
-/// <summary>How one operation ended, as far as a benchmark tells endings apart.</summary>
+/// <summary>The outcome of one benchmark operation.</summary>
 internal enum Ending
 {
     /// <summary>A value was read, or a write was acknowledged.</summary>
     Ok,
 
-    /// <summary>There is nothing under the key.</summary>
+    /// <summary>The key was not found.</summary>
     NotFound,
 
-    /// <summary>The node refused it as too much, over HTTP with 503 and Retry-After.</summary>
+    /// <summary>The node shed the request because of overload; over HTTP, 503 with Retry-After.</summary>
     Refused,
 
-    /// <summary>The node could not do it: too few replicas, or its own time for the request ran out; over HTTP another 503.</summary>
+    /// <summary>Too few replicas responded, or the node's own timeout expired; over HTTP, any other 503.</summary>
     Unavailable,
 
-    /// <summary>No answer came in time.</summary>
+    /// <summary>No response arrived in time.</summary>
     TimedOut,
 
-    /// <summary>Anything else: the connection broke, or the answer was another one.</summary>
+    /// <summary>The connection failed, or the response was unexpected.</summary>
     Failed,
 }
 
-/// <summary>A cluster that a benchmark drives.</summary>
+/// <summary>The cluster under test.</summary>
 internal interface IBenchTarget
 {
-    /// <summary>A way in that carries one operation at a time; which node it leads to follows from its number.</summary>
+    /// <summary>Creates a connection. Its number determines the node that it connects to.</summary>
     IBenchConnection Connect(int number);
 }
 
-/// <summary>One client's way into a cluster; one operation at a time.</summary>
+/// <summary>One client's connection, which runs one operation at a time.</summary>
 internal interface IBenchConnection : IDisposable
 {
     /// <summary>Reads a key.</summary>
@@ -43,16 +43,16 @@ internal interface IBenchConnection : IDisposable
     /// <summary>Writes a key, with the context of the last get when <paramref name="asRead"/>.</summary>
     ValueTask<Ending> Put(long key, bool asRead);
 
-    /// <summary>Ends the operation under way as <see cref="Ending.TimedOut"/> when it began before; from any thread.</summary>
+    /// <summary>Times out the in-flight operation if it started before a given time. Thread-safe.</summary>
     /// <param name="before">A <see cref="System.Diagnostics.Stopwatch"/> time.</param>
     void GiveUp(long before);
 }
 
-/// <summary>Nodes over HTTP or Riak's protocol buffers: connections are dealt out to them in turn.</summary>
+/// <summary>Nodes reached over HTTP or Protocol Buffers. Connections are assigned round-robin.</summary>
 internal sealed class HttpTarget : IBenchTarget
 {
     private readonly IReadOnlyList<(EndPoint To, string Host)> _nodes;
-    private readonly string _head;
+    private readonly string _authorizationHeader;
     private readonly string? _token;
 
     /// <param name="nodes">Their addresses, resolved.</param>
@@ -64,11 +64,11 @@ internal sealed class HttpTarget : IBenchTarget
         _nodes = nodes;
         Bucket = bucket;
         _token = token;
-        _head = token is null ? "" : $"Authorization: Bearer {token}\r\n";
+        _authorizationHeader = token is null ? "" : $"Authorization: Bearer {token}\r\n";
         Value = MakeValue(valueBytes);
     }
 
-    /// <summary>A value to write: neither all zeros nor the same everywhere, so that nothing on the way can make it smaller.</summary>
+    /// <summary>Generates a pseudo-random value, which cannot be compressed.</summary>
     public static byte[] MakeValue(int bytes)
     {
         var value = new byte[bytes];
@@ -79,10 +79,10 @@ internal sealed class HttpTarget : IBenchTarget
     /// <summary>The bucket that all keys are in.</summary>
     public string Bucket { get; }
 
-    /// <summary>Whether protocol buffers are spoken, to the ports that <c>dynamo up</c> gives the nodes for them.</summary>
+    /// <summary>Whether to use Protocol Buffers, on the ports that <c>dynamo up</c> assigns.</summary>
     public bool SpeaksRiak { get; init; }
 
-    /// <summary>What is written.</summary>
+    /// <summary>The value that puts write.</summary>
     public byte[] Value { get; }
 
     /// <inheritdoc/>
@@ -90,11 +90,11 @@ internal sealed class HttpTarget : IBenchTarget
     {
         var (to, host) = _nodes[number % _nodes.Count];
         if (SpeaksRiak && to is IPEndPoint http) return new RiakConnection(this, new IPEndPoint(http.Address, http.Port - UpOptions.RiakOffset), _token);
-        return new HttpConnection(this, to, $"Host: {host}\r\n{_head}");
+        return new HttpConnection(this, to, $"Host: {host}\r\n{_authorizationHeader}");
     }
 }
 
-/// <summary>A cluster inside this process, in memory: connections are dealt out to its nodes in turn.</summary>
+/// <summary>An in-memory cluster in this process. Connections are assigned to its nodes round-robin.</summary>
 internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
 {
     private readonly EmbeddedCluster _cluster;
@@ -103,16 +103,16 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
 
     private EmbeddedTarget(EmbeddedCluster cluster, string bucket, byte[] value) => (_cluster, _bucket, _value) = (cluster, bucket, value);
 
-    /// <summary>Starts it, with a bucket that keeps one version of each key.</summary>
+    /// <summary>Starts the cluster and sets the bucket to keep one version of each key.</summary>
     /// <exception cref="CommandFailure">The bucket's properties could not be set.</exception>
     public static async Task<EmbeddedTarget> Start(string bucket, byte[] value, CancellationToken cancel)
     {
         var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions());
         await cluster.WhenConnected(cancel);
-        var refused = await cluster.Nodes[0].Port.SetProperties(bucket, BucketProperties.Standard with { AllowMult = false });
-        if (refused.Length == 0) return new EmbeddedTarget(cluster, bucket, value);
+        var error = await cluster.Nodes[0].Port.SetProperties(bucket, BucketProperties.Standard with { AllowMult = false });
+        if (error.Length == 0) return new EmbeddedTarget(cluster, bucket, value);
         await cluster.DisposeAsync();
-        throw new CommandFailure(ExitCode.Failure, refused);
+        throw new CommandFailure(ExitCode.Failure, error);
     }
 
     /// <inheritdoc/>
@@ -134,13 +134,13 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
                 NotFound notFound => notFound.Context,
                 _ => default,
             };
-            return EndingOf(outcome);
+            return Classify(outcome);
         }
 
         public async ValueTask<Ending> Put(long key, bool asRead) =>
-            EndingOf(await node.Put(target._bucket, NameOf(key), target._value, asRead ? _context : default));
+            Classify(await node.Put(target._bucket, NameOf(key), target._value, asRead ? _context : default));
 
-        // A node ends every request itself when its time is up.
+        // An embedded node enforces the request timeout itself.
         public void GiveUp(long before)
         {
         }
@@ -151,7 +151,7 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
 
         private static string NameOf(long key) => $"{key:D10}";
 
-        private static Ending EndingOf(Outcome outcome) => outcome switch
+        private static Ending Classify(Outcome outcome) => outcome switch
         {
             Found or Stored => Ending.Ok,
             NotFound => Ending.NotFound,

@@ -4,39 +4,39 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Bench;
 
-/// <summary>Counts durations in buckets whose width grows with them, so that percentiles err by less than one in 128.</summary>
+/// <summary>A log-linear latency histogram, whose percentiles have a relative error below 1/128.</summary>
 /// <remarks>
 /// <code>
 ///   microseconds   0 1 2 ... 255 | 256 258 ... 510 | 512 516 ... 1020 | 1024 1032 ...
 ///   bucket width        1        |        2        |        4         |      8
 /// </code>
-/// May be fed from any thread; percentiles are asked for when feeding has ended, or are of some moment in between.
+/// Thread-safe. Percentiles read while recording continues are approximate.
 /// </remarks>
 internal sealed class LatencyHistogram
 {
-    // 128 buckets to a power of two; below 256 every microsecond has one.
-    private const int HalfBits = 7;
-    private const int Half = 1 << HalfBits;
+    // There are 128 buckets per power of two, and one per microsecond below 256.
+    private const int SubBucketBits = 7;
+    private const int SubBuckets = 1 << SubBucketBits;
 
-    /// <summary>The longest duration told apart, about 19 hours; longer ones count as it.</summary>
+    /// <summary>The largest recordable duration, about 19 hours. Longer ones are clamped to it.</summary>
     public const long MaxMicroseconds = (1L << 36) - 1;
 
     private readonly long[] _buckets = new long[IndexOf(MaxMicroseconds) + 1];
     private long _count, _max, _sum;
 
-    /// <summary>Durations counted.</summary>
+    /// <summary>The number of recorded durations.</summary>
     public long Count => Volatile.Read(ref _count);
 
-    /// <summary>The longest, exact; zero when there is none.</summary>
+    /// <summary>The exact maximum; zero if the histogram is empty.</summary>
     public TimeSpan Max => Of(Volatile.Read(ref _max));
 
-    /// <summary>The mean; zero when there is none.</summary>
+    /// <summary>The mean; zero if the histogram is empty.</summary>
     public TimeSpan Mean => Count == 0 ? TimeSpan.Zero : Of(Volatile.Read(ref _sum) / Count);
 
-    /// <summary>Counts one duration; a negative one counts as zero.</summary>
-    public void Record(TimeSpan took)
+    /// <summary>Records a duration. A negative one counts as zero.</summary>
+    public void Record(TimeSpan latency)
     {
-        var micros = Math.Clamp((long)took.TotalMicroseconds, 0, MaxMicroseconds);
+        var micros = Math.Clamp((long)latency.TotalMicroseconds, 0, MaxMicroseconds);
         Interlocked.Increment(ref _buckets[IndexOf(micros)]);
         Interlocked.Increment(ref _count);
         Interlocked.Add(ref _sum, micros);
@@ -48,7 +48,7 @@ internal sealed class LatencyHistogram
         }
     }
 
-    /// <summary>Adds all that another has counted.</summary>
+    /// <summary>Merges another histogram into this one.</summary>
     public void Add(LatencyHistogram other)
     {
         for (var i = 0; i < _buckets.Length; i++)
@@ -58,16 +58,16 @@ internal sealed class LatencyHistogram
         _max = Math.Max(_max, other._max);
     }
 
-    /// <summary>The smallest bucket's top below which at least this share of the durations lies; zero when there is none.</summary>
-    /// <param name="share">Above 0, up to 1: 0.999 for p99.9.</param>
-    public TimeSpan Percentile(double share)
+    /// <summary>Returns the upper bound of the bucket that contains a quantile; zero if empty.</summary>
+    /// <param name="quantile">Above 0, up to 1: 0.999 for p99.9.</param>
+    public TimeSpan Percentile(double quantile)
     {
-        var rank = Math.Max(1, (long)Math.Ceiling(share * Count));
+        var rank = Math.Max(1, (long)Math.Ceiling(quantile * Count));
         var seen = 0L;
         for (var i = 0; i < _buckets.Length; i++)
         {
             seen += _buckets[i];
-            if (seen >= rank) return Of(Math.Min(TopOf(i), _max));
+            if (seen >= rank) return Of(Math.Min(UpperBoundOf(i), _max));
         }
 
         return Max;
@@ -77,27 +77,24 @@ internal sealed class LatencyHistogram
 
     private static int IndexOf(long micros)
     {
-        var shift = Math.Max(0, BitOperations.Log2((ulong)micros | 1) - HalfBits);
-        return (shift * Half) + (int)(micros >> shift);
+        var shift = Math.Max(0, BitOperations.Log2((ulong)micros | 1) - SubBucketBits);
+        return (shift * SubBuckets) + (int)(micros >> shift);
     }
 
     // The largest duration that falls into a bucket.
-    private static long TopOf(int index)
+    private static long UpperBoundOf(int index)
     {
-        var shift = Math.Max(0, (index >> HalfBits) - 1);
-        return ((index - ((long)shift * Half) + 1) << shift) - 1;
+        var shift = Math.Max(0, (index >> SubBucketBits) - 1);
+        return ((index - ((long)shift * SubBuckets) + 1) << shift) - 1;
     }
 }
 
-/// <summary>How long operations took, as bars.</summary>
+/// <summary>Draws latency percentiles as a bar chart.</summary>
 internal static class LatencyPlot
 {
     private const int Width = 72;
 
-    /// <summary>Draws percentiles.</summary>
-    /// <param name="terminal">Where.</param>
-    /// <param name="title">What they are of.</param>
-    /// <param name="percentiles">A label and milliseconds each, rising.</param>
+    /// <summary>Draws labelled percentiles, given in ascending order.</summary>
     public static void Draw(Terminal terminal, string title, params ReadOnlySpan<(string Label, double Milliseconds)> percentiles)
     {
         var chart = new BarChart().Width(Width).Label(Markup.Escape($"{title}, ms")).LeftAlignLabel();
@@ -106,57 +103,57 @@ internal static class LatencyPlot
         terminal.Pretty.Write(chart);
     }
 
-    /// <summary>Draws what a stretch's operations took.</summary>
-    public static void Draw(Terminal terminal, StretchReport stretch)
+    /// <summary>Draws the latency percentiles of a phase.</summary>
+    public static void Draw(Terminal terminal, StretchReport phase)
     {
-        if (stretch.Outcomes.Accepted is not { } took) return;
-        var title = stretch.Rate is { } rate ? $"latency at {rate:0}/s" : "latency";
-        Draw(terminal, title, ("p50", took.P50), ("p90", took.P90), ("p99", took.P99), ("p99.9", took.P999), ("max", took.Max));
+        if (phase.Outcomes.Accepted is not { } latency) return;
+        var title = phase.Rate is { } rate ? $"latency at {rate:0}/s" : "latency";
+        Draw(terminal, title, ("p50", latency.P50), ("p90", latency.P90), ("p99", latency.P99), ("p99.9", latency.P999), ("max", latency.Max));
     }
 }
 
-/// <summary>What has ended in some stretch of a run, and how long it took. May be fed from any thread.</summary>
+/// <summary>The outcome counts and latencies of part of a run. Thread-safe.</summary>
 internal sealed class Tally
 {
-    private static readonly int Endings = Enum.GetValues<Ending>().Length;
-    private readonly long[] _counts = new long[Endings];
+    private static readonly int OutcomeCount = Enum.GetValues<Ending>().Length;
+    private readonly long[] _counts = new long[OutcomeCount];
 
-    /// <summary>How long those took that were answered as asked.</summary>
+    /// <summary>The latencies of successful operations.</summary>
     public LatencyHistogram Accepted { get; } = new();
 
-    /// <summary>How long it took until the others were refused.</summary>
+    /// <summary>The latencies of operations rejected because of overload.</summary>
     public LatencyHistogram Refused { get; } = new();
 
-    /// <summary>How many ended so.</summary>
-    public long this[Ending ending] => Volatile.Read(ref _counts[(int)ending]);
+    /// <summary>The number of operations with an outcome.</summary>
+    public long this[Ending outcome] => Volatile.Read(ref _counts[(int)outcome]);
 
-    /// <summary>How many ended at all.</summary>
+    /// <summary>The total number of operations.</summary>
     public long All => _counts.Sum();
 
-    /// <summary>How many were answered as asked, "nothing there" included.</summary>
+    /// <summary>The number of successful operations, including reads of missing keys.</summary>
     public long Answered => this[Ending.Ok] + this[Ending.NotFound];
 
-    /// <summary>Counts one ending.</summary>
-    public void Record(Ending ending, TimeSpan took)
+    /// <summary>Records one operation.</summary>
+    public void Record(Ending outcome, TimeSpan latency)
     {
-        Interlocked.Increment(ref _counts[(int)ending]);
-        if (ending is Ending.Ok or Ending.NotFound) Accepted.Record(took);
-        else if (ending == Ending.Refused) Refused.Record(took);
+        Interlocked.Increment(ref _counts[(int)outcome]);
+        if (outcome is Ending.Ok or Ending.NotFound) Accepted.Record(latency);
+        else if (outcome == Ending.Refused) Refused.Record(latency);
     }
 }
 
-/// <summary>A stretch of a run with one rate.</summary>
-/// <param name="Rate">Operations begun per second; 0 for a closed loop, in which each client begins the next when one has ended.</param>
-/// <param name="Length">How long.</param>
-/// <param name="IsWarmUp">Whether it only prepares the others.</param>
+/// <summary>A phase of a run, with a constant rate.</summary>
+/// <param name="Rate">The operations started per second; 0 for a closed loop.</param>
+/// <param name="Length">The duration.</param>
+/// <param name="IsWarmUp">Whether the phase is excluded from the results.</param>
 internal sealed record Stretch(double Rate, TimeSpan Length, bool IsWarmUp = false)
 {
-    /// <summary>What was begun in it.</summary>
+    /// <summary>The results of the operations started in this phase.</summary>
     public Tally Tally { get; } = new();
 
-    /// <summary>Stopwatch times of its begin and end.</summary>
+    /// <summary>The Stopwatch timestamp of the phase's start.</summary>
     public long Begin { get; set; }
 
-    /// <inheritdoc cref="Begin"/>
+    /// <summary>The Stopwatch timestamp of the phase's end.</summary>
     public long End => Begin + (long)(Length.TotalSeconds * Stopwatch.Frequency);
 }

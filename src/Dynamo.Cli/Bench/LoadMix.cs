@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Dynamo.Cli.Bench;
 
-/// <summary>What one operation of a workload does.</summary>
+/// <summary>The kind of a benchmark operation.</summary>
 internal enum Step
 {
     /// <summary>Reads a key.</summary>
@@ -11,19 +11,19 @@ internal enum Step
     /// <summary>Writes a key.</summary>
     Put,
 
-    /// <summary>Reads a key, then writes it with the context read: one operation, whose latency is that of both.</summary>
+    /// <summary>Reads a key, then writes it with that context. Both count as one operation.</summary>
     ReadThenPut,
 }
 
-/// <summary>How many of a workload's operations are of which kind.</summary>
+/// <summary>A workload: the proportions of its kinds of operation.</summary>
 /// <param name="Name">The name on the command line.</param>
 /// <param name="Gets">The share of gets, 0..1; the rest are <paramref name="Other"/>.</param>
-/// <param name="Other">What the rest do.</param>
-/// <param name="Sentence">What it is.</param>
+/// <param name="Other">The kind of the remaining operations.</param>
+/// <param name="Sentence">A description.</param>
 /// <remarks>A, B, C and F are the workloads of YCSB (Cooper et al., SoCC 2010).</remarks>
 internal sealed record Mix(string Name, double Gets, Step Other, string Sentence)
 {
-    /// <summary>All there are.</summary>
+    /// <summary>All workloads.</summary>
     public static readonly IReadOnlyList<Mix> All =
     [
         new("a", 0.5, Step.Put, "half gets, half puts"),
@@ -34,21 +34,21 @@ internal sealed record Mix(string Name, double Gets, Step Other, string Sentence
         new("put", 0, Step.Put, "puts only"),
     ];
 
-    /// <summary>The mix of a name; null when there is none.</summary>
+    /// <summary>Returns the workload with a name; null if there is none.</summary>
     public static Mix? Find(string name) =>
         All.FirstOrDefault(mix => string.Equals(mix.Name, name, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>What the next operation does.</summary>
+    /// <summary>Chooses the kind of the next operation.</summary>
     public Step Next(Random random) => random.NextDouble() < Gets ? Step.Get : Other;
 }
 
-/// <summary>Which of K keys the next operation is about. Instances belong to one thread each.</summary>
+/// <summary>A distribution that chooses one of K keys for each operation. Not thread-safe.</summary>
 internal abstract class KeyChoice
 {
     /// <summary>The names on the command line.</summary>
     public static readonly IReadOnlyList<string> Names = ["uniform", "zipfian", "latest"];
 
-    /// <summary>A choice by name.</summary>
+    /// <summary>Creates a distribution by name.</summary>
     /// <param name="name">One of <see cref="Names"/>.</param>
     /// <param name="keys">K, at least 1.</param>
     public static KeyChoice Of(string name, long keys) => name switch
@@ -58,7 +58,7 @@ internal abstract class KeyChoice
         _ => new Uniform(keys),
     };
 
-    /// <summary>The next key, 0..K-1.</summary>
+    /// <summary>Returns the next key, 0..K-1.</summary>
     public abstract long Next(Random random);
 
     private sealed class Uniform(long keys) : KeyChoice
@@ -67,10 +67,10 @@ internal abstract class KeyChoice
     }
 
     /// <summary>
-    /// The k-th most popular key is asked for in proportion to 1 / k^0.99. The popular ones lie anywhere among the keys, or,
-    /// for "latest", at their end, where a store that only grows has its newest.
+    /// Chooses the k-th most popular key with probability proportional to 1 / k^0.99. Popular keys are scattered over
+    /// the key space or, for "latest", are the highest-numbered ones.
     /// </summary>
-    /// <remarks>Source: Gray et al., Quickly Generating Billion-Record Synthetic Databases (SIGMOD 1994), as YCSB draws it.</remarks>
+    /// <remarks>See Gray et al., Quickly Generating Billion-Record Synthetic Databases (SIGMOD 1994).</remarks>
     private sealed class Zipfian : KeyChoice
     {
         private const double Theta = 0.99;
@@ -90,7 +90,7 @@ internal abstract class KeyChoice
         {
             var rank = Math.Min(_keys - 1, Rank(random.NextDouble()));
             if (_isLatest) return _keys - 1 - rank;
-            // A prime above any number of keys spreads the popular ones, and no two ranks fall together.
+            // Multiplying by a prime larger than any key count scatters the ranks without collisions.
             return (rank + 1) * 2_654_435_761 % _keys;
         }
 
@@ -104,19 +104,19 @@ internal abstract class KeyChoice
     }
 }
 
-/// <summary>The stretches of a run as they stand on the command line: "2000", or "2000:10,8000:60,2000:20".</summary>
+/// <summary>Parses the phases in <c>--rate</c>, such as "2000" or "2000:10,8000:60,2000:20".</summary>
 internal static class StretchText
 {
-    /// <summary>Reads them.</summary>
-    /// <param name="rate">The text; null asks for a closed loop.</param>
-    /// <param name="seconds">How long a stretch is that does not say.</param>
-    /// <param name="warmUp">How long to warm up before, at the rate of the first; 0 not at all.</param>
-    /// <param name="wrong">"" when the text could be read, else one sentence.</param>
-    public static IReadOnlyList<Stretch> Parse(string? rate, int seconds, int warmUp, out string wrong)
+    /// <summary>Returns the phases, starting with the warm-up.</summary>
+    /// <param name="rate">The option's value; null for a closed loop.</param>
+    /// <param name="seconds">The duration of a phase that does not specify one.</param>
+    /// <param name="warmUp">The seconds of warm-up, at the first phase's rate; 0 for none.</param>
+    /// <param name="error">The error message; "" on success.</param>
+    public static IReadOnlyList<Stretch> Parse(string? rate, int seconds, int warmUp, out string error)
     {
-        wrong = "";
-        List<Stretch> stretches = [];
-        if (rate is null) stretches.Add(new Stretch(0, TimeSpan.FromSeconds(seconds)));
+        error = "";
+        List<Stretch> phases = [];
+        if (rate is null) phases.Add(new Stretch(0, TimeSpan.FromSeconds(seconds)));
         foreach (var part in rate?.Split(',', StringSplitOptions.TrimEntries) ?? [])
         {
             var colon = part.IndexOf(':');
@@ -125,14 +125,14 @@ internal static class StretchText
             if (!double.TryParse(perSecond, CultureInfo.InvariantCulture, out var number) || number is not (> 0 and <= 1_000_000)
                 || (colon >= 0 && !(int.TryParse(part[(colon + 1)..], CultureInfo.InvariantCulture, out length) && length is > 0 and <= 86_400)))
             {
-                wrong = $"'{part}' is no rate such as 2000 or 2000:60: operations per second up to 1000000, and seconds.";
+                error = $"'{part}' is not a rate such as 2000 or 2000:60 (operations per second, at most 1000000, and seconds).";
                 return [];
             }
 
-            stretches.Add(new Stretch(number, TimeSpan.FromSeconds(length)));
+            phases.Add(new Stretch(number, TimeSpan.FromSeconds(length)));
         }
 
-        if (warmUp > 0) stretches.Insert(0, new Stretch(stretches[0].Rate, TimeSpan.FromSeconds(warmUp), IsWarmUp: true));
-        return stretches;
+        if (warmUp > 0) phases.Insert(0, new Stretch(phases[0].Rate, TimeSpan.FromSeconds(warmUp), IsWarmUp: true));
+        return phases;
     }
 }

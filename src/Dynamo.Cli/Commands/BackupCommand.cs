@@ -13,7 +13,7 @@ internal static class BackupCommand
 {
     private const string Summary = "Back up every node to a local directory, or one node to a directory on its own host.";
 
-    private const string Lesson = """
+    private const string Details = """
         Backups are taken while the nodes serve requests. Take them regularly, and after each membership change.
 
         With --all, the nodes are backed up one at a time to a directory on this host. Later runs transfer only what has
@@ -36,7 +36,7 @@ internal static class BackupCommand
           3  a node did not respond; its previous backup is unchanged
         """;
 
-    private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     public static Command Create(Session session)
     {
@@ -57,10 +57,10 @@ internal static class BackupCommand
         {
             Description = "Back up even if a node is refilling or no member has its recorded store id.",
         };
-        var command = new TaughtCommand("backup", Summary, Lesson) { name, all, to, rate, force };
+        var command = new TaughtCommand("backup", Summary, Details) { name, all, to, rate, force };
         command.Validators.Add(result =>
         {
-            if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Name a node, or say --all.");
+            if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Specify either a node or --all.");
             if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
         });
         session.Bind(command, async (parse, node, cancel) =>
@@ -69,7 +69,7 @@ internal static class BackupCommand
             if (parse.GetValue(all))
             {
                 var folder = Path.GetFullPath(Files.Tidy(parse.GetValue(to)!));
-                return await Gather(
+                return await BackUpAll(
                     session, parse, node, cluster, folder, parse.GetValue(rate), parse.GetValue(force), cancel);
             }
 
@@ -78,13 +78,13 @@ internal static class BackupCommand
                 ?? throw new CommandFailure(ExitCode.Usage, $"There is no node {wanted} in the cluster.");
             using var client = (await new Members(node, cluster.Self, cluster.Id, session.Access(parse)).Reach(wanted, member.Url, null, cancel)).Client;
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
-            if (parse.GetValue(rate) is { } most) body["rate"] = (long)most << 20;
+            if (parse.GetValue(rate) is { } mibPerSecond) body["rate"] = (long)mibPerSecond << 20;
             var path = parse.GetValue(force) ? "/admin/backup?force=true" : "/admin/backup";
-            var answer = await client.Json(HttpMethod.Post, path, body, cancel);
-            answer = session.Terminal.IsInteractive && !session.WantsJson(parse)
-                ? await session.Terminal.Pretty.Progress().StartAsync(bars => Follow(client, answer, bars.AddTask(Markup.Escape(wanted)), cancel))
-                : await Follow(client, answer, null, cancel);
-            var backup = answer["backup"];
+            var response = await client.Json(HttpMethod.Post, path, body, cancel);
+            response = session.Terminal.IsInteractive && !session.WantsJson(parse)
+                ? await session.Terminal.Pretty.Progress().StartAsync(bars => Follow(client, response, bars.AddTask(Markup.Escape(wanted)), cancel))
+                : await Follow(client, response, null, cancel);
+            var backup = response["backup"];
             var error = backup?["error"]?.ToString();
             if (session.WantsJson(parse)) session.Terminal.Json(backup);
             else if (error is null) session.Terminal.Text.WriteLine($"{wanted} is backed up in {backup?["folder"]}, {backup?["bytes"]} bytes.");
@@ -95,13 +95,13 @@ internal static class BackupCommand
     }
 
     // One node at a time, so that the backup never loads every disk at once.
-    private static async Task<int> Gather(
+    private static async Task<int> BackUpAll(
         Session session, ParseResult parse, NodeClient node, ClusterAnswer cluster, string folder, int? rate,
         bool force, CancellationToken cancel)
     {
         var rotation = Gathering.OnDisk(() => new BackupRotation(folder, cluster, force));
         var members = new Members(node, cluster.Self, cluster.Id, session.Access(parse));
-        var gathering = new Gathering(folder, (long?)rate << 20, force);
+        var downloader = new Gathering(folder, (long?)rate << 20, force);
         var (terminal, code) = (session.Terminal, ExitCode.Success);
         foreach (var member in cluster.Members)
         {
@@ -113,14 +113,14 @@ internal static class BackupCommand
                 using var client = (await members.Reach(member.Name, member.Url, TimeSpan.FromMinutes(15), cancel)).Client;
                 var staged = terminal.IsInteractive && !session.WantsJson(parse)
                     ? await terminal.Pretty.Progress().StartAsync(bars => Show(bars.AddTask(Markup.Escape(member.Name))))
-                    : await gathering.Run(client, member.Name, static (_, _) => { }, cancel);
-                foreach (var gathered in Gathering.OnDisk(() => rotation.Add(staged)))
+                    : await downloader.Run(client, member.Name, static (_, _) => { }, cancel);
+                foreach (var completed in Gathering.OnDisk(() => rotation.Add(staged)))
                 {
-                    if (session.WantsJson(parse)) terminal.Json(gathered);
-                    else Print(terminal.Text, gathered);
+                    if (session.WantsJson(parse)) terminal.Json(completed);
+                    else Print(terminal.Text, completed);
                 }
 
-                Task<StagedBackup> Show(ProgressTask bar) => gathering.Run(
+                Task<StagedBackup> Show(ProgressTask bar) => downloader.Run(
                     client, member.Name, (done, all) => (bar.MaxValue, bar.Value) = (Math.Max(1, all), done), cancel);
             }
             catch (CommandFailure failure)
@@ -134,28 +134,28 @@ internal static class BackupCommand
         return code;
     }
 
-    private static void Print(TextWriter text, GatheredNode gathered)
+    private static void Print(TextWriter text, GatheredNode completed)
     {
         text.WriteLine(
-            $"{gathered.Node}: {gathered.Records} records, {Size(gathered.Bytes)}, {Size(gathered.BytesSent)} transferred.");
-        if (gathered.Refilling) text.WriteLine("  The node was still refilling, so this backup may lack data.");
-        if (gathered.PreviousKeptIn is { } kept) text.WriteLine($"  The previous backup was kept as {kept}.");
+            $"{completed.Node}: {completed.Records} records, {Size(completed.Bytes)}, {Size(completed.BytesSent)} transferred.");
+        if (completed.Refilling) text.WriteLine("  The node was still refilling, so this backup may lack data.");
+        if (completed.PreviousKeptIn is { } kept) text.WriteLine($"  The previous backup was kept as {kept}.");
     }
 
     private static string Size(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1048576.0:0.0} MiB");
 
-    private static async Task<JsonNode> Follow(NodeClient client, JsonNode answer, ProgressTask? bar, CancellationToken cancel)
+    private static async Task<JsonNode> Follow(NodeClient client, JsonNode response, ProgressTask? bar, CancellationToken cancel)
     {
-        while (answer["backup"]?["running"]?.GetValue<bool>() == true)
+        while (response["backup"]?["running"]?.GetValue<bool>() == true)
         {
-            await Task.Delay(AskEvery, cancel);
-            answer = await client.Json("/admin/backup", cancel);
-            if (bar is null || answer["backup"] is not { } backup) continue;
+            await Task.Delay(PollInterval, cancel);
+            response = await client.Json("/admin/backup", cancel);
+            if (bar is null || response["backup"] is not { } backup) continue;
             bar.MaxValue = Math.Max(1, backup["bytes_in_all"]!.GetValue<long>());
             bar.Value = backup["bytes"]!.GetValue<long>();
         }
 
-        return answer;
+        return response;
     }
 }
 
@@ -164,7 +164,7 @@ internal static class RestoreCommand
 {
     private const string Summary = "Restore a backup into the data directory of a stopped node.";
 
-    private const string Lesson = """
+    private const string Details = """
         To restore one node that has lost its disk, restore into an empty data directory and start the node. It refills
         from the other replicas and recovers from the backup the writes that only it held. Deleted keys stay deleted.
         Every member must be up until the restore has finished; GET /admin/backup on the node reports its progress.
@@ -185,22 +185,22 @@ internal static class RestoreCommand
     public static Command Create(Session session)
     {
         var from = new Option<DirectoryInfo>("--from") { Description = "The backup of one node.", Required = true, HelpName = "DIRECTORY" };
-        var data = new Option<DirectoryInfo>("--data") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
+        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
         var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
         var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
-        var command = new TaughtCommand("restore", Summary, Lesson, asksNodes: false) { from, data, whole, force };
+        var command = new TaughtCommand("restore", Summary, Details, asksNodes: false) { from, data, whole, force };
         command.SetAction((parse, _) =>
         {
             try
             {
                 var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
                 if (GatheredCluster.Read(folder) is { Members: [var first, ..] members })
-                    throw new CommandFailure(ExitCode.Usage, $"{folder} has the backups of {string.Join(", ", members)}: name one, such as {Path.Combine(folder, first)}.");
+                    throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
                 var manifest = RestoredFolder.Write(folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force));
                 if (session.WantsJson(parse)) session.Terminal.Json(manifest);
                 else session.Terminal.Text.WriteLine(
-                    $"{manifest.Node} can be started over {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"
-                    + $" and {manifest.Hints} hints " + (all ? "is its store." : "lies beside its store, which begins empty."));
+                    $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"
+                    + $" and {manifest.Hints} hints " + (all ? "is now its store." : "is staged next to its store, which starts empty."));
                 return Task.FromResult(ExitCode.Success);
             }
             catch (StorageOpenException fault)
@@ -217,7 +217,7 @@ internal static class CompactCommand
 {
     private const string Summary = "Reclaim the disk space that deletes have freed in the store of a stopped node.";
 
-    private const string Lesson = """
+    private const string Details = """
         A node reuses the space of deleted keys, but store.db never shrinks. After a large delete, stop the node, run this
         command as the node's user, and start the node. The other nodes keep hints for the writes it misses.
 
@@ -234,8 +234,8 @@ internal static class CompactCommand
 
     public static Command Create(Session session)
     {
-        var data = new Option<DirectoryInfo>("--data") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var command = new TaughtCommand("compact", Summary, Lesson, asksNodes: false) { data };
+        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
+        var command = new TaughtCommand("compact", Summary, Details, asksNodes: false) { data };
         command.SetAction((parse, _) =>
         {
             try
@@ -243,7 +243,7 @@ internal static class CompactCommand
                 var folder = parse.GetValue(data)!.FullName;
                 var (before, after) = CompactedStore.Write(folder);
                 if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
-                else session.Terminal.Text.WriteLine($"store.db takes {after / 1048576.0:0.0} MiB now, and took {before / 1048576.0:0.0} MiB.");
+                else session.Terminal.Text.WriteLine($"store.db is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
                 return Task.FromResult(ExitCode.Success);
             }
             catch (StorageOpenException fault)

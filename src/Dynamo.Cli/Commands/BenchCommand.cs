@@ -9,14 +9,14 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo bench</c>.</summary>
 internal static class BenchCommand
 {
-    private const string Summary = "Measures a cluster: throughput, latency, what it refuses and how fast.";
+    private const string Summary = "Benchmark a cluster: throughput, latency and load shedding.";
 
-    private const string Lesson = """
-        It writes the keys k = 0 .. --keys - 1 of --bucket once, then drives the mix. The bucket is set to allow_mult=false, so that
-        writes without a context do not pile up siblings; give it a bucket of its own.
+    private const string Details = """
+        Writes each of the --keys keys in --bucket once, then runs the workload. Use a dedicated bucket: it is set to
+        allow_mult=false, so that writes without a context do not accumulate siblings.
 
-        With --rate so many operations begin each second, whatever the cluster does, and latency counts from that moment. Without
-        it each of --clients clients begins the next operation when the last has ended, after a refusal ten milliseconds later.
+        With --rate (open loop), operations start at a fixed rate, and latency is measured from their scheduled start.
+        Without it (closed loop), each client starts an operation when its last one ends, or 10 ms after a rejection.
 
         Mixes: a half gets, half puts; b 95 % gets; c gets; f half gets, half get-then-put with the context read; get; put.
 
@@ -24,52 +24,52 @@ internal static class BenchCommand
           dynamo bench --clients 64 --seconds 30
           dynamo bench --nodes http://127.0.0.1:8098,http://127.0.0.1:8099 --mix b --key-choice zipfian --rate 2000
           dynamo bench --find-limit --mix a                        the highest throughput of a closed loop, 8 to 512 clients
-          dynamo bench --rate 2000:10,8000:60,2000:20 --json       three stretches; each second of them in the answer
-          dynamo bench --protocol pb                               Riak's protocol buffers in the place of HTTP
-          dynamo bench --target embedded                           three nodes in memory inside this process
-          dynamo bench --target client --clients 256               through Dynamo.Client, from a process of its own
+          dynamo bench --rate 2000:10,8000:60,2000:20 --json       three phases, with a per-second timeline
+          dynamo bench --protocol pb                               use Riak's Protocol Buffers API instead of HTTP
+          dynamo bench --target embedded                           three in-memory nodes in this process
+          dynamo bench --target client --clients 256               use Dynamo.Client, in a separate process
 
-        The target client needs Dynamo.Actors.Benchmarks, a program of the checkout, beside this one or named by --load-program. It speaks
-        to the Akka.Remote ports of --contacts; without them, to those that "dynamo up" gives the nodes of --nodes.
+        --target client needs Dynamo.Actors.Benchmarks, built from source, next to this program or at --load-program. It
+        connects to the Akka.Remote ports in --contacts, by default those that 'dynamo up' assigns to --nodes.
 
-        Refused is what a node answered with 503 and Retry-After; unavailable is any other 503. Memory and processor time of
-        nodes on this machine are shown beside. DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 makes the client itself cheaper.
+        'refused' counts 503 responses with Retry-After, and 'unavailable' any other 503. Memory and CPU usage are reported
+        for local nodes. DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 reduces the benchmark's own CPU usage.
         """;
 
     private static readonly Option<string> Target = CreateTarget();
     private static readonly Option<string> Protocol = CreateProtocol();
     private static readonly Option<string?> Contacts = new("--contacts")
     {
-        Description = "For the target client: Akka.Remote's host:port of some nodes, with commas between.",
+        Description = "With --target client: comma-separated Akka.Remote addresses (host:port) of some nodes.",
         HelpName = "LIST",
     };
 
     private static readonly Option<FileInfo?> LoadProgram = new("--load-program")
     {
-        Description = $"For the target client: the program to start; {ClientLoad.ProgramName} beside this program by default.",
+        Description = $"With --target client: the load generator. Default: {ClientLoad.ProgramName} next to this program.",
         HelpName = "PATH",
     };
 
     private static readonly Option<string?> Nodes = new("--nodes")
     {
-        Description = "The HTTP addresses of the nodes, with commas between; the node of --url when not given.",
+        Description = "Comma-separated HTTP addresses of the nodes. Default: --url.",
         HelpName = "URLS",
     };
 
-    private static readonly Option<string> MixName = new("--mix")
+    private static readonly Option<string> MixName = new("--mix", "--workload")
     {
-        Description = $"What is done: {string.Join(' ', Mix.All.Select(static m => m.Name))}.",
+        Description = $"The workload: {string.Join(' ', Mix.All.Select(static m => m.Name))}.",
         DefaultValueFactory = static _ => "a",
     };
 
-    private static readonly Option<string> Choice = new("--key-choice")
+    private static readonly Option<string> Choice = new("--key-choice", "--distribution")
     {
-        Description = $"Which keys: {string.Join(' ', KeyChoice.Names)}.",
+        Description = $"The key distribution: {string.Join(' ', KeyChoice.Names)}.",
         DefaultValueFactory = static _ => "uniform",
     };
 
-    private static readonly Option<long> Keys = Number("--keys", "How many keys.", 10_000L);
-    private static readonly Option<int> ValueBytes = Number("--value-bytes", "The size of values.", 100);
+    private static readonly Option<long> Keys = WithDefault("--keys", "The number of keys.", 10_000L);
+    private static readonly Option<int> ValueBytes = WithDefault("--value-bytes", "The size of each value, in bytes.", 100);
     private static readonly Option<int?> Clients = new("--clients")
     {
         Description = "Clients of a closed loop (64), or connections that an open loop may use (1000).",
@@ -77,23 +77,23 @@ internal static class BenchCommand
 
     private static readonly Option<string?> Rate = new("--rate")
     {
-        Description = "Operations begun per second, or stretches RATE:SECONDS with commas between.",
+        Description = "Operations per second, or comma-separated phases of RATE:SECONDS.",
         HelpName = "RATE",
     };
 
-    private static readonly Option<int> Seconds = Number("--seconds", "How long; stretches have their own length.", 30);
-    private static readonly Option<int> WarmUp = Number("--warm-up", "Seconds before, at the first rate, that do not count.", 5);
-    private static readonly Option<int> Timeout = Number("--timeout", "Seconds after which an operation is given up.", 15);
-    private static readonly Option<string> Bucket = Number("--bucket", "The bucket: letters, digits, - and _.", "bench");
-    private static readonly Option<bool> NoLoad = new("--no-load") { Description = "The keys are there already." };
+    private static readonly Option<int> Seconds = WithDefault("--seconds", "The duration in seconds, unless --rate gives one per phase.", 30, "--duration");
+    private static readonly Option<int> WarmUp = WithDefault("--warm-up", "Seconds of unmeasured load before the run, at the first rate.", 5, "--warmup");
+    private static readonly Option<int> Timeout = WithDefault("--timeout", "The timeout of an operation, in seconds.", 15);
+    private static readonly Option<string> Bucket = WithDefault("--bucket", "The bucket: letters, digits, - and _.", "bench");
+    private static readonly Option<bool> NoLoad = new("--no-load") { Description = "Skip the initial write of every key." };
     private static readonly Option<bool> FindLimit = new("--find-limit")
     {
-        Description = "Find the cluster's capacity: more and more clients, --seconds each, until throughput rises no more.",
+        Description = "Find the cluster's capacity: double the clients every --seconds until throughput stops rising.",
     };
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("bench", Summary, Lesson)
+        var command = new TaughtCommand("bench", Summary, Details)
         {
             Target, Protocol, Contacts, LoadProgram, Nodes, MixName, Choice, Keys, ValueBytes, Clients, Rate, Seconds, WarmUp, Timeout, Bucket, NoLoad, FindLimit,
         };
@@ -105,7 +105,7 @@ internal static class BenchCommand
     {
         var target = new Option<string>("--target")
         {
-            Description = "What is driven: nodes over HTTP, nodes inside this process, or nodes through Dynamo.Client.",
+            Description = "The system under test: nodes over HTTP, in-process nodes, or nodes through Dynamo.Client.",
             DefaultValueFactory = static _ => "http",
         };
         target.AcceptOnlyFromAmong("http", "embedded", "client");
@@ -116,39 +116,39 @@ internal static class BenchCommand
     {
         var protocol = new Option<string>("--protocol")
         {
-            Description = "What the target http speaks: http, or pb for Riak's protocol buffers, to the ports that 'dynamo up' gives them.",
+            Description = "With --target http: http, or pb for Riak's Protocol Buffers API on the ports that 'dynamo up' assigns.",
             DefaultValueFactory = static _ => "http",
         };
         protocol.AcceptOnlyFromAmong("http", "pb");
         return protocol;
     }
 
-    private static Option<T> Number<T>(string name, string description, T usual) =>
-        new(name) { Description = description, DefaultValueFactory = _ => usual };
+    private static Option<T> WithDefault<T>(string name, string description, T defaultValue, params string[] aliases) =>
+        new(name, aliases) { Description = description, DefaultValueFactory = _ => defaultValue };
 
     private static async Task<int> Run(Session session, ParseResult parse, CancellationToken cancel)
     {
         var rate = parse.GetValue(Rate);
         var plan = new BenchPlan
         {
-            Mix = Mix.Find(parse.GetValue(MixName)!) ?? throw Misunderstood($"There is no mix {parse.GetValue(MixName)}."),
+            Mix = Mix.Find(parse.GetValue(MixName)!) ?? throw UsageError($"There is no mix {parse.GetValue(MixName)}."),
             Keys = KeyChoice.Names.Contains(parse.GetValue(Choice)!)
-                ? parse.GetValue(Choice)! : throw Misunderstood($"Keys cannot be chosen {parse.GetValue(Choice)}."),
+                ? parse.GetValue(Choice)! : throw UsageError($"There is no key distribution {parse.GetValue(Choice)}."),
             KeyCount = InRange("--keys", parse.GetValue(Keys), 1, 1_000_000_000),
             Clients = (int)InRange("--clients", parse.GetValue(Clients) ?? (rate is null ? 64 : 1000), 1, 20_000),
             Timeout = TimeSpan.FromSeconds(InRange("--timeout", parse.GetValue(Timeout), 1, 3600)),
             Stretches = StretchText.Parse(
                 rate, (int)InRange("--seconds", parse.GetValue(Seconds), 1, 86_400),
-                (int)InRange("--warm-up", parse.GetValue(WarmUp), 0, 3600), out var wrong),
+                (int)InRange("--warm-up", parse.GetValue(WarmUp), 0, 3600), out var error),
         };
-        if (wrong.Length > 0) throw Misunderstood(wrong);
-        if (parse.GetValue(FindLimit) && rate is not null) throw Misunderstood("--find-limit finds the rate itself.");
+        if (error.Length > 0) throw UsageError(error);
+        if (parse.GetValue(FindLimit) && rate is not null) throw UsageError("--find-limit cannot be combined with --rate.");
         var bucket = parse.GetValue(Bucket)!;
         if (bucket.Length == 0 || bucket.Any(static c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_')))
-            throw Misunderstood("The bucket must be letters, digits, - and _.");
+            throw UsageError("The bucket must be letters, digits, - and _.");
         var size = (int)InRange("--value-bytes", parse.GetValue(ValueBytes), 0, 16 << 20);
         var target = parse.GetValue(Target);
-        if (target == "client") return await OverClient(session, parse, plan, bucket, size, cancel);
+        if (target == "client") return await RunWithClient(session, parse, plan, bucket, size, cancel);
         await using var bench = target == "embedded"
             ? await BenchSession.OpenEmbedded(session.Terminal, bucket, size, session.WantsJson(parse), cancel)
             : await BenchSession.Open(
@@ -158,14 +158,14 @@ internal static class BenchCommand
         return parse.GetValue(FindLimit) ? await bench.FindLimit(plan, cancel) : await bench.Run(plan, cancel);
     }
 
-    private static async Task<int> OverClient(
+    private static async Task<int> RunWithClient(
         Session session, ParseResult parse, BenchPlan plan, string bucket, int size, CancellationToken cancel)
     {
-        if (parse.GetValue(FindLimit)) throw Misunderstood("--find-limit is for the targets http and embedded.");
+        if (parse.GetValue(FindLimit)) throw UsageError("--find-limit requires --target http or embedded.");
         var rate = parse.GetValue(Rate) ?? "0";
-        if (!rate.All(char.IsAsciiDigit)) throw Misunderstood("The target client takes one --rate, a whole number.");
+        if (!rate.All(char.IsAsciiDigit)) throw UsageError("With --target client, --rate must be a single integer.");
         var program = parse.GetValue(LoadProgram)?.FullName ?? Path.Combine(AppContext.BaseDirectory, ClientLoad.ProgramName);
-        if (!File.Exists(program)) throw Misunderstood($"There is no {program}; --load-program names it.");
+        if (!File.Exists(program)) throw UsageError($"{program} does not exist. Specify it with --load-program.");
         var nodes = AddressesOf(session, parse);
         var contacts = parse.GetValue(Contacts) ?? string.Join(',', nodes.Select(static n => $"{n.Host}:{n.Port + UpOptions.RemoteOffset}"));
         return await new ClientLoad(program, session.Terminal, session.WantsJson(parse)).Run(
@@ -187,11 +187,11 @@ internal static class BenchCommand
         if (parse.GetValue(Nodes) is not { } list) return [parse.GetValue(session.Url)!];
         return [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(static text =>
             Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme == "http"
-                ? new NodeUrl(url) : throw Misunderstood($"'{UrlCredentials.Mask(text)}' is not an address such as http://127.0.0.1:8098."))];
+                ? new NodeUrl(url) : throw UsageError($"'{UrlCredentials.Mask(text)}' is not an address such as http://127.0.0.1:8098."))];
     }
 
-    private static long InRange(string option, long given, long least, long most) => given >= least && given <= most
-        ? given : throw Misunderstood($"{option} is {given}; it must be {least} to {most}.");
+    private static long InRange(string option, long given, long min, long max) => given >= min && given <= max
+        ? given : throw UsageError($"{option} is {given}; it must be {min} to {max}.");
 
-    private static CommandFailure Misunderstood(string sentence) => new(ExitCode.Usage, sentence);
+    private static CommandFailure UsageError(string message) => new(ExitCode.Usage, message);
 }

@@ -10,26 +10,26 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo props get|set|reset</c>.</summary>
 internal static class PropsCommand
 {
-    private const string SetSummary = "Sets properties of a bucket on every node; those not named keep their value.";
+    private const string SetSummary = "Set bucket properties cluster-wide. Other properties keep their values.";
 
-    private const string SetLesson = """
-        Properties, and what they are until somebody sets them:
-          n_val            replicas of each key, 1 to 16 (3)
-          r w dw           replicas that must answer, acknowledge, have it on disk (quorum)
-          pr pw            primaries that must answer, acknowledge (0)
-          notfound_ok      whether a replica without the key counts as an answer (true)
+    private const string SetDetails = """
+        Properties, with their defaults:
+          n_val            replication factor, 1 to 16 (3)
+          r w dw           replicas that must respond to a read, acknowledge a write, write it to disk (quorum)
+          pr pw            primaries that must respond to a read, acknowledge a write (0)
+          notfound_ok      whether a replica without the key counts toward the quorum (true)
           basic_quorum     whether to stop once a quorum has found nothing (false)
           allow_mult       whether concurrent writes are kept as siblings (true)
           last_write_wins  whether the latest write replaces all others (false)
-          replicate        whether writes go on to a linked cluster (true)
-          ttl              how long a value lives whose put does not say, such as 20m; 0 for ever (0)
+          replicate        whether writes are replicated to a linked cluster (true)
+          ttl              default time to live of values, such as 20m; 0 for no expiry (0)
 
         Examples:
           dynamo props set carts n_val=5 w=all allow_mult=true
         """;
 
     public static Command Create(Session session) =>
-        new("props", "Shows and changes how the keys of a bucket are replicated and read.")
+        new("props", "Show and change bucket properties, such as n_val and quorum sizes.")
         {
             Get(session), Set(session), Reset(session),
         };
@@ -37,17 +37,17 @@ internal static class PropsCommand
     private static Command Get(Session session)
     {
         var bucket = KeyArguments.Bucket();
-        var command = new Command("get", "Shows a bucket's properties.") { bucket };
+        var command = new Command("get", "Show a bucket's properties.") { bucket };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var answer = await node.Json(Path(node, parse.GetValue(bucket)!), cancel);
+            var response = await node.Json(Path(node, parse.GetValue(bucket)!), cancel);
             if (session.WantsJson(parse))
             {
-                session.Terminal.Json(answer);
+                session.Terminal.Json(response);
                 return ExitCode.Success;
             }
 
-            Show(session, answer["props"]);
+            Show(session, response["props"]);
             return ExitCode.Success;
         });
         return command;
@@ -58,15 +58,15 @@ internal static class PropsCommand
         var bucket = KeyArguments.Bucket();
         var pairs = new Argument<string[]>("NAME=VALUE")
         {
-            Description = "What to set.",
+            Description = "The properties to set.",
             Arity = ArgumentArity.OneOrMore,
         };
         pairs.Validators.Add(result =>
         {
             foreach (var token in result.Tokens)
-                if (Wrong(token.Value) is { } wrong) result.AddError(wrong);
+                if (Validate(token.Value) is { } error) result.AddError(error);
         });
-        var command = new TaughtCommand("set", SetSummary, SetLesson) { bucket, pairs };
+        var command = new TaughtCommand("set", SetSummary, SetDetails) { bucket, pairs };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var body = new JsonObject { ["props"] = Read(parse.GetValue(pairs)!) };
@@ -80,7 +80,7 @@ internal static class PropsCommand
     private static Command Reset(Session session)
     {
         var bucket = KeyArguments.Bucket();
-        var command = new Command("reset", "Gives a bucket the standard properties again.") { bucket };
+        var command = new Command("reset", "Reset a bucket's properties to their defaults.") { bucket };
         session.Bind(command, async (parse, node, cancel) =>
         {
             await node.Send(HttpMethod.Delete, Path(node, parse.GetValue(bucket)!), null, cancel);
@@ -99,7 +99,7 @@ internal static class PropsCommand
         session.Terminal.Pretty.Write(table);
     }
 
-    /// <summary>The properties that NAME=VALUE pairs set, each of which <see cref="Wrong"/> has passed.</summary>
+    /// <summary>Converts NAME=VALUE pairs, already validated by <see cref="Validate"/>, to JSON.</summary>
     public static JsonObject Read(IEnumerable<string> pairs)
     {
         var properties = new JsonObject();
@@ -114,17 +114,17 @@ internal static class PropsCommand
 
     private static string TextOf(string pair) => pair[(pair.IndexOf('=') + 1)..].Trim();
 
-    /// <summary>What is wrong with a pair; null when it is good.</summary>
-    /// <remarks>A node ignores what it does not know, since clients of Riak send it more; who types a name means one.</remarks>
-    public static string? Wrong(string pair)
+    /// <summary>Validates a NAME=VALUE pair. Returns an error message, or null if it is valid.</summary>
+    /// <remarks>Nodes ignore unknown properties, for Riak clients, so a typo would otherwise go unnoticed.</remarks>
+    public static string? Validate(string pair)
     {
         if (pair.IndexOf('=') < 1) return $"'{pair}' is not NAME=VALUE.";
         var name = NameOf(pair);
         return PropertyNames.Find(name) is not null ? null
-            // As it is shown, an empty list.
+            // Hooks are accepted only as the empty list that 'props get' prints.
             : PropertyNames.IsHook(name) ? TextOf(pair) is "[]" or "" ? null : $"'{name}': {PropertyNames.NoHooks}"
-            : PropertyNames.Meant(name) is { } meant ? $"'{name}' is not a property; did you mean {meant}?"
-            : $"'{name}' is not a property; there are {string.Join(", ", PropertyNames.All)}.";
+            : PropertyNames.Meant(name) is { } suggestion ? $"'{name}' is not a property; did you mean {suggestion}?"
+            : $"'{name}' is not a property. Valid properties: {string.Join(", ", PropertyNames.All)}.";
     }
 
     private static JsonNode Value(string text) => text.ToLowerInvariant() switch
@@ -140,8 +140,8 @@ internal static class BucketTypeCommand
 {
     private const string Types = "/admin/types";
 
-    private const string Lesson = """
-        Properties are written NAME=VALUE, or as JSON like riak-admin takes them; 'dynamo props set --help' names them.
+    private const string Details = """
+        Give properties as NAME=VALUE, or as JSON in riak-admin's format. 'dynamo props set --help' lists them.
 
         Examples:
           dynamo bucket-type create sessions r=1 w=1 last_write_wins=true
@@ -151,11 +151,11 @@ internal static class BucketTypeCommand
         """;
 
     public static Command Create(Session session) =>
-        new("bucket-type", "Creates types of buckets: properties that all buckets of a type share.")
+        new("bucket-type", "Manage bucket types, which give a group of buckets shared properties.")
         {
-            Change(session, "create", "Creates a type; its buckets can be used when it is activated.", " created"),
+            Change(session, "create", "Create a bucket type. It must be activated before use.", " created"),
             Activate(session),
-            Change(session, "update", "Changes properties of a type, and so of its buckets that have none of their own.", " updated"),
+            Change(session, "update", "Change a type's properties. Buckets without their own properties inherit them.", " updated"),
             List(session),
             Status(session),
         };
@@ -165,21 +165,21 @@ internal static class BucketTypeCommand
         var type = Type();
         var properties = new Argument<string[]>("NAME=VALUE")
         {
-            Description = "What differs from the standard properties.",
+            Description = "The properties to set.",
             Arity = verb == "create" ? ArgumentArity.ZeroOrMore : ArgumentArity.OneOrMore,
         };
         properties.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var json }] && IsJson(json))
             {
-                if (Read(json) is null) result.AddError("The properties are no JSON object like {\"props\":{\"n_val\":3}}.");
+                if (Read(json) is null) result.AddError("The properties must be a JSON object such as {\"props\":{\"n_val\":3}}.");
                 return;
             }
 
             foreach (var token in result.Tokens)
-                if (PropsCommand.Wrong(token.Value) is { } wrong) result.AddError(wrong);
+                if (PropsCommand.Validate(token.Value) is { } error) result.AddError(error);
         });
-        var command = new TaughtCommand(verb, summary, Lesson) { type, properties };
+        var command = new TaughtCommand(verb, summary, Details) { type, properties };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var props = parse.GetValue(properties) switch
@@ -196,7 +196,7 @@ internal static class BucketTypeCommand
     private static TaughtCommand Activate(Session session)
     {
         var type = Type();
-        var command = new TaughtCommand("activate", "Lets a type's buckets be used, for good.", Lesson) { type };
+        var command = new TaughtCommand("activate", "Activate a bucket type. This cannot be undone.", Details) { type };
         session.Bind(command, async (parse, node, cancel) =>
         {
             await Send(session, parse, node, "activate", new JsonObject { ["type"] = parse.GetValue(type) }, " has been activated", cancel);
@@ -207,14 +207,14 @@ internal static class BucketTypeCommand
 
     private static Command List(Session session)
     {
-        var command = new Command("list", "Lists the types, and whether they are active.");
+        var command = new Command("list", "List the bucket types and whether they are active.");
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var answer = await node.Json(Types, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(answer);
+            var response = await node.Json(Types, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
             else
-                foreach (var type in answer["types"]!.AsArray())
-                    await session.Terminal.Text.WriteLineAsync($"{type!["name"]} ({Standing(type)})");
+                foreach (var type in response["types"]!.AsArray())
+                    await session.Terminal.Text.WriteLineAsync($"{type!["name"]} ({ActivationStatus(type)})");
             return ExitCode.Success;
         });
         return command;
@@ -223,7 +223,7 @@ internal static class BucketTypeCommand
     private static Command Status(Session session)
     {
         var type = Type();
-        var command = new Command("status", "Shows a type's properties.") { type };
+        var command = new Command("status", "Show a bucket type's properties.") { type };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var name = parse.GetValue(type)!;
@@ -235,7 +235,7 @@ internal static class BucketTypeCommand
                 return ExitCode.Success;
             }
 
-            await session.Terminal.Text.WriteLineAsync($"{name} is {Standing(found)}");
+            await session.Terminal.Text.WriteLineAsync($"{name} is {ActivationStatus(found)}");
             PropsCommand.Show(session, found["props"]);
             return ExitCode.Success;
         });
@@ -244,11 +244,11 @@ internal static class BucketTypeCommand
 
     private static Argument<string> Type() => new("TYPE") { Description = "The type, 1 to 64 bytes." };
 
-    private static string Standing(JsonNode type) => (bool)type["active"]! ? "active" : "not active";
+    private static string ActivationStatus(JsonNode type) => (bool)type["active"]! ? "active" : "not active";
 
     private static bool IsJson(string text) => text.TrimStart().StartsWith('{');
 
-    // With "props" around them, as Riak has it, or without.
+    // The "props" wrapper that Riak uses is optional.
     private static JsonObject? Read(string json)
     {
         try
@@ -275,28 +275,28 @@ internal static class SettingsCommand
 {
     private const string Path = "/admin/settings", Plus = "plus_in_keys", Blank = "blank", Literal = "literal";
 
-    private const string SetLesson = """
-        plus_in_keys says what a + in the path of an HTTP request stands for:
-          blank     a blank, as in Riak, and in clusters that began with this version or a later one
-          literal   itself, as in clusters that began with the first release
-        %2B is a plus in both. Nothing that is stored changes its name: what was stored as a+b is found at a%2Bb alone
-        after a switch to blank, so list the keys with a plus before. Every node must run a version that knows of it.
+    private const string SetDetails = """
+        plus_in_keys sets the meaning of + in the path of an HTTP request:
+          blank     a space, as in Riak; the default for new clusters
+          literal   a plus sign, as in clusters created with the first release
+        %2B is always a plus sign. Stored keys are not renamed: after a switch to blank, the key a+b is found only at a%2Bb,
+        so list the keys that contain a plus first. Every node must run a version that supports this setting.
 
         Examples:
           dynamo settings set plus_in_keys=blank
         """;
 
     public static Command Create(Session session) =>
-        new("settings", "Shows and changes what the whole cluster has agreed on.") { Get(session), Set(session) };
+        new("settings", "Show and change cluster-wide settings.") { Get(session), Set(session) };
 
     private static Command Get(Session session)
     {
-        var command = new Command("get", "Shows the settings of the cluster.");
+        var command = new Command("get", "Show the cluster-wide settings.");
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var answer = await node.Json(Path, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(answer);
-            else foreach (var (name, value) in answer.AsObject()) session.Terminal.Text.WriteLine($"{name}={value}");
+            var response = await node.Json(Path, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else foreach (var (name, value) in response.AsObject()) session.Terminal.Text.WriteLine($"{name}={value}");
             return ExitCode.Success;
         });
         return command;
@@ -304,13 +304,13 @@ internal static class SettingsCommand
 
     private static TaughtCommand Set(Session session)
     {
-        var pair = new Argument<string>("NAME=VALUE") { Description = "What to set, such as plus_in_keys=blank." };
+        var pair = new Argument<string>("NAME=VALUE") { Description = "The setting, such as plus_in_keys=blank." };
         pair.Validators.Add(static result =>
         {
             foreach (var token in result.Tokens)
-                if (Read(token.Value) is null) result.AddError($"'{token.Value}' is no setting; there are {Plus}={Blank} and {Plus}={Literal}.");
+                if (Read(token.Value) is null) result.AddError($"'{token.Value}' is not a valid setting. Use {Plus}={Blank} or {Plus}={Literal}.");
         });
-        var command = new TaughtCommand("set", "Changes a setting on every node.", SetLesson) { pair };
+        var command = new TaughtCommand("set", "Change a cluster-wide setting.", SetDetails) { pair };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var body = new JsonObject { [Plus] = Read(parse.GetValue(pair)!) };
@@ -321,7 +321,7 @@ internal static class SettingsCommand
         return command;
     }
 
-    // The value in the words of /admin/settings; null when there is no such setting.
+    // Returns the value as /admin/settings expects it; null if the name or value is invalid.
     private static string? Read(string pair)
     {
         if (pair.Split('=', StringSplitOptions.TrimEntries) is not [var name, var value]) return null;

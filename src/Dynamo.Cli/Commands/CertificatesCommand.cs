@@ -7,15 +7,15 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo certificates</c>.</summary>
 internal static class CertificatesCommand
 {
-    private const string Summary = "Makes certificates for TLS between nodes and for HTTPS.";
+    private const string Summary = "Create certificates for node-to-node TLS and HTTPS.";
 
-    private const string Lesson = """
-        Makes a certificate, and the first time the authority that signs it. All nodes may share one, or each has its own with
-        --name. Only you can read the files. Keep ca.pfx away from the nodes: whoever has it can make certificates that your
-        nodes trust.
+    private const string Details = """
+        Creates a certificate and, on first use, the certificate authority (CA) that signs it. Nodes can share one
+        certificate, or have one each (--name). Only you can read the files. Keep ca.pfx off the nodes: anyone who has it
+        can issue certificates that they trust.
 
-        By themselves certificates only encrypt. To keep strangers out, set dynamo.remote.tls.verify-dialled and
-        verify-callers: docs/operations/security.md.
+        By default, TLS only encrypts. To authenticate peers, set dynamo.remote.tls.verify-dialled and verify-callers;
+        see docs/operations/security.md.
 
         Examples:
           dynamo certificates create
@@ -25,7 +25,7 @@ internal static class CertificatesCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("certificates", Summary, Lesson, asksNodes: false);
+        var command = new TaughtCommand("certificates", Summary, Details, asksNodes: false);
         command.Aliases.Add("certs");
         command.Subcommands.Add(New(session));
         return command;
@@ -33,27 +33,27 @@ internal static class CertificatesCommand
 
     private static TaughtCommand New(Session session)
     {
-        var folder = new Option<DirectoryInfo>("--folder")
+        var folder = new Option<DirectoryInfo>("--folder", "--dir")
         {
-            Description = "The folder of the authority and the certificates.",
+            Description = "The directory for the CA and the certificates.",
             DefaultValueFactory = _ => new DirectoryInfo("./certificates"),
-            HelpName = "FOLDER",
+            HelpName = "DIRECTORY",
         };
-        var name = new Option<string>("--name") { Description = "The certificate's name and its file's.", DefaultValueFactory = _ => "node", HelpName = "NAME" };
+        var name = new Option<string>("--name") { Description = "The name of the certificate and its file.", DefaultValueFactory = _ => "node", HelpName = "NAME" };
         var host = new Option<string[]>("--host")
         {
-            Description = "A host name or IP address that HTTPS is asked for under; several times. localhost, 127.0.0.1 and ::1 always are.",
+            Description = "Add a subject alternative name (DNS name or IP address). Repeatable. localhost, 127.0.0.1 and ::1 are always included.",
             HelpName = "HOST",
         };
-        var days = new Option<int>("--days") { Description = $"How long it is good, 1 to {CertificateOptions.MostDays}.", DefaultValueFactory = _ => 365, HelpName = "N" };
-        var force = new Option<bool>("--force") { Description = "Replace a certificate of that name. The authority stays, and so do its hosts where no --host is given." };
-        var command = new TaughtCommand("create", "Makes a certificate, and the authority where there is none.", Lesson, asksNodes: false) { folder, name, host, days, force };
+        var days = new Option<int>("--days") { Description = $"The validity period in days, 1 to {CertificateOptions.MostDays}.", DefaultValueFactory = _ => 365, HelpName = "N" };
+        var force = new Option<bool>("--force") { Description = "Replace an existing certificate. Keeps the CA and, without --host, the certificate's hosts." };
+        var command = new TaughtCommand("create", "Create a certificate, and a CA if there is none.", Details, asksNodes: false) { folder, name, host, days, force };
         command.SetAction(parse =>
         {
-            // As nodes read it.
+            // Trim the password the same way as nodes do.
             var password = (session.Terminal.Environment("DYNAMO_TLS_PASSWORD") ?? "").TrimEnd('\r', '\n');
             var given = parse.GetValue(host) ?? [];
-            // Who renews one means the same hosts.
+            // A renewed certificate keeps its hosts.
             if (given.Length == 0 && parse.GetValue(force))
                 given = [.. DevelopmentCertificates.HostsOf(parse.GetValue(folder)!.FullName, parse.GetValue(name)!, password)];
             var options = new CertificateOptions
@@ -65,7 +65,7 @@ internal static class CertificatesCommand
                 Password = password,
                 Force = parse.GetValue(force),
             };
-            if (options.Check() is { Length: > 0 } wrong) throw new CommandFailure(ExitCode.Usage, wrong);
+            if (options.Check() is { Length: > 0 } error) throw new CommandFailure(ExitCode.Usage, error);
             var madeAuthority = Make(options);
             if (session.WantsJson(parse)) Document(session.Terminal, options, madeAuthority);
             else Show(session.Terminal, options, madeAuthority);
@@ -86,7 +86,7 @@ internal static class CertificatesCommand
         }
         catch (CryptographicException fault)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The authority in {options.Folder} cannot be used: {fault.Message}");
+            throw new CommandFailure(ExitCode.Failure, $"The CA in {options.Folder} cannot be used: {fault.Message}");
         }
     }
 
@@ -106,7 +106,7 @@ internal static class CertificatesCommand
         var ca = DevelopmentCertificates.AuthorityFile(options.Folder);
         var password = options.Password.Length > 0 ? "\n  password = ${DYNAMO_TLS_PASSWORD}" : "";
         terminal.Text.WriteLine($$"""
-            {{(madeAuthority ? "Made an authority and a certificate" : "Made a certificate")}} for {{string.Join(", ", options.Hosts)}}, good for {{options.Days}} days.
+            {{(madeAuthority ? "Created a CA and a certificate" : "Created a certificate")}} for {{string.Join(", ", options.Hosts)}}, valid for {{options.Days}} days.
 
             In each node's configuration:
 
@@ -119,7 +119,7 @@ internal static class CertificatesCommand
               certificate = "{{file.Replace('\\', '/')}}"{{password}}
             }
 
-            Then ask with: dynamo --url https://HOST:8098 --ca-file {{ca}} status
+            Then connect with: dynamo --url https://HOST:8098 --ca-file {{ca}} status
             """);
         if (password.Length == 0) terminal.Text.WriteLine("The file has no password; its permissions protect it. DYNAMO_TLS_PASSWORD sets one.");
     }

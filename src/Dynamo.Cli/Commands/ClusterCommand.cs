@@ -5,40 +5,40 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo cluster …</c>: who is a member, and changes of that.</summary>
+/// <summary><c>dynamo cluster</c>: shows and changes the membership.</summary>
 internal static class ClusterCommand
 {
-    private const string Summary = "Shows who is a member of the cluster, and changes it: stage, plan, commit.";
+    private const string Summary = "Show and change the cluster's membership: stage, plan, commit.";
 
-    private const string Lesson = """
-        Stage changes, look at the plan, then commit. Nothing happens before that. Ask the same node (--url) all the way.
+    private const string Details = """
+        Stage changes, review the plan, then commit. Nothing changes until the commit. Use the same node (--url) for all steps.
 
-        The cluster serves throughout. A member that is away delays the change, but no request: start it again, or remove or
-        replace it when it is gone for good. Nodes never join or leave by themselves.
+        The cluster keeps serving requests. An unreachable member delays the change: restart it, or remove or replace it
+        if it is permanently lost. Nodes never join or leave automatically.
 
         Examples:
-          dynamo cluster status                 who is a member, what is staged, what is still being copied
-          dynamo cluster join node4 --weight 2  a new node, twice as large as the others; start it as well
-          dynamo cluster leave node1            a node that is alive hands everything over and goes
-          dynamo cluster remove node1           a node that is dead goes; the other owners have what it had
-          dynamo cluster replace node1 node4    a new node takes exactly the place of another
-          dynamo cluster weight node2 3         another capacity, another share
-          dynamo cluster plan                   what all of this would move
-          dynamo cluster commit --wait          do it, and watch until every node works by the new ring
-          dynamo cluster clear                  forget what is staged
+          dynamo cluster status                 show the members, staged changes and transfers
+          dynamo cluster join node4 --weight 2  add a node with twice the usual capacity; start it as well
+          dynamo cluster leave node1            decommission a running node, which hands off its data
+          dynamo cluster remove node1           remove a dead node; its data is copied from the other replicas
+          dynamo cluster replace node1 node4    give a new node the partitions of another
+          dynamo cluster weight node2 3         change a node's share of the ring
+          dynamo cluster plan                   show what the staged changes would move
+          dynamo cluster commit --wait          apply them, and wait until every node uses the new ring
+          dynamo cluster clear                  discard the staged changes
 
         Exit codes:
-          0  done
-          1  refused: the sentence says why
-          2  the command line was not understood
-          3  no node answered at the address
-          4  the node cannot do it now
+          0  success
+          1  rejected; the message gives the reason
+          2  invalid command line
+          3  no node responded at the address
+          4  the node is temporarily unable to handle the request
         """;
 
-    /// <summary>Where the node tells and takes all this.</summary>
+    /// <summary>The path of the membership API.</summary>
     public const string Path = "/admin/cluster";
 
-    public static Command Create(Session session) => new TaughtCommand("cluster", Summary, Lesson)
+    public static Command Create(Session session) => new TaughtCommand("cluster", Summary, Details)
     {
         ClusterStatusCommand.Create(session),
         ClusterStaging.Join(session),
@@ -55,21 +55,21 @@ internal static class ClusterCommand
 /// <summary><c>dynamo cluster status</c>.</summary>
 internal static class ClusterStatusCommand
 {
-    private const string Summary = "Shows the members, what is staged, and how far a change has come.";
+    private const string Summary = "Show the members, staged changes, and the progress of a membership change.";
 
-    private const string Lesson = """
-        Steps of a node, as far as the asked node knows:
-          unaware    has not said that it knows of the change; nothing is copied until it does
-          aware      knows of it, and writes under both rings
-          copying    copies what it gains, or compares it
-          complete   holds all that it gains
-          switched   reads by the coming ring
-          settled    works by the newest ring alone
-          gone       is removed or replaced, and asked nothing any more
-          leaving    is in no ring any more, and hands over what it still holds
+    private const string Details = """
+        Each node's step, as seen by the queried node:
+          unaware    has not acknowledged the change; transfers wait until it does
+          aware      has acknowledged the change, and writes to the replicas of both rings
+          copying    is receiving or comparing its new partitions
+          complete   has received all its new partitions
+          switched   reads from the replicas of the new ring
+          settled    uses only the new ring
+          gone       was removed or replaced, and receives no more requests
+          leaving    is no longer in a ring, and is handing off its remaining data
 
-        'left' counts what a node has still to copy, or, once the ring is settled, to compare before it drops what is no longer
-        its own. '-' is a node that does not answer.
+        'left' is the number of transfers a node still needs or, once the ring is settled, the comparisons it must finish
+        before dropping partitions that it no longer owns. '-' means that the node did not respond.
 
         Examples:
           dynamo cluster status
@@ -78,7 +78,7 @@ internal static class ClusterStatusCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("status", Summary, Lesson);
+        var command = new TaughtCommand("status", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var document = await node.Json(ClusterCommand.Path, cancel);
@@ -89,43 +89,43 @@ internal static class ClusterStatusCommand
         return command;
     }
 
-    /// <summary>The membership of an answer.</summary>
-    /// <exception cref="CommandFailure">The node does not tell it.</exception>
-    public static MembershipDocument Membership(ClusterMembershipAnswer answer) => answer.Membership
-        ?? throw new CommandFailure(ExitCode.Unavailable, $"{answer.Self} cannot say how its membership stands.");
+    /// <summary>Returns the membership in a response.</summary>
+    /// <exception cref="CommandFailure">The node did not report one.</exception>
+    public static MembershipDocument Membership(ClusterMembershipAnswer response) => response.Membership
+        ?? throw new CommandFailure(ExitCode.Unavailable, $"{response.Self} cannot report its membership.");
 
     private static async Task Show(
         Terminal terminal, NodeClient node, NodeAccess? access, JsonNode document, CancellationToken cancel)
     {
         var cluster = node.Shape<ClusterMembershipAnswer>(document, ClusterCommand.Path);
         var membership = Membership(cluster);
-        var moving = membership.Next is not null || membership.Nodes.Any(static row => row.Step == "leaving");
-        var own = await new Settling(node, access).AskAll(cluster, membership, cancel);
-        var (left, busy) = (own.Sum(static at => at.TransfersLeft ?? 0), own.Count(static at => at.TransfersLeft > 0));
-        terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}, as {cluster.Self} knows it");
-        var places = Places.Of([.. membership.Nodes.Select(static row => (row.Zone, row.RoundTripMs))], always: true);
-        var table = new Table().RoundedBorder().AddColumns(["node", "reachable", .. places.Columns, "weight", "partitions"]);
-        if (moving) table.AddColumns("then", "step");
-        if (moving || left > 0) table.AddColumn("left");
-        foreach (var (row, at) in membership.Nodes.Zip(own))
+        var isChanging = membership.Next is not null || membership.Nodes.Any(static row => row.Step == "leaving");
+        var progress = await new Settling(node, access).AskAll(cluster, membership, cancel);
+        var (left, busy) = (progress.Sum(static status => status.TransfersLeft ?? 0), progress.Count(static status => status.TransfersLeft > 0));
+        terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}, as seen by {cluster.Self}");
+        var topology = Places.Of([.. membership.Nodes.Select(static row => (row.Zone, row.RoundTripMs))], always: true);
+        var table = new Table().RoundedBorder().AddColumns(["node", "reachable", .. topology.Columns, "weight", "partitions"]);
+        if (isChanging) table.AddColumns("after", "step");
+        if (isChanging || left > 0) table.AddColumn("left");
+        foreach (var (row, status) in membership.Nodes.Zip(progress))
         {
             List<string> cells =
             [
-                Markup.Escape(row.Name), row.Reachable ? "[green]yes[/]" : "[red]no[/]", .. places.Cells(row.Zone, row.RoundTripMs),
+                Markup.Escape(row.Name), row.Reachable ? "[green]yes[/]" : "[red]no[/]", .. topology.Cells(row.Zone, row.RoundTripMs),
                 PlanOutput.Change(row.Weight, row.WeightNext), $"{row.Partitions}",
             ];
-            if (moving) cells.AddRange([$"{row.PartitionsNext}", Markup.Escape(row.Step)]);
-            if (moving || left > 0) cells.Add(at.TransfersLeft is { } transfers ? $"{transfers}" : "-");
+            if (isChanging) cells.AddRange([$"{row.PartitionsNext}", Markup.Escape(row.Step)]);
+            if (isChanging || left > 0) cells.Add(status.TransfersLeft is { } transfers ? $"{transfers}" : "-");
             table.AddRow([.. cells]);
         }
 
         terminal.Pretty.Write(table);
         terminal.Text.WriteLine(membership.Next is { } next
-            ? $"Ring {next.Version} is coming; {Transfers(left, busy)}."
+            ? $"Ring {next.Version} is pending; {Transfers(left, busy)}."
             : $"Ring {membership.Settled.Version} is settled{(left > 0 ? $"; {Transfers(left, busy)}" : "")}.");
         if (membership.Absence is { Length: > 0 } absence) terminal.Text.WriteLine($"! {absence}");
-        foreach (var sentence in (membership.Next ?? membership.Settled).Violations) terminal.Text.WriteLine($"! {sentence}");
-        foreach (var at in own.Where(static at => at.Trouble is not null)) terminal.Error.WriteLine($"{at}");
+        foreach (var message in (membership.Next ?? membership.Settled).Violations) terminal.Text.WriteLine($"! {message}");
+        foreach (var status in progress.Where(static status => status.Trouble is not null)) terminal.Error.WriteLine($"{status}");
         if (membership.Staged.Count == 0) return;
         terminal.Text.WriteLine($"Staged at {cluster.Self}:");
         foreach (var change in membership.Staged) terminal.Text.WriteLine($"  {change.Sentence}{PlanOutput.By(change)}");
@@ -138,12 +138,12 @@ internal static class ClusterStatusCommand
 /// <summary><c>dynamo cluster plan</c>.</summary>
 internal static class ClusterPlanCommand
 {
-    private const string Summary = "Shows what committing the staged changes would do.";
+    private const string Summary = "Show what committing the staged changes would do.";
 
-    private const string Lesson = """
-        The commit does exactly this. Read the lines that begin with '!' first: they are warnings.
+    private const string Details = """
+        Lines that start with '!' are warnings; read them first.
 
-        It names a mark that it is based on: 'commit --based-on MARK' is refused when anything has changed since.
+        The plan has an id. 'commit --based-on ID' commits exactly this plan, and is rejected if anything has changed.
 
         Examples:
           dynamo cluster plan
@@ -152,7 +152,7 @@ internal static class ClusterPlanCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("plan", Summary, Lesson);
+        var command = new TaughtCommand("plan", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = ClusterCommand.Path + "/plan";
@@ -168,38 +168,38 @@ internal static class ClusterPlanCommand
 /// <summary><c>dynamo cluster commit</c>.</summary>
 internal static class ClusterCommitCommand
 {
-    private const string Summary = "Commits the staged changes; the cluster serves as before meanwhile.";
+    private const string Summary = "Commit the staged changes. The cluster keeps serving requests.";
 
-    private const string Lesson = """
-        A commit cannot be taken back, only changed by another one. With --based-on you commit just the plan that you have seen:
-        it is refused when anything has changed since. Ctrl-C ends the watching, not the change.
+    private const string Details = """
+        A commit cannot be undone, except by another commit. With --based-on, it is rejected if the plan has changed since
+        you reviewed it. Ctrl-C stops waiting, but the change continues.
 
         Examples:
           dynamo cluster commit
           dynamo cluster commit --based-on 0c8ff1b5c3d2a901
-          dynamo cluster commit --wait            watch until every node works by the new ring
+          dynamo cluster commit --wait            wait until every node uses the new ring
         """;
 
     public static Command Create(Session session)
     {
-        var basedOn = new Option<string>("--based-on") { Description = "The mark that the plan showed.", HelpName = "MARK" };
-        var wait = new Option<bool>("--wait") { Description = "Wait until every node works by the new ring alone." };
-        var command = new TaughtCommand("commit", Summary, Lesson) { basedOn, wait };
+        var basedOn = new Option<string>("--based-on", "--plan-id") { Description = "Commit only if the plan still has this id.", HelpName = "ID" };
+        var wait = new Option<bool>("--wait") { Description = "Wait until every node uses only the new ring." };
+        var command = new TaughtCommand("commit", Summary, Details) { basedOn, wait };
         session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = ClusterCommand.Path + "/commit";
-            var mark = parse.GetValue(basedOn);
+            var planId = parse.GetValue(basedOn);
             var document = await node.Json(
-                HttpMethod.Post, path, mark is null ? null : new JsonObject { ["based_on"] = mark }, cancel);
+                HttpMethod.Post, path, planId is null ? null : new JsonObject { ["based_on"] = planId }, cancel);
             var (terminal, json) = (session.Terminal, session.WantsJson(parse));
             if (!json) PlanOutput.Summarize(terminal, node.Shape<PlanDocument>(document, path));
             if (parse.GetValue(wait))
             {
-                var settling = new Settling(node, session.Access(parse));
-                await (json ? settling.Run(static _ => { }, cancel)
-                    : terminal.IsInteractive ? Watch(terminal, settling, cancel)
-                    : settling.Run(new Steps(terminal).Show, cancel));
-                if (!json) terminal.Text.WriteLine("Settled: every node works by the new ring.");
+                var monitor = new Settling(node, session.Access(parse));
+                await (json ? monitor.Run(static _ => { }, cancel)
+                    : terminal.IsInteractive ? Watch(terminal, monitor, cancel)
+                    : monitor.Run(new StepPrinter(terminal).Show, cancel));
+                if (!json) terminal.Text.WriteLine("Settled: every node uses the new ring.");
             }
 
             if (!json) return ExitCode.Success;
@@ -210,57 +210,57 @@ internal static class ClusterCommitCommand
         return command;
     }
 
-    private static Task Watch(Terminal terminal, Settling settling, CancellationToken cancel) => terminal.Pretty
+    private static Task Watch(Terminal terminal, Settling monitor, CancellationToken cancel) => terminal.Pretty
         .Progress()
         .Columns(new TaskDescriptionColumn { Alignment = Justify.Left }, new ProgressBarColumn())
         .StartAsync(bars =>
         {
             var known = new Dictionary<string, ProgressTask>();
-            return settling.Run(
-                standings =>
+            return monitor.Run(
+                statuses =>
                 {
-                    foreach (var at in standings)
+                    foreach (var status in statuses)
                     {
-                        if (!known.TryGetValue(at.Name, out var bar)) known[at.Name] = bar = bars.AddTask("", maxValue: 1);
-                        bar.Description = Markup.Escape(at.ToString());
-                        bar.MaxValue = Math.Max(bar.MaxValue, at.TransfersLeft ?? 0);
-                        var left = at.Step == "unaware" ? bar.MaxValue : at.TransfersLeft ?? bar.MaxValue;
-                        bar.Value = at.IsSettled ? bar.MaxValue : bar.MaxValue - left;
+                        if (!known.TryGetValue(status.Name, out var bar)) known[status.Name] = bar = bars.AddTask("", maxValue: 1);
+                        bar.Description = Markup.Escape(status.ToString());
+                        bar.MaxValue = Math.Max(bar.MaxValue, status.TransfersLeft ?? 0);
+                        var left = status.Step == "unaware" ? bar.MaxValue : status.TransfersLeft ?? bar.MaxValue;
+                        bar.Value = status.IsSettled ? bar.MaxValue : bar.MaxValue - left;
                     }
                 },
                 cancel);
         });
 
-    /// <summary>Where nobody watches: a line for a node whenever it has made a step.</summary>
-    private sealed class Steps(Terminal terminal)
+    /// <summary>Non-interactive progress output: one line whenever a node reaches a new step.</summary>
+    private sealed class StepPrinter(Terminal terminal)
     {
         private readonly Dictionary<string, string> _last = [];
 
-        public void Show(IReadOnlyList<NodeAtStep> standings)
+        public void Show(IReadOnlyList<NodeAtStep> statuses)
         {
-            foreach (var at in standings)
+            foreach (var status in statuses)
             {
-                if (_last.GetValueOrDefault(at.Name) == at.Step) continue;
-                _last[at.Name] = at.Step;
-                terminal.Text.WriteLine(at.ToString());
-                if (at.Step == "missing") terminal.Error.WriteLine(StandingDocument.ToStart(at.Name));
+                if (_last.GetValueOrDefault(status.Name) == status.Step) continue;
+                _last[status.Name] = status.Step;
+                terminal.Text.WriteLine(status.ToString());
+                if (status.Step == "missing") terminal.Error.WriteLine(StandingDocument.ToStart(status.Name));
             }
         }
     }
 }
 
-/// <summary>Prints a plan for a person.</summary>
+/// <summary>Prints a membership plan as text.</summary>
 internal static class PlanOutput
 {
-    // Who sends what to whom in a large cluster fills screens; --json has all of it.
-    private const int MostMoves = 24;
+    // The transfers of a large cluster would fill several screens; --json lists them all.
+    private const int MaxMoves = 24;
 
-    /// <summary>All of a plan: changes, nodes, moves, what gives way, warnings, and its mark.</summary>
+    /// <summary>Prints a plan's changes, nodes, transfers, placement violations, warnings and id.</summary>
     public static void Show(Terminal terminal, PlanDocument plan)
     {
         if (plan.Changes.Count == 0)
         {
-            terminal.Text.WriteLine("Nothing is staged that would have an effect.");
+            terminal.Text.WriteLine("No staged change would have an effect.");
             Warn(terminal, plan);
             return;
         }
@@ -275,20 +275,20 @@ internal static class PlanOutput
         terminal.Text.WriteLine(Moves(plan));
         if (plan.Moves.Count > 0)
         {
-            var moves = new Table().RoundedBorder().AddColumns("from", "to", "replicas", "keys, about", "bytes, about");
-            foreach (var move in plan.Moves.Take(MostMoves))
+            var moves = new Table().RoundedBorder().AddColumns("from", "to", "replicas", "keys (est.)", "bytes (est.)");
+            foreach (var move in plan.Moves.Take(MaxMoves))
                 moves.AddRow(
-                    Markup.Escape(move.From ?? "nobody"), Markup.Escape(move.To), $"{move.Replicas}", About(move.Keys), About(move.Bytes));
+                    Markup.Escape(move.From ?? "nobody"), Markup.Escape(move.To), $"{move.Replicas}", Estimate(move.Keys), Estimate(move.Bytes));
             terminal.Pretty.Write(moves);
-            if (plan.Moves.Count > MostMoves)
-                terminal.Text.WriteLine($"{plan.Moves.Count - MostMoves} more pairs of nodes are in --json.");
+            if (plan.Moves.Count > MaxMoves)
+                terminal.Text.WriteLine($"{plan.Moves.Count - MaxMoves} more pairs of nodes are listed with --json.");
         }
 
         Warn(terminal, plan);
-        terminal.Text.WriteLine($"Do exactly this with: dynamo cluster commit --based-on {plan.BasedOn}");
+        terminal.Text.WriteLine($"Commit this plan with: dynamo cluster commit --based-on {plan.BasedOn}");
     }
 
-    /// <summary>A plan that has been committed, in a few lines.</summary>
+    /// <summary>Prints a summary of a committed plan.</summary>
     public static void Summarize(Terminal terminal, PlanDocument plan)
     {
         foreach (var change in plan.Changes) terminal.Text.WriteLine($"Committed: {change.Sentence}");
@@ -296,16 +296,16 @@ internal static class PlanOutput
         Warn(terminal, plan);
     }
 
-    /// <summary>A number, or both when it changes.</summary>
-    public static string Change(int now, int then) => now == then ? $"{now}" : $"{now} -> {then}";
+    /// <summary>Formats a number, or its old and new values if it changes.</summary>
+    public static string Change(int now, int next) => now == next ? $"{now}" : $"{now} -> {next}";
 
-    /// <summary>Who asked for a change, where that is known.</summary>
+    /// <summary>Formats the author of a change; "" if unknown.</summary>
     public static string By(ChangeDocument change) => string.IsNullOrEmpty(change.By) ? "" : $" ({change.By})";
 
     private static string Moves(PlanDocument plan)
     {
         var size = plan.ReplicasMoved > 0 && plan is { BytesMoved: { } bytes, KeysMoved: { } keys }
-            ? $", about {About(bytes)} bytes in {About(keys)} keys, as the asked node estimates by what it holds itself"
+            ? $", about {Estimate(bytes)} bytes in {Estimate(keys)} keys, estimated from the queried node's data"
             : "";
         return $"{Count(plan.PartitionsMoved, "partition gets", "partitions get")} another owner; "
             + $"{Count(plan.ReplicasMoved, "replica is", "replicas are")} copied{size}.";
@@ -313,10 +313,10 @@ internal static class PlanOutput
 
     private static string Count(int count, string one, string many) => count == 1 ? $"1 {one}" : $"{count} {many}";
 
-    private static string About(long? number) => number is { } known ? FormattableString.Invariant($"{known:N0}") : "-";
+    private static string Estimate(long? number) => number is { } known ? FormattableString.Invariant($"{known:N0}") : "-";
 
     private static void Warn(Terminal terminal, PlanDocument plan)
     {
-        foreach (var sentence in plan.Violations.Concat(plan.Warnings)) terminal.Text.WriteLine($"! {sentence}");
+        foreach (var message in plan.Violations.Concat(plan.Warnings)) terminal.Text.WriteLine($"! {message}");
     }
 }

@@ -4,13 +4,13 @@ using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo cluster join|leave|remove|replace|weight|clear</c>: what stages changes, and what forgets them.</summary>
+/// <summary><c>dynamo cluster join|leave|remove|replace|weight|clear</c>: stages and discards changes.</summary>
 internal static class ClusterStaging
 {
     private const int MaxWeight = 1024;
 
-    private const string Next = """
-        Nothing happens yet: 'dynamo cluster plan' shows what it would do, 'dynamo cluster commit' does it. Ask the same node.
+    private const string NextSteps = """
+        The change is only staged. Review it with 'dynamo cluster plan' and apply it with 'dynamo cluster commit', on the same node.
         """;
 
     public static Command Join(Session session)
@@ -25,14 +25,14 @@ internal static class ClusterStaging
         weight.Validators.Add(static result => CheckWeight(result, result.Tokens));
         var zone = new Option<string>("--zone")
         {
-            Description = "The rack, room or data centre it stands in; replicas of a key are spread over zones.",
+            Description = "The node's rack or data center. Replicas of a key are spread across zones.",
             HelpName = "ZONE",
         };
-        var command = new TaughtCommand("join", "Stages that a new node becomes a member and takes its share.", $"""
-            Start the node before or soon after, with the cluster's first members in its configuration, not itself among them.
-            The change waits for it, and so do later ones. An embedded cluster ('dynamo up --embedded') starts it itself.
+        var command = new TaughtCommand("join", "Stage adding a node to the cluster.", $"""
+            Start the node before or soon after the commit. Its configuration must list the cluster's initial members, not
+            itself. This change and later ones wait for it. 'dynamo up --embedded' starts the node automatically.
 
-            {Next}
+            {NextSteps}
 
             Examples:
               dynamo cluster join node4
@@ -47,10 +47,10 @@ internal static class ClusterStaging
     public static Command Leave(Session session)
     {
         var (node, by) = (Node("The member."), By());
-        var command = new TaughtCommand("leave", "Stages that a member hands everything over and goes.", $"""
+        var command = new TaughtCommand("leave", "Stage decommissioning a running member, which hands off its data.", $"""
             Stop the node when the change is settled, not before. For a dead node use 'remove'.
 
-            {Next}
+            {NextSteps}
 
             Examples:
               dynamo cluster leave node2
@@ -61,11 +61,11 @@ internal static class ClusterStaging
     public static Command Remove(Session session)
     {
         var (node, by) = (Node("The member."), By());
-        var force = new Option<bool>("--force") { Description = "Remove it though it answers. What only it holds is lost." };
-        var command = new TaughtCommand("remove", "Stages that a dead member is taken out.", $"""
-            The other nodes have copies of what it held. For a node that runs use 'leave': then nothing is lost that only it has.
+        var force = new Option<bool>("--force") { Description = "Remove the node even if it is reachable. Data that only it holds is lost." };
+        var command = new TaughtCommand("remove", "Stage removing a dead member.", $"""
+            Its data is copied from the other replicas. For a running node use 'leave', which preserves data that only it holds.
 
-            {Next}
+            {NextSteps}
 
             Examples:
               dynamo cluster remove node2
@@ -78,24 +78,24 @@ internal static class ClusterStaging
 
     public static Command Replace(Session session)
     {
-        var (old, by) = (Node("The member that goes, alive or dead.", "OLD"), By());
-        var newcomer = Node("The new node.", "NEW");
-        var force = new Option<bool>("--force") { Description = "Take the old node for dead though it answers. What only it holds is lost." };
-        var command = new TaughtCommand("replace", "Stages that a new node takes exactly the place of a member.", $"""
+        var (old, by) = (Node("The member to replace, running or dead.", "OLD"), By());
+        var replacement = Node("The new node.", "NEW");
+        var force = new Option<bool>("--force") { Description = "Treat the old node as dead even if it is reachable. Data that only it holds is lost." };
+        var command = new TaughtCommand("replace", "Stage replacing a member with a new node.", $"""
             The new node gets the partitions, the weight and the zone of the old one, and nothing else moves.
 
-            An old node that answers hands over what it holds: stop it when the change is settled, not before. One that does not
-            answer counts as dead. The plan says which.
+            If the old node is reachable, it hands off its data: stop it only after the change has settled. Otherwise it is
+            treated as dead. The plan shows which applies.
 
-            {Next}
+            {NextSteps}
 
             Examples:
               dynamo cluster replace node2 node7
-            """) { old, newcomer, force, by };
+            """) { old, replacement, force, by };
         return Bind(session, command, "replace", by, parse =>
         {
-            var body = new JsonObject { ["old"] = parse.GetValue(old), ["new"] = parse.GetValue(newcomer) };
-            // Nodes of older versions know no force here, and refuse what they do not know.
+            var body = new JsonObject { ["old"] = parse.GetValue(old), ["new"] = parse.GetValue(replacement) };
+            // Older nodes reject unknown fields, so send "force" only when it is set.
             if (parse.GetValue(force)) body["force"] = true;
             return body;
         });
@@ -106,10 +106,10 @@ internal static class ClusterStaging
         var (node, by) = (Node("The member."), By());
         var weight = new Argument<int>("WEIGHT") { Description = $"Its capacity relative to the others, 1 to {MaxWeight}." };
         weight.Validators.Add(static result => CheckWeight(result, result.Tokens));
-        var command = new TaughtCommand("weight", "Stages that a member gets another weight, and with it another share.", $"""
-            A node with twice the weight owns twice the keys, as far as the copies of a key still lie on different nodes.
+        var command = new TaughtCommand("weight", "Stage changing a member's weight, which sets its share of the ring.", $"""
+            A node with twice the weight owns twice as many keys, provided that each key's replicas stay on distinct nodes.
 
-            {Next}
+            {NextSteps}
 
             Examples:
               dynamo cluster weight node2 3
@@ -122,12 +122,12 @@ internal static class ClusterStaging
 
     public static Command Clear(Session session)
     {
-        var command = new Command("clear", "Forgets every change that is staged at the node and not committed.");
+        var command = new Command("clear", "Discard the changes staged on the node.");
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var answer = await node.Json(HttpMethod.Post, $"{ClusterCommand.Path}/clear", null, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(answer);
-            else session.Terminal.Text.WriteLine("Nothing is staged any more.");
+            var response = await node.Json(HttpMethod.Post, $"{ClusterCommand.Path}/clear", null, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else session.Terminal.Text.WriteLine("The staged changes were discarded.");
             return ExitCode.Success;
         });
         return command;
@@ -141,9 +141,9 @@ internal static class ClusterStaging
             var path = $"{ClusterCommand.Path}/{kind}";
             var change = body(parse);
             change["by"] = parse.GetValue(by);
-            var answer = await node.Json(HttpMethod.Post, path, change, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(answer);
-            else Show(session.Terminal, node.Shape<StagedDocument>(answer, path).Staged);
+            var response = await node.Json(HttpMethod.Post, path, change, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else Show(session.Terminal, node.Shape<StagedDocument>(response, path).Staged);
             return ExitCode.Success;
         });
         return command;
@@ -151,7 +151,7 @@ internal static class ClusterStaging
 
     private static void Show(Terminal terminal, IReadOnlyList<ChangeDocument> staged)
     {
-        terminal.Text.WriteLine("Staged, and without effect until 'dynamo cluster commit':");
+        terminal.Text.WriteLine("Staged; run 'dynamo cluster commit' to apply:");
         foreach (var change in staged) terminal.Text.WriteLine($"  {change.Sentence}");
     }
 
@@ -160,16 +160,16 @@ internal static class ClusterStaging
         var node = new Argument<string>(name) { Description = description };
         node.Validators.Add(static result =>
         {
-            // An option with a slip in it would else pass for the name of a node.
+            // Otherwise a misspelled option would be taken for a node name.
             foreach (var token in result.Tokens.Where(static t => t.Value.Length == 0 || t.Value.StartsWith('-')))
-                result.AddError($"'{token.Value}' is no option here, and no node.");
+                result.AddError($"'{token.Value}' is neither an option of this command nor a node name.");
         });
         return node;
     }
 
     private static Option<string> By() => new("--by")
     {
-        Description = "Who asks, for the record.", HelpName = "WHO", DefaultValueFactory = static _ => Environment.UserName,
+        Description = "The author to record with the change.", HelpName = "NAME", DefaultValueFactory = static _ => Environment.UserName,
     };
 
     private static void CheckWeight(

@@ -5,10 +5,10 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo completion</c>.</summary>
 internal static class CompletionCommand
 {
-    private const string Summary = "Prints what makes a shell complete dynamo's commands and options.";
+    private const string Summary = "Print a shell completion script.";
 
-    private const string Lesson = """
-        The shell asks dynamo itself, so what it offers is always what this version knows.
+    private const string Details = """
+        The script calls dynamo for its suggestions, so they always match the installed version.
 
         Examples:
           source <(dynamo completion bash)          add the line to ~/.bashrc to keep it
@@ -50,7 +50,7 @@ internal static class CompletionCommand
     {
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh, fish or pwsh." };
         shell.AcceptOnlyFromAmong("bash", "zsh", "fish", "pwsh");
-        var command = new TaughtCommand("completion", Summary, Lesson, asksNodes: false) { shell };
+        var command = new TaughtCommand("completion", Summary, Details, asksNodes: false) { shell };
         command.SetAction(parse => session.Terminal.Text.WriteLine(parse.GetValue(shell) switch
         {
             "bash" => Bash,

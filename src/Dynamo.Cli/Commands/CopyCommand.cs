@@ -15,7 +15,7 @@ internal sealed class CopyCommand
         sets and maps. Writes made by clients of the target are preserved. Run it again to copy later changes.
         It is safe to interrupt with Ctrl-C: the next run continues.
 
-        Progress is recorded in a notes file, ./dynamo-copy.notes by default. Keep it until the last run.
+        Progress is recorded in a checkpoint (notes) file, ./dynamo-copy.notes by default. Keep it until the last run.
         Copying a backup into the cluster it was taken from restores keys that were deleted since.
 
         Examples:
@@ -29,7 +29,7 @@ internal sealed class CopyCommand
         Exit codes:
           0  everything was copied and read back; with --verify, there are no differences
           1  some keys or buckets were not copied, do not exist, or differ; each is named
-          2  the options are invalid, or the notes file does not match the source and the target
+          2  the options are invalid, or the checkpoint does not match the source and the target
           3  the source or the target is unreachable; run it again
           4  the source or the target is temporarily unavailable; run it again
         """;
@@ -53,7 +53,7 @@ internal sealed class CopyCommand
         CustomParser = Session.Address,
     };
 
-    private readonly Option<string> _notes = new("--notes")
+    private readonly Option<string> _notes = new("--notes", "--checkpoint")
     {
         Description = "The file that records what has been copied.",
         HelpName = "FILE",
@@ -75,7 +75,7 @@ internal sealed class CopyCommand
 
     private readonly Option<string?> _sourceId = Valued<string?>(
         "--source-id", "NAME",
-        "Identify a Riak source by this name. Default: the notes file, then its first ring member.");
+        "Identify a Riak source by this name. Default: the checkpoint, then its first ring member.");
 
     private readonly Option<bool> _deletes = Flag("--deletes", "Delete copied keys that the source no longer has.");
     private readonly Option<bool> _dryRun = Flag("--dry-run", "List buckets and count their keys, without writing.");
@@ -173,7 +173,7 @@ internal sealed class CopyCommand
         if (source.Id != target.Id) return false;
         if (source is BackupSource backups) return target.Stores.Continues(backups.Stores.Known) != false;
         return target.Stores.Continues(((DynamoSource)source).Stores.Known) == false ? false : throw new CommandFailure(
-            ExitCode.Usage, $"Both addresses are of the cluster {target.Address}: there is nothing to copy.");
+            ExitCode.Usage, $"Both addresses belong to the cluster {target.Address}: there is nothing to copy.");
     }
 
     private static CopyNotes OpenNotes(string path)

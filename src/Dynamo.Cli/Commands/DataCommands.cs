@@ -7,21 +7,16 @@ using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary>What the commands for sets and maps have in common.</summary>
+/// <summary>The subcommands and helpers shared by <c>dynamo set</c> and <c>dynamo map</c>.</summary>
 internal static class DataCommands
 {
-    /// <summary><c>dynamo set get</c>, <c>dynamo map get</c>.</summary>
-    /// <param name="session">What commands work with.</param>
-    /// <param name="kind">What is read.</param>
-    /// <param name="summary">What it prints.</param>
-    /// <param name="lesson">What else to know.</param>
-    /// <param name="show">Prints the value.</param>
+    /// <summary>Creates <c>dynamo set get</c> or <c>dynamo map get</c>.</summary>
     public static TaughtCommand Get(
-        Session session, string kind, string summary, string lesson, Action<TextWriter, JsonNode?> show)
+        Session session, string kind, string summary, string details, Action<TextWriter, JsonNode?> show)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var contextFile = KeyArguments.ContextFile("Write the context to this file, for a remove that follows.");
-        var command = new TaughtCommand("get", summary, lesson) { bucket, key, contextFile };
+        var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later remove.");
+        var command = new TaughtCommand("get", summary, details) { bucket, key, contextFile };
         var options = RequestOptions.ForGet(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -35,13 +30,13 @@ internal static class DataCommands
         return command;
     }
 
-    /// <summary><c>dynamo set delete</c>, <c>dynamo map delete</c>.</summary>
-    public static TaughtCommand Delete(Session session, string kind, string lesson)
+    /// <summary>Creates <c>dynamo set delete</c> or <c>dynamo map delete</c>.</summary>
+    public static TaughtCommand Delete(Session session, string kind, string details)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var (context, contextFile) = (KeyArguments.Context(), KeyArguments.ContextFile("The same, from a file that get wrote."));
-        context.Description = "The context of a get: what came after it stays.";
-        var command = new TaughtCommand("delete", $"Deletes a {kind} with all that is in it.", lesson) { bucket, key, context, contextFile };
+        var (context, contextFile) = (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
+        context.Description = "The context from a get. Later updates are preserved.";
+        var command = new TaughtCommand("delete", $"Delete a {kind} and its contents.", details) { bucket, key, context, contextFile };
         var options = RequestOptions.ForDelete(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -54,7 +49,7 @@ internal static class DataCommands
         return command;
     }
 
-    /// <summary>Words of which there is at least one.</summary>
+    /// <summary>Creates an argument that takes one or more values.</summary>
     public static Argument<string[]> Words(string name, string description) =>
         new(name) { Description = description, Arity = ArgumentArity.OneOrMore };
 
@@ -67,10 +62,10 @@ internal static class SetCommand
 {
     private const string Kind = "type=set";
 
-    private const string Lesson = """
-        Anybody may add and remove at any time, on both sides of a partition too: nothing is overwritten, and what was
-        removed stays removed. An element that somebody adds while another removes it is there. A remove takes what the
-        node sees, or with the context of a get what that has shown.
+    private const string Details = """
+        A set is a CRDT: clients can add and remove elements concurrently, even on both sides of a partition. If an add
+        and a remove of the same element are concurrent, the add wins. A remove affects the adds that the node has seen
+        or, with a context, those that the get returned.
 
         Examples:
           dynamo set add carts bob milk bread
@@ -80,25 +75,25 @@ internal static class SetCommand
         """;
 
     public static Command Create(Session session) =>
-        new("set", "Adds to a set, removes from it and shows it.")
+        new("set", "Read and update a set.")
         {
-            Change(session, "add", "Adds elements."),
-            Change(session, "remove", "Removes elements; those that are not there are no error."),
-            DataCommands.Get(session, "set", "Prints the elements, one a line.", Lesson, Show),
+            Change(session, "add", "Add elements."),
+            Change(session, "remove", "Remove elements. Missing elements are ignored."),
+            DataCommands.Get(session, "set", "Print the elements, one per line.", Details, Show),
             Contains(session),
-            DataCommands.Delete(session, "set", Lesson),
+            DataCommands.Delete(session, "set", Details),
         };
 
     private static TaughtCommand Change(Session session, string verb, string summary)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var elements = DataCommands.Words("ELEMENT", "What to " + verb + ".");
-        var command = new TaughtCommand(verb, summary, Lesson) { bucket, key, elements };
+        var elements = DataCommands.Words("ELEMENT", $"The elements to {verb}.");
+        var command = new TaughtCommand(verb, summary, Details) { bucket, key, elements };
         var (context, contextFile) =
-            (KeyArguments.Context(), KeyArguments.ContextFile("The same, from a file that get wrote."));
+            (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
         if (verb == "remove")
         {
-            context.Description = "The context of a get: what came after it stays.";
+            context.Description = "The context from a get. Later updates are preserved.";
             command.Options.Add(context);
             command.Options.Add(contextFile);
         }
@@ -119,23 +114,23 @@ internal static class SetCommand
     private static TaughtCommand Contains(Session session)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var element = new Argument<string>("ELEMENT") { Description = "What to look for." };
-        const string summary = "Says by its exit code whether an element is there: 0, or 1.";
-        var command = new TaughtCommand("contains", summary, Lesson) { bucket, key, element };
+        var element = new Argument<string>("ELEMENT") { Description = "The element to look for." };
+        const string summary = "Test for an element: exit with 0 if the set contains it, and 1 if not.";
+        var command = new TaughtCommand("contains", summary, Details) { bucket, key, element };
         var options = RequestOptions.ForGet(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k, sought) = (parse.GetValue(bucket)!, parse.GetValue(key)!, parse.GetValue(element)!);
             var query = options.Query(parse, Kind, $"element={Uri.EscapeDataString(sought)}");
-            var isThere = await node.Data(b, k, query, cancel) is not null;
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Contains = isThere });
-            return isThere ? ExitCode.Success
+            var contains = await node.Data(b, k, query, cancel) is not null;
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Contains = contains });
+            return contains ? ExitCode.Success
                 : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} has no element {sought}.");
         });
         return command;
     }
 
-    // A bucket of a type may hold what only counts distinct things.
+    // In a HyperLogLog bucket type, the value is a number instead of an array.
     private static void Show(TextWriter to, JsonNode? value)
     {
         foreach (var line in value is JsonArray elements ? [.. elements] : new[] { value }) to.WriteLine($"{line}");
@@ -147,12 +142,11 @@ internal static class MapCommand
 {
     private const string Kind = "type=map";
 
-    private const string Lesson = """
-        A field's name ends with what it is: _register, _flag, _counter, _set, _map, and more rarely _gset (a set that
-        only grows) and _hll (counts different things). Two who change different fields do not meet, nor do two who add
-        to one set.
+    private const string Details = """
+        A field's name ends with its type: _register, _flag, _counter, _set, _map, _gset (a grow-only set) or _hll
+        (a HyperLogLog, which estimates the number of distinct elements). Concurrent updates are merged field by field.
 
-          name_register=Ann      the latest value counts
+          name_register=Ann      the last write wins
           vip_flag=on            or off
           visits_counter+=1      or -=1
           tags_set+=new          or -=new
@@ -166,31 +160,31 @@ internal static class MapCommand
         """;
 
     public static Command Create(Session session) =>
-        new("map", "Changes and shows a map: registers, flags, counters, sets and maps by name.")
+        new("map", "Read and update a map of registers, flags, counters, sets and nested maps.")
         {
-            Change(session, "update", "FIELD=VALUE", "Changes fields, all at once.",
-                "What to change, or the JSON that HTTP takes.", FieldChanges.Update),
-            DataCommands.Get(session, "map", "Prints the fields, one a line.", Lesson, Show),
-            Change(session, "remove", "FIELD", "Removes fields with all that is in them.", "What to remove.",
+            Change(session, "update", "FIELD=VALUE", "Update fields atomically.",
+                "The updates, or a JSON object in the format of the HTTP API.", FieldChanges.Update),
+            DataCommands.Get(session, "map", "Print the fields, one per line.", Details, Show),
+            Change(session, "remove", "FIELD", "Remove fields and their contents.", "The fields to remove.",
                 FieldChanges.Remove),
-            DataCommands.Delete(session, "map", Lesson),
+            DataCommands.Delete(session, "map", Details),
         };
 
     private static TaughtCommand Change(
         Session session, string verb, string word, string summary, string description,
-        Func<IReadOnlyList<string>, (JsonObject Update, string Wrong)> read)
+        Func<IReadOnlyList<string>, (JsonObject Update, string Error)> read)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
         var changes = DataCommands.Words(word, description);
         changes.Validators.Add(result =>
         {
             if (read([.. result.Tokens.Select(static token => token.Value)])
-                .Wrong is { Length: > 0 } wrong) result.AddError(wrong);
+                .Error is { Length: > 0 } error) result.AddError(error);
         });
         var (context, contextFile) =
-            (KeyArguments.Context(), KeyArguments.ContextFile("The same, from a file that get wrote."));
-        context.Description = "The context of a get: what came after it is not removed.";
-        var command = new TaughtCommand(verb, summary, Lesson) { bucket, key, changes, context, contextFile };
+            (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
+        context.Description = "The context from a get. Later updates are not removed.";
+        var command = new TaughtCommand(verb, summary, Details) { bucket, key, changes, context, contextFile };
         var options = RequestOptions.ForPut(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -216,7 +210,7 @@ internal static class MapCommand
                 _ => $"{value}",
             };
             to.WriteLine($"{indent}{name}: {shown}".TrimEnd());
-            if (value is JsonObject below) Show(to, below, indent + "  ");
+            if (value is JsonObject nested) Show(to, nested, indent + "  ");
         }
     }
 }
@@ -224,12 +218,12 @@ internal static class MapCommand
 /// <summary><c>dynamo counter</c>.</summary>
 internal static class CounterCommand
 {
-    private const string Summary = "Prints a counter's value, or adds to it.";
+    private const string Summary = "Print or increment a counter.";
 
-    private const string Lesson = """
-        Anybody may add at any time, on both sides of a partition too; nothing is lost or counted twice. Only when the answer is
-        that the write may still take effect, adding again may count twice. Exit code 1 says that there is no counter.
-        'dynamo delete' ends one.
+    private const string Details = """
+        A counter is a CRDT: concurrent increments are all counted, even on both sides of a partition. Increments are not
+        idempotent: if an error says that the write may still take effect, a retry may count twice. Exit code 1 means
+        that the counter does not exist. Use 'dynamo delete' to delete one.
 
         Examples:
           dynamo counter visits home
@@ -243,10 +237,10 @@ internal static class CounterCommand
         var key = KeyArguments.Key();
         var add = new Option<long?>("--add")
         {
-            Description = "Add this whole number, negative to take away, and print what it comes to then.",
+            Description = "Add this integer, which may be negative, and print the new value.",
             HelpName = "N",
         };
-        var command = new TaughtCommand("counter", Summary, Lesson) { bucket, key, add };
+        var command = new TaughtCommand("counter", Summary, Details) { bucket, key, add };
         var options = RequestOptions.ForCounter(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -262,31 +256,31 @@ internal static class CounterCommand
     }
 }
 
-/// <summary>Changes of a map as people write them, as the JSON that nodes take.</summary>
+/// <summary>Converts command line map updates to the JSON of the HTTP API.</summary>
 /// <remarks><c>visits_counter+=2 home_map/tags_set-=new</c> is
 /// <c>{"update":{"visits_counter":2,"home_map":{"update":{"tags_set":{"remove_all":["new"]}}}}}</c>.</remarks>
 internal static partial class FieldChanges
 {
-    /// <summary>Reads FIELD=VALUE, or one JSON object; else one sentence.</summary>
-    public static (JsonObject Update, string Wrong) Update(IReadOnlyList<string> words)
+    /// <summary>Parses FIELD=VALUE arguments or one JSON object. The error is "" on success.</summary>
+    public static (JsonObject Update, string Error) Update(IReadOnlyList<string> words)
     {
         if (words is [var json] && json.TrimStart().StartsWith('{')) return Json(json);
         var root = new JsonObject();
         foreach (var word in words)
         {
             if (Change().Match(word) is not { Success: true } parts) return (
-                root, $"'{word}' is no change such as name_register=Ann or visits_counter+=1.");
+                root, $"'{word}' is not an update such as name_register=Ann or visits_counter+=1.");
             if (Map(root, parts.Groups["field"].Value, out var field) is not { } map) return (root, Unknown(word));
             var (sign, value) = (parts.Groups["sign"].Value, parts.Groups["value"].Value);
-            var wrong = Apply(Part(map, "update"), field, sign, value);
-            if (wrong.Length > 0) return (root, $"'{word}': {wrong}");
+            var error = Apply(GetOrAddObject(map, "update"), field, sign, value);
+            if (error.Length > 0) return (root, $"'{word}': {error}");
         }
 
         return (root, "");
     }
 
-    /// <summary>Reads names of fields that go; else one sentence.</summary>
-    public static (JsonObject Update, string Wrong) Remove(IReadOnlyList<string> words)
+    /// <summary>Parses the names of fields to remove. The error is "" on success.</summary>
+    public static (JsonObject Update, string Error) Remove(IReadOnlyList<string> words)
     {
         var root = new JsonObject();
         foreach (var word in words)
@@ -306,24 +300,24 @@ internal static partial class FieldChanges
                 to[field] = value;
                 return "";
             case "register":
-                return "a register is given a value with = alone.";
+                return "set a register with =.";
             case "flag" when sign == "=" && IsOn(value) is { } isOn:
                 to[field] = isOn ? "enable" : "disable";
                 return "";
             case "flag":
-                return "a flag is =on or =off.";
+                return "set a flag with =on or =off.";
             case "counter" when sign != "="
                 && long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var delta):
                 to[field] = (long?)to[field] + (sign == "+=" ? delta : -delta) ?? (sign == "+=" ? delta : -delta);
                 return "";
             case "counter":
-                return "a counter takes a whole number with += or -=.";
+                return "a counter takes an integer with += or -=.";
             case "set" or "gset" or "hll" when sign != "=":
-                var change = Part(to, field);
+                var change = GetOrAddObject(to, field);
                 var (list, other) = sign == "+=" ? ("add_all", "remove_all") : ("remove_all", "add_all");
-                // Of one element the last word counts.
-                if (change[other] is JsonArray said)
-                    foreach (var same in said.Where(one => (string?)one == value).ToList()) said.Remove(same);
+                // If an element is both added and removed, the last argument wins.
+                if (change[other] is JsonArray opposite)
+                    foreach (var same in opposite.Where(one => (string?)one == value).ToList()) opposite.Remove(same);
                 List(change, list).Add(value);
                 return "";
             case "set" or "gset" or "hll":
@@ -333,8 +327,8 @@ internal static partial class FieldChanges
         }
     }
 
-    // Riak's form, with "update" or "remove" around the fields, or the fields alone.
-    private static (JsonObject Update, string Wrong) Json(string json)
+    // Accepts Riak's format, with "update" or "remove" around the fields, or just the fields.
+    private static (JsonObject Update, string Error) Json(string json)
     {
         try
         {
@@ -344,13 +338,13 @@ internal static partial class FieldChanges
         }
         catch (Exception fault) when (fault is JsonException or ArgumentException)
         {
-            return ([], $"The changes are no JSON: {fault.Message}");
+            return ([], $"The updates are not valid JSON: {fault.Message}");
         }
 
-        return ([], "The changes are no JSON object like {\"update\":{\"name_register\":\"Ann\"}}.");
+        return ([], "The updates must be a JSON object such as {\"update\":{\"name_register\":\"Ann\"}}.");
     }
 
-    // The map that a field lies in; null when something on the way is none.
+    // Returns the update of the map that contains a field; null if a parent in the path is not a map.
     private static JsonObject? Map(JsonObject root, string path, out string field)
     {
         var steps = path.Split('/');
@@ -359,13 +353,13 @@ internal static partial class FieldChanges
         foreach (var step in steps[..^1])
         {
             if (KindOf(step) != "map") return null;
-            map = Part(Part(map, "update"), step);
+            map = GetOrAddObject(GetOrAddObject(map, "update"), step);
         }
 
         return map;
     }
 
-    private static JsonObject Part(JsonObject of, string name)
+    private static JsonObject GetOrAddObject(JsonObject of, string name)
     {
         if (of[name] is JsonObject known) return known;
         var part = new JsonObject();
@@ -394,7 +388,7 @@ internal static partial class FieldChanges
     private static string KindOf(string field) => field.LastIndexOf('_') is var end and >= 0 ? field[(end + 1)..] : "";
 
     private static string Unknown(string word) =>
-        $"'{word}' names no field: its name ends with _register, _flag, _counter, _set, _map, _gset or _hll.";
+        $"'{word}' is not a field name: it must end with _register, _flag, _counter, _set, _map, _gset or _hll.";
 
     [GeneratedRegex(
         "^(?<field>.+?)(?<sign>[+-]?=)(?<value>.*)$", RegexOptions.Singleline | RegexOptions.ExplicitCapture)]

@@ -11,9 +11,9 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo doctor</c>.</summary>
 internal static class DoctorCommand
 {
-    private const string Summary = "Looks a node's configuration and machine over, before it is started or when something is odd.";
+    private const string Summary = "Check a node's configuration and machine for problems.";
 
-    private const string Lesson = """
+    private const string Details = """
         Checks the settings, ports, data directory, disk, SQLite library, open file limit, authentication and TLS, token
         files, certificate expiry, and connectivity to the other members. If the node is running, also checks that it is
         ready. With --url, compares settings, clocks and versions with a running cluster. Run it as the node's user.
@@ -25,38 +25,38 @@ internal static class DoctorCommand
           dynamo doctor --reference | less
 
         Exit codes:
-          0  nothing failed; warnings are allowed
-          1  something failed: the node would not start or not work
+          0  no check failed; there may be warnings
+          1  a check failed: the node would not start or would not work
         """;
 
     public static Command Create(Session session)
     {
-        var config = new Option<FileInfo>("--config") { Description = "The node's configuration.", HelpName = "FILE" };
-        var settings = new Option<string[]>("--set") { Description = "One setting that overrides the file.", HelpName = "KEY=VALUE" };
-        var program = new Option<FileInfo?>("--node-program") { Description = "The node program; Dynamo.Node.dll beside this program by default.", HelpName = "PATH" };
-        var reference = new Option<bool>("--reference") { Description = "Shows every setting there is, with its unit, range and default, and looks at nothing." };
-        var command = new TaughtCommand("doctor", Summary, Lesson) { config, settings, program, reference };
+        var config = new Option<FileInfo>("--config") { Description = "The node's configuration file.", HelpName = "FILE" };
+        var settings = new Option<string[]>("--set") { Description = "Override a setting of the file. Repeatable.", HelpName = "KEY=VALUE" };
+        var program = new Option<FileInfo?>("--node-program") { Description = "The node program. Default: Dynamo.Node.dll next to this program.", HelpName = "PATH" };
+        var reference = new Option<bool>("--reference") { Description = "List every setting with its unit, range and default, without running checks." };
+        var command = new TaughtCommand("doctor", Summary, Details) { config, settings, program, reference };
         command.Validators.Add(result =>
         {
-            if (!result.GetValue(reference) && result.GetResult(config) is null) result.AddError("--config FILE says which configuration to look at.");
+            if (!result.GetValue(reference) && result.GetResult(config) is null) result.AddError("Specify the configuration to check with --config FILE.");
         });
         command.SetAction(async (parse, cancel) =>
         {
             var node = parse.GetValue(program)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "Dynamo.Node.dll");
-            if (!File.Exists(node)) throw new CommandFailure(ExitCode.Usage, $"There is no {node}; --node-program says where it is.");
+            if (!File.Exists(node)) throw new CommandFailure(ExitCode.Usage, $"{node} does not exist. Specify the node program with --node-program.");
             if (parse.GetValue(reference)) return await Reference(node, session, cancel);
             var findings = new List<Finding>();
-            var facts = await Check(node, parse.GetValue(config)!.FullName, parse.GetValue(settings) ?? [], findings, cancel);
-            if (facts is not null)
+            var nodeConfig = await Check(node, parse.GetValue(config)!.FullName, parse.GetValue(settings) ?? [], findings, cancel);
+            if (nodeConfig is not null)
             {
-                var running = await RunningNode.Of(facts, cancel);
-                findings.AddRange(await MachineChecks.Of(facts, cancel, isRunning: running is { IsHere: true }));
+                var running = await RunningNode.Of(nodeConfig, cancel);
+                findings.AddRange(await MachineChecks.Of(nodeConfig, cancel, isRunning: running is { IsHere: true }));
                 if (running is { Finding: var finding }) findings.Add(finding);
             }
 
-            // Without --url there is no cluster to compare with; the standard address might be anybody's.
+            // Compare with a cluster only if --url is explicit: an unrelated one may run at the default address.
             if (parse.GetResult(session.Url) is { Implicit: false })
-                findings.AddRange(await ClusterChecks.Of(parse.GetValue(session.Url)!, session.Access(parse), cancel, facts));
+                findings.AddRange(await ClusterChecks.Of(parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig));
             if (session.WantsJson(parse)) session.Terminal.Json(findings);
             else Show(session.Terminal, findings);
             return findings.Exists(static f => f.Level == "fail") ? ExitCode.Failure : ExitCode.Success;
@@ -66,8 +66,8 @@ internal static class DoctorCommand
 
     private static async Task<int> Reference(string node, Session session, CancellationToken cancel)
     {
-        var (code, text, error) = await Ask(node, ["--reference"], cancel);
-        if (code != 0) throw new CommandFailure(ExitCode.Failure, $"{node} does not know its settings: {error.Trim()}");
+        var (code, text, error) = await RunNodeProgram(node, ["--reference"], cancel);
+        if (code != 0) throw new CommandFailure(ExitCode.Failure, $"{node} cannot list its settings: {error.Trim()}");
         await session.Terminal.Text.WriteAsync(text);
         return ExitCode.Success;
     }
@@ -75,22 +75,21 @@ internal static class DoctorCommand
     private static async Task<JsonObject?> Check(
         string node, string config, string[] settings, List<Finding> findings, CancellationToken cancel)
     {
-        var (code, text, error) = await Ask(
+        var (code, text, error) = await RunNodeProgram(
             node, ["--check", "--json", "--config", config, .. settings.SelectMany(static setting => (string[])["-D", setting])], cancel);
-        if (code == 0 && JsonNode.Parse(text) is JsonObject facts)
+        if (code == 0 && JsonNode.Parse(text) is JsonObject nodeConfig)
         {
-            findings.Add(Finding.Ok("configuration", $"{config} is sound: {facts["node"]} of cluster {facts["cluster"]}."));
-            return facts;
+            findings.Add(Finding.Ok("configuration", $"{config} is valid: {nodeConfig["node"]} of cluster {nodeConfig["cluster"]}."));
+            return nodeConfig;
         }
 
         foreach (var line in error.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-            findings.Add(Finding.Fail("configuration", line, "Mend the setting; 'dynamo doctor --reference' explains each."));
-        if (findings.Count == 0) findings.Add(Finding.Fail("configuration", $"{node} ended with {code} and said nothing.", "Start it by hand."));
+            findings.Add(Finding.Fail("configuration", line, "Fix the setting; see 'dynamo doctor --reference'."));
+        if (findings.Count == 0) findings.Add(Finding.Fail("configuration", $"{node} exited with code {code} and no error message.", "Run it manually to find the cause."));
         return null;
     }
 
-    // Runs the node program to its end: its exit code, what it printed and what it complained of.
-    private static async Task<(int Code, string Text, string Error)> Ask(string node, string[] arguments, CancellationToken cancel)
+    private static async Task<(int Code, string Text, string Error)> RunNodeProgram(string node, string[] arguments, CancellationToken cancel)
     {
         var isAssembly = node.EndsWith(".dll", StringComparison.OrdinalIgnoreCase);
         var program = !isAssembly ? node : Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet";

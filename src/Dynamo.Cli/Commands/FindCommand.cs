@@ -8,14 +8,14 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo find</c>.</summary>
 internal static class FindCommand
 {
-    private const string Summary = "Finds a bucket's keys by an index field, one per line, in the order of the terms.";
+    private const string Summary = "Query a secondary index, and print the matching keys in term order.";
 
-    private const string Lesson = """
-        A value is stored with its index fields: 'dynamo put --index'. A field that ends with _bin has texts, one that ends with
-        _int whole numbers. TERM finds the keys with exactly that one, TERM TO those from the first to the last. A key with
-        several such terms comes once for each. The field $key has the names of all keys.
+    private const string Details = """
+        Index terms are stored with 'dynamo put --index'. Fields that end with _bin hold strings, and those that end with
+        _int hold integers. TERM is an exact match, and TERM TO is an inclusive range. A key is printed once for each
+        matching term. The field $key indexes the keys themselves.
 
-        It costs by what it finds, however many keys the bucket has.
+        The cost depends on the number of matches, not on the size of the bucket.
 
         Examples:
           dynamo find orders customer_bin c1
@@ -28,30 +28,30 @@ internal static class FindCommand
     {
         var bucket = KeyArguments.Bucket();
         var field = new Argument<string>("FIELD") { Description = "The field, such as customer_bin, total_int or $key." };
-        var from = new Argument<string>("TERM") { Description = "The term, or the first of a range." };
-        var to = new Argument<string?>("TO") { Description = "The last of the range.", Arity = ArgumentArity.ZeroOrOne };
+        var from = new Argument<string>("TERM") { Description = "The term, or the start of a range." };
+        var to = new Argument<string?>("TO") { Description = "The end of the range, inclusive.", Arity = ArgumentArity.ZeroOrOne };
         var terms = new Option<bool>("--terms") { Description = "Print the term and a tab before each key." };
-        var limit = new Option<long?>("--limit") { Description = "Stop after so many.", HelpName = "N" };
-        var regex = new Option<string?>("--regex") { Description = "Of these, only terms that match a regular expression somewhere.", HelpName = "PATTERN" };
-        var command = new TaughtCommand("find", Summary, Lesson) { bucket, field, from, to, terms, limit, regex };
+        var limit = new Option<long?>("--limit") { Description = "Stop after this many matches.", HelpName = "N" };
+        var regex = new Option<string?>("--regex") { Description = "Keep only terms that match this regular expression (unanchored).", HelpName = "PATTERN" };
+        var command = new TaughtCommand("find", Summary, Details) { bucket, field, from, to, terms, limit, regex };
         command.Validators.Add(result =>
         {
             var name = result.GetValue(field)?.ToLowerInvariant() ?? "";
-            if (IndexField.Check(name) is { Length: > 0 } wrong) result.AddError(wrong);
+            if (IndexField.Check(name) is { Length: > 0 } error) result.AddError(error);
             else
                 foreach (var term in (string?[])[result.GetValue(from), result.GetValue(to)])
                     if (term is not null && !IndexField.TryRead(name, Encoding.UTF8.GetBytes(term), out _))
-                        result.AddError($"'{term}' is no whole number, and {name} has nothing else.");
-            if (result.GetValue(limit) < 1) result.AddError("--limit is 1 or more.");
+                        result.AddError($"'{term}' is not an integer, which {name} requires.");
+            if (result.GetValue(limit) < 1) result.AddError("--limit must be 1 or more.");
         });
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var asked = new IndexQuestion(
+            var query = new IndexQuestion(
                 parse.GetValue(bucket)!, parse.GetValue(field)!.ToLowerInvariant(), parse.GetValue(from)!, parse.GetValue(to), parse.GetValue(regex),
                 parse.GetValue(limit) ?? long.MaxValue);
             var withTerms = parse.GetValue(terms);
-            var found = node.Find(asked, withTerms, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(await Document(asked, withTerms, found));
+            var found = node.Find(query, withTerms, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(await Document(query, withTerms, found));
             else
                 await foreach (var match in found) await session.Terminal.Text.WriteLineAsync(withTerms ? $"{match.Term}\t{match.Key}" : match.Key);
             return ExitCode.Success;
@@ -59,9 +59,9 @@ internal static class FindCommand
         return command;
     }
 
-    private static async Task<object> Document(IndexQuestion asked, bool withTerms, IAsyncEnumerable<IndexMatch> found)
+    private static async Task<object> Document(IndexQuestion query, bool withTerms, IAsyncEnumerable<IndexMatch> found)
     {
         var matches = await found.ToListAsync();
-        return withTerms ? new { asked.Bucket, asked.Field, Matches = matches } : new { asked.Bucket, asked.Field, Keys = matches.Select(static match => match.Key) };
+        return withTerms ? new { query.Bucket, query.Field, Matches = matches } : new { query.Bucket, query.Field, Keys = matches.Select(static match => match.Key) };
     }
 }

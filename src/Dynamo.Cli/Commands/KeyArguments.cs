@@ -3,20 +3,20 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary>The words that more than one command takes.</summary>
+/// <summary>The arguments and options shared by the commands that access keys.</summary>
 internal static class KeyArguments
 {
-    /// <summary>What a command's bucket is called in its help.</summary>
+    /// <summary>The name of the bucket argument.</summary>
     public const string BucketName = "BUCKET";
 
     public static Argument<string> Bucket() =>
-        NotEmpty(BucketName, "The bucket, 1 to 255 bytes; it need not exist before.");
+        NotEmpty(BucketName, "The bucket, 1 to 255 bytes. Buckets do not have to be created.");
 
     public static Argument<string> Key() => NotEmpty("KEY", "The key, 1 byte to 4 KiB.");
 
     public static Option<string?> Context() => new("--context")
     {
-        Description = "The context of the get whose values this replaces.",
+        Description = "The context from a get. The values that it returned are replaced.",
         HelpName = "TOKEN",
     };
 
@@ -26,14 +26,14 @@ internal static class KeyArguments
         HelpName = "FILE",
     };
 
-    /// <summary>The context given directly or in a file; null when neither was given.</summary>
+    /// <summary>Returns the context given directly or in a file; null if neither was given.</summary>
     public static string? ReadContext(ParseResult parse, Option<string?> context, Option<FileInfo?> file)
     {
         if (parse.GetValue(context) is { } given) return Files.Tidy(given);
         if (parse.GetValue(file) is not { } path) return null;
         return Files.Tidy(Files.ReadText(path)) is { Length: > 0 } read
             ? read
-            : throw new CommandFailure(ExitCode.Usage, $"{path} holds no context.");
+            : throw new CommandFailure(ExitCode.Usage, $"{path} contains no context.");
     }
 
     private static Argument<string> NotEmpty(string name, string description)
@@ -47,23 +47,23 @@ internal static class KeyArguments
     }
 }
 
-/// <summary>Files named on the command line: what is wrong with one is a usage error in one sentence.</summary>
+/// <summary>Reads and writes files named on the command line, reporting I/O failures as usage errors.</summary>
 internal static class Files
 {
     public static byte[] ReadBytes(FileInfo file) => Try(() => File.ReadAllBytes(file.FullName));
 
-    /// <summary>A text in whatever encoding an editor or a shell has saved it.</summary>
+    /// <summary>Reads a text file, detecting its encoding.</summary>
     public static string ReadText(FileInfo file) => SavedText.Decode(ReadBytes(file));
 
-    /// <summary>A word without what editors, shells and other systems leave about it: blanks, ends of lines, a byte-order mark.</summary>
-    public static string Tidy(string word)
+    /// <summary>Trims whitespace, control characters and byte order marks.</summary>
+    public static string Tidy(string text)
     {
-        var (begin, end) = (0, word.Length);
-        while (begin < end && IsAround(word[begin])) begin++;
-        while (end > begin && IsAround(word[end - 1])) end--;
-        return word[begin..end];
+        var (begin, end) = (0, text.Length);
+        while (begin < end && IsPadding(text[begin])) begin++;
+        while (end > begin && IsPadding(text[end - 1])) end--;
+        return text[begin..end];
 
-        static bool IsAround(char c) => char.IsWhiteSpace(c) || char.IsControl(c) || c == '\uFEFF';
+        static bool IsPadding(char c) => char.IsWhiteSpace(c) || char.IsControl(c) || c == '\uFEFF';
     }
 
     public static void WriteText(FileInfo file, string text) => Try(() =>

@@ -9,11 +9,11 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo get</c>.</summary>
 internal static class GetCommand
 {
-    private const string Summary = "Prints a key's value, byte for byte.";
+    private const string Summary = "Print a key's value.";
 
-    private const string Lesson = """
-        A key written by two people at once has siblings: all of them are listed, with the context that a put or
-        delete gives back to replace them. Exit code 1 says that there is no value.
+    private const string Details = """
+        A single value is printed byte for byte. If concurrent writes have created siblings, all are listed, with the
+        context to pass to a put or delete that replaces them. Exit code 1 means that the key has no value.
 
         Examples:
           dynamo get carts alice
@@ -27,51 +27,51 @@ internal static class GetCommand
         var key = KeyArguments.Key();
         var sibling = new Option<int?>("--sibling")
         {
-            Description = "Print only this one of the siblings, counted from 1.",
+            Description = "Print only this sibling, counting from 1.",
             HelpName = "N",
         };
-        var contextFile = KeyArguments.ContextFile("Write the context to this file, for a put or delete that follows.");
-        var command = new TaughtCommand("get", Summary, Lesson) { bucket, key, sibling, contextFile };
+        var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later put or delete.");
+        var command = new TaughtCommand("get", Summary, Details) { bucket, key, sibling, contextFile };
         var options = RequestOptions.ForGet(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
-            var answer = await node.Get(b, k, options.Query(parse), cancel);
-            if (parse.GetValue(contextFile) is { } file && answer.Context is not null)
-                Files.WriteText(file, answer.Context + "\n");
-            if (answer.Values.Count == 0) return NotFound(session, parse, b, k, answer);
-            if (parse.GetValue(sibling) is { } number) answer = Only(answer, number);
-            if (session.WantsJson(parse)) session.Terminal.Json(ValueOutput.Document(b, k, answer));
-            else ValueOutput.Show(session.Terminal, answer);
+            var response = await node.Get(b, k, options.Query(parse), cancel);
+            if (parse.GetValue(contextFile) is { } file && response.Context is not null)
+                Files.WriteText(file, response.Context + "\n");
+            if (response.Values.Count == 0) return NotFound(session, parse, b, k, response);
+            if (parse.GetValue(sibling) is { } number) response = SelectSibling(response, number);
+            if (session.WantsJson(parse)) session.Terminal.Json(ValueOutput.Document(b, k, response));
+            else ValueOutput.Show(session.Terminal, response);
             return ExitCode.Success;
         });
         return command;
     }
 
-    private static int NotFound(Session session, ParseResult parse, string bucket, string key, KeyAnswer answer)
+    private static int NotFound(Session session, ParseResult parse, string bucket, string key, KeyAnswer response)
     {
         if (session.WantsJson(parse))
             session.Terminal.Json(
-                new { Bucket = bucket, Key = key, answer.Context, answer.Deleted, Siblings = Array.Empty<object>() });
-        var why = answer.Deleted ? ": it was deleted" : "";
-        throw new CommandFailure(ExitCode.Failure, $"{bucket}/{key} is not found{why}.");
+                new { Bucket = bucket, Key = key, response.Context, response.Deleted, Siblings = Array.Empty<object>() });
+        var reason = response.Deleted ? ": it was deleted" : "";
+        throw new CommandFailure(ExitCode.Failure, $"{bucket}/{key} is not found{reason}.");
     }
 
-    private static KeyAnswer Only(KeyAnswer answer, int number) =>
-        number >= 1 && number <= answer.Values.Count
-            ? answer with { Values = [answer.Values[number - 1]] }
+    private static KeyAnswer SelectSibling(KeyAnswer response, int number) =>
+        number >= 1 && number <= response.Values.Count
+            ? response with { Values = [response.Values[number - 1]] }
             : throw new CommandFailure(
-                ExitCode.Failure, $"There is no sibling {number}; there are {answer.Values.Count}.");
+                ExitCode.Failure, $"There is no sibling {number}; there are {response.Values.Count}.");
 }
 
 /// <summary><c>dynamo put</c>.</summary>
 internal static class PutCommand
 {
-    private const string Summary = "Stores a value.";
+    private const string Summary = "Store a value.";
 
-    private const string Lesson = """
-        With the context of a get the put replaces exactly what that get saw. Without one it is a write of its own: if
-        the key has a value already, both are kept as siblings until somebody resolves them.
+    private const string Details = """
+        With the context from a get, the put replaces exactly the values that the get returned. Without a context, an
+        existing value is kept as a sibling until a client resolves the conflict.
 
         Examples:
           dynamo put carts alice "milk, bread"
@@ -98,31 +98,31 @@ internal static class PutCommand
         };
         var type = new Option<string?>("--content-type")
         {
-            Description = "The value's content type; text/plain for VALUE, else application/octet-stream.",
+            Description = "The value's content type. Default: text/plain for VALUE, otherwise application/octet-stream.",
             HelpName = "TYPE",
         };
         var meta = new Option<string[]>("--meta")
         {
-            Description = "Metadata kept with the value; may be repeated.",
+            Description = "Store metadata with the value. Repeatable.",
             HelpName = "NAME=TEXT",
         };
         var index = new Option<string[]>("--index")
         {
-            Description = "A term by which 'dynamo find' finds the key: text in a field that ends with _bin, a whole number in one that ends with _int; may be repeated.",
+            Description = "Add a secondary index term for 'dynamo find': a string if FIELD ends with _bin, an integer if with _int. Repeatable.",
             HelpName = "FIELD=TERM",
         };
         var ttl = new Option<string?>("--ttl")
         {
-            Description = "How long the value lives, such as 90s, 20m, 12h or 7d; as the bucket says when not given.",
+            Description = "The value's time to live, such as 90s, 20m, 12h or 7d. Default: the bucket's ttl.",
             HelpName = "TIME",
         };
         var context = KeyArguments.Context();
-        var contextFile = KeyArguments.ContextFile("The same, from a file that get wrote.");
-        var returnBody = new Option<bool>("--returnbody")
+        var contextFile = KeyArguments.ContextFile("Read the context from a file written by get.");
+        var returnBody = new Option<bool>("--returnbody", "--return-body")
         {
-            Description = "Print what the key holds afterwards, siblings included.",
+            Description = "Print the key's value after the write, including siblings.",
         };
-        var command = new TaughtCommand("put", Summary, Lesson)
+        var command = new TaughtCommand("put", Summary, Details)
         {
             bucket, key, value, file, type, meta, index, ttl, context, contextFile, returnBody,
         };
@@ -130,12 +130,12 @@ internal static class PutCommand
         {
             if (result.GetValue(value) is null == result.GetValue(file) is null)
                 result.AddError("Give the value either as VALUE or with --file.");
-            if (result.GetValue(ttl) is { } time && TtlText.Read(time, out _) is { Length: > 0 } wrong) result.AddError($"--ttl: {wrong}");
+            if (result.GetValue(ttl) is { } time && TtlText.Read(time, out _) is { Length: > 0 } error) result.AddError($"--ttl: {error}");
             foreach (var pair in result.GetValue(meta) ?? [])
                 if (pair.IndexOf('=') < 1) result.AddError($"--meta '{pair}' is not NAME=TEXT.");
             var terms = result.GetValue(index) ?? [];
-            if (Array.Find(terms, static pair => pair.IndexOf('=') < 1) is { } none) result.AddError($"--index '{none}' is not FIELD=TERM.");
-            else if (Indexes.Write(terms.Select(Pair), out _) is { Length: > 0 } refused) result.AddError($"--index: {refused}");
+            if (Array.Find(terms, static pair => pair.IndexOf('=') < 1) is { } malformed) result.AddError($"--index '{malformed}' is not FIELD=TERM.");
+            else if (Indexes.Write(terms.Select(Pair), out _) is { Length: > 0 } indexError) result.AddError($"--index: {indexError}");
         });
         var options = RequestOptions.ForPut(command);
         session.Bind(command, async (parse, node, cancel) =>
@@ -147,11 +147,11 @@ internal static class PutCommand
                 Index = (parse.GetValue(index) ?? []).Select(Pair).GroupBy(static pair => pair.Name, static pair => pair.Text)
                     .ToDictionary(static field => field.Key, IReadOnlyList<string> (field) => [.. field]),
             };
-            string[] more = parse.GetValue(returnBody) ? ["returnbody=true"] : [];
+            string[] extra = parse.GetValue(returnBody) ? ["returnbody=true"] : [];
             var given = KeyArguments.ReadContext(parse, context, contextFile);
-            var answer = await node.Put(b, k, options.Query(parse, more), given, stored, cancel, parse.GetValue(ttl));
-            if (session.WantsJson(parse)) session.Terminal.Json(ValueOutput.Document(b, k, answer));
-            else if (answer.Values.Count > 0) ValueOutput.Show(session.Terminal, answer);
+            var response = await node.Put(b, k, options.Query(parse, extra), given, stored, cancel, parse.GetValue(ttl));
+            if (session.WantsJson(parse)) session.Terminal.Json(ValueOutput.Document(b, k, response));
+            else if (response.Values.Count > 0) ValueOutput.Show(session.Terminal, response);
             return ExitCode.Success;
         });
         return command;
@@ -183,14 +183,13 @@ internal static class PutCommand
 /// <summary><c>dynamo delete</c>.</summary>
 internal static class DeleteCommand
 {
-    private const string Summary = "Deletes a key, or all keys of a bucket.";
+    private const string Summary = "Delete a key, or all keys of a bucket.";
 
-    private const string Lesson = """
-        With the context of a get it deletes exactly what that get saw, and a value written meanwhile stays. Without one
-        it deletes what the node reads at that moment. Exit code 1 says that there was nothing.
+    private const string Details = """
+        With the context from a get, it deletes exactly the values that the get returned, and concurrent writes survive.
+        Without a context, it deletes the values that the node reads first. Exit code 1 means that the key was not found.
 
-        --all lists the bucket and deletes what is listed. What is written meanwhile may stay; and where it ends early, a second
-        run goes on.
+        --all lists the bucket and deletes each key. Keys written meanwhile may survive. If it is interrupted, run it again.
 
         Examples:
           dynamo delete carts alice
@@ -198,24 +197,24 @@ internal static class DeleteCommand
           dynamo get carts alice --context-file ctx && dynamo delete carts alice --context-file ctx
         """;
 
-    // Enough to keep a cluster busy, and few beside its clients.
-    private const int AtATime = 16;
+    // Enough to keep a cluster busy without starving its other clients.
+    private const int DeleteConcurrency = 16;
 
     public static Command Create(Session session)
     {
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
         key.Arity = ArgumentArity.ZeroOrOne;
-        var all = new Option<bool>("--all") { Description = "Every key of the bucket." };
+        var all = new Option<bool>("--all") { Description = "Delete every key of the bucket." };
         var context = KeyArguments.Context();
-        var contextFile = KeyArguments.ContextFile("The same, from a file that get wrote.");
-        var command = new TaughtCommand("delete", Summary, Lesson) { bucket, key, all, context, contextFile };
+        var contextFile = KeyArguments.ContextFile("Read the context from a file written by get.");
+        var command = new TaughtCommand("delete", Summary, Details) { bucket, key, all, context, contextFile };
         command.Validators.Add(result =>
         {
             var isOne = result.GetResult(key) is { Tokens.Count: > 0 };
             if (!result.GetValue(all) && !isOne) result.AddError("KEY is missing; --all deletes every key of the bucket.");
             else if (result.GetValue(all) && (isOne || result.GetResult(context) is not null || result.GetResult(contextFile) is not null))
-                result.AddError("--all is for the whole bucket: it takes no KEY and no context.");
+                result.AddError("--all cannot be combined with a KEY or a context.");
         });
         var options = RequestOptions.ForDelete(command);
         session.Bind(command, async (parse, node, cancel) =>
@@ -235,7 +234,7 @@ internal static class DeleteCommand
         var deleted = 0L;
         var pages = node.Stream($"{node.BucketPath(bucket)}/keys?keys=stream", cancel);
         await foreach (var page in pages)
-            await Parallel.ForEachAsync(page.Keys ?? [], new ParallelOptions { MaxDegreeOfParallelism = AtATime, CancellationToken = cancel }, async (key, stop) =>
+            await Parallel.ForEachAsync(page.Keys ?? [], new ParallelOptions { MaxDegreeOfParallelism = DeleteConcurrency, CancellationToken = cancel }, async (key, stop) =>
             {
                 if (await node.Delete(bucket, key, query, null, stop)) Interlocked.Increment(ref deleted);
             });
@@ -245,20 +244,20 @@ internal static class DeleteCommand
     }
 }
 
-/// <summary>Shows a key's values: one as its bytes, several as a table.</summary>
+/// <summary>Formats a key's values as raw bytes, a table of siblings, or JSON.</summary>
 internal static class ValueOutput
 {
     private const int PreviewLength = 60;
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
-    /// <summary>The document of --json.</summary>
-    public static object Document(string bucket, string key, KeyAnswer answer) => new
+    /// <summary>Returns the document that <c>--json</c> prints.</summary>
+    public static object Document(string bucket, string key, KeyAnswer response) => new
     {
         Bucket = bucket,
         Key = key,
-        answer.Context,
-        Siblings = answer.Values.Select(value => new
+        response.Context,
+        Siblings = response.Values.Select(value => new
         {
             Etag = value.Tag,
             value.ContentType,
@@ -266,25 +265,25 @@ internal static class ValueOutput
             value.Metadata,
             value.Index,
             value.Deleted,
-            // Exactly one of the two: bytes that are no text would not survive as a JSON string.
+            // Exactly one of the two is set, because a JSON string cannot hold invalid UTF-8.
             Value = AsText(value.Bytes),
             ValueBase64 = AsText(value.Bytes) is null ? Convert.ToBase64String(value.Bytes) : null,
         }),
     };
 
-    /// <summary>A single value as it is, siblings as a table with the context that replaces them all.</summary>
-    public static void Show(Terminal terminal, KeyAnswer answer)
+    /// <summary>Prints a single value unchanged, or siblings as a table followed by their context.</summary>
+    public static void Show(Terminal terminal, KeyAnswer response)
     {
-        if (answer.Values is [var only])
+        if (response.Values is [var only])
         {
             terminal.Raw(only.Bytes);
             return;
         }
 
         var table = new Table().RoundedBorder().AddColumns("sibling", "written", "type", "bytes", "etag", "value");
-        for (var i = 0; i < answer.Values.Count; i++)
+        for (var i = 0; i < response.Values.Count; i++)
         {
-            var value = answer.Values[i];
+            var value = response.Values[i];
             var shown = value.Deleted ? "(deleted)" : Preview(value.Bytes);
             table.AddRow(
                 $"{i + 1}", Markup.Escape(value.LastModified), Markup.Escape(value.ContentType),
@@ -292,9 +291,9 @@ internal static class ValueOutput
         }
 
         terminal.Pretty.Write(table);
-        var count = answer.Values.Count;
+        var count = response.Values.Count;
         terminal.Text.WriteLine($"{count} siblings. --sibling N prints one; a put with this context replaces all:");
-        terminal.Text.WriteLine(answer.Context);
+        terminal.Text.WriteLine(response.Context);
     }
 
     private static string Preview(byte[] bytes)
@@ -317,7 +316,7 @@ internal static class ValueOutput
     }
 }
 
-/// <summary>The options that override a bucket's properties for one request, and the query string they make.</summary>
+/// <summary>The options that override a bucket's properties for one request.</summary>
 internal sealed class RequestOptions
 {
     private const string Sizes = "a number, quorum, all, one or default";
@@ -334,51 +333,51 @@ internal sealed class RequestOptions
         }
     }
 
-    /// <summary>Adds what a get takes.</summary>
+    /// <summary>Adds the options of a get.</summary>
     public static RequestOptions ForGet(Command command) => new(
         command,
-        ("--r", "SIZE", $"Replicas that must answer: {Sizes}."),
-        ("--pr", "SIZE", $"Of these, primaries: {Sizes}."),
-        ("--notfound-ok", "BOOL", "Whether a replica without the key counts as an answer."),
+        ("--r", "SIZE", $"Replicas that must respond: {Sizes}."),
+        ("--pr", "SIZE", $"Primaries that must respond: {Sizes}."),
+        ("--notfound-ok", "BOOL", "Whether a replica without the key counts toward the quorum."),
         ("--basic-quorum", "BOOL", "With --notfound-ok false: stop once a quorum has found nothing."),
         ("--timeout", "MS", "Give up after this many milliseconds."));
 
-    /// <summary>Adds what a put takes.</summary>
+    /// <summary>Adds the options of a put.</summary>
     public static RequestOptions ForPut(Command command) => new(
         command,
         ("--w", "SIZE", $"Replicas that must acknowledge: {Sizes}."),
-        ("--dw", "SIZE", $"Of these, those that must have it on disk: {Sizes}."),
+        ("--dw", "SIZE", $"Replicas that must write it to disk: {Sizes}."),
         ("--pw", "SIZE", $"Primaries that must acknowledge: {Sizes}."),
         ("--timeout", "MS", "Give up after this many milliseconds."));
 
-    /// <summary>Adds what a delete takes.</summary>
+    /// <summary>Adds the options of a delete.</summary>
     public static RequestOptions ForDelete(Command command) => new(
         command,
-        ("--r", "SIZE", $"Replicas that must answer the read before it: {Sizes}."),
-        ("--pr", "SIZE", $"Of these, primaries: {Sizes}."),
+        ("--r", "SIZE", $"Replicas that must respond to the read before the delete: {Sizes}."),
+        ("--pr", "SIZE", $"Primaries that must respond: {Sizes}."),
         ("--w", "SIZE", $"Replicas that must acknowledge: {Sizes}."),
-        ("--dw", "SIZE", $"Of these, those that must have it on disk: {Sizes}."),
+        ("--dw", "SIZE", $"Replicas that must write it to disk: {Sizes}."),
         ("--pw", "SIZE", $"Primaries that must acknowledge: {Sizes}."),
         ("--timeout", "MS", "Give up after this many milliseconds."));
 
-    /// <summary>Adds what reading a counter takes, and adding to one.</summary>
+    /// <summary>Adds the options for reading and incrementing a counter.</summary>
     public static RequestOptions ForCounter(Command command) => new(
         command,
-        ("--r", "SIZE", $"Replicas that must answer a read: {Sizes}."),
-        ("--pr", "SIZE", $"Of these, primaries: {Sizes}."),
-        ("--w", "SIZE", $"Replicas that must acknowledge what is added: {Sizes}."),
-        ("--dw", "SIZE", $"Of these, those that must have it on disk: {Sizes}."),
+        ("--r", "SIZE", $"Replicas that must respond to a read: {Sizes}."),
+        ("--pr", "SIZE", $"Primaries that must respond: {Sizes}."),
+        ("--w", "SIZE", $"Replicas that must acknowledge an increment: {Sizes}."),
+        ("--dw", "SIZE", $"Replicas that must write it to disk: {Sizes}."),
         ("--pw", "SIZE", $"Primaries that must acknowledge: {Sizes}."),
         ("--timeout", "MS", "Give up after this many milliseconds."));
 
-    /// <summary>The query string with its question mark; "" when nothing was given.</summary>
-    public string Query(ParseResult parse, params string[] more)
+    /// <summary>Returns the query string, including its question mark; "" if there are no parameters.</summary>
+    public string Query(ParseResult parse, params string[] extra)
     {
         var parts = _options
             .Select(o => (o.Parameter, Value: parse.GetValue(o.Option)))
             .Where(o => o.Value is not null)
             .Select(o => $"{o.Parameter}={Uri.EscapeDataString(Files.Tidy(o.Value!))}")
-            .Concat(more)
+            .Concat(extra)
             .ToList();
         return parts.Count == 0 ? "" : "?" + string.Join('&', parts);
     }

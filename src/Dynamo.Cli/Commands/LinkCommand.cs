@@ -14,7 +14,7 @@ internal static class LinkCommand
 {
     private const string Summary = "Manage asynchronous, two-way replication with a remote cluster.";
 
-    private const string Lesson = """
+    private const string Details = """
         Without a subcommand, show the replication lag in both directions and any problems. The figures are a recent
         sample; use 'dynamo link wait' to verify that the remote cluster has caught up.
 
@@ -36,7 +36,7 @@ internal static class LinkCommand
           4  the node is temporarily unable to handle the request
         """;
 
-    private const string AddLesson = """
+    private const string AddDetails = """
         HOST:PORT is the HTTP address of any node of the remote cluster (port 8098 by default). Through it, the clusters
         learn each other's node-to-node addresses (dynamo.remote.port, 9001 by default); that port must be open between
         them. With TLS, each cluster must trust the other's certificates, and all certificates must have the same first
@@ -50,71 +50,72 @@ internal static class LinkCommand
 
         Examples:
           dynamo link add frankfurt fra1:8098
-          dynamo link add frankfurt https://fra1:8098 --there-token-file fra.token --there-ca-file fra.crt
-          dynamo link add frankfurt fra1:8098 --their-nodes gate.example.org:19001      connect through a gateway
+          dynamo link add frankfurt https://fra1:8098 --remote-token-file fra.token --remote-ca-file fra.crt
+          dynamo link add frankfurt fra1:8098 --remote-nodes gate.example.org:19001      connect through a gateway
         """;
 
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200), HeardWithin = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200), ConnectTimeout = TimeSpan.FromSeconds(15);
 
     public static Command Create(Session session)
     {
-        var there = new AccessOptions(session.Terminal, "--there-", "DYNAMO_THERE_", isRecursive: true);
-        var command = new TaughtCommand("link", Summary, Lesson)
+        var remote = new AccessOptions(session.Terminal, "--there-", "DYNAMO_THERE_", isRecursive: true);
+        remote.AddAliases("--remote-");
+        var command = new TaughtCommand("link", Summary, Details)
         {
-            Add(session, there),
+            Add(session, remote),
             LinkWaitCommand.Create(session),
-            Change(session, there, "pause", "Suspend replication in both directions until it is resumed.", "has paused"),
-            Change(session, there, "resume", "Resume replication.", "goes on"),
-            Change(session, there, "remove", "End replication. Both clusters keep their data.", "has ended"),
+            Change(session, remote, "pause", "Suspend replication in both directions until it is resumed.", "has paused"),
+            Change(session, remote, "resume", "Resume replication.", "has resumed"),
+            Change(session, remote, "remove", "End replication. Both clusters keep their data.", "has ended"),
         };
-        foreach (var option in there.All) command.Options.Add(option);
+        foreach (var option in remote.All) command.Options.Add(option);
         session.Bind(command, async (parse, node, cancel) =>
         {
-            using var here = new LinkedSide(node, session.Access(parse));
-            await here.AskAll(cancel);
-            return await Show(session, parse, here, there.Read(parse), cancel);
+            using var local = new LinkedSide(node, session.Access(parse));
+            await local.AskAll(cancel);
+            return await Show(session, parse, local, remote.Read(parse), cancel);
         });
         return command;
     }
 
-    private static TaughtCommand Add(Session session, AccessOptions thereAccess)
+    private static TaughtCommand Add(Session session, AccessOptions remoteAccess)
     {
         var name = Name("The local name for the remote cluster: 1 to 32 letters, digits, '-' or '_'.");
         var address = new Argument<Uri>("HOST:PORT") { Description = "The HTTP address of any node of the remote cluster.", CustomParser = Address };
-        var own = new Option<string?>("--as") { Description = "The remote cluster's name for this cluster. Default: this cluster's own name.", HelpName = "NAME" };
-        var theirs = new Option<string?>("--their-nodes") { Description = "Comma-separated addresses at which this cluster reaches the remote nodes. Default: their advertised addresses.", HelpName = "HOST:PORT" };
-        var ours = new Option<string?>("--our-nodes") { Description = "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.", HelpName = "HOST:PORT" };
+        var localName = new Option<string?>("--as", "--local-name") { Description = "The remote cluster's name for this cluster. Default: this cluster's own name.", HelpName = "NAME" };
+        var remoteNodes = new Option<string?>("--their-nodes", "--remote-nodes") { Description = "Comma-separated addresses at which this cluster reaches the remote nodes. Default: their advertised addresses.", HelpName = "HOST:PORT" };
+        var localNodes = new Option<string?>("--our-nodes", "--local-nodes") { Description = "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.", HelpName = "HOST:PORT" };
         var force = new Option<bool>("--force") { Description = "Link clusters that were linked before. Keys deleted since then may return." };
-        var command = new TaughtCommand("add", "Link this cluster with a remote cluster.", AddLesson) { name, address, own, theirs, ours, force };
+        var command = new TaughtCommand("add", "Link this cluster with a remote cluster.", AddDetails) { name, address, localName, remoteNodes, localNodes, force };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var access = thereAccess.Read(parse);
-            using var here = new LinkedSide(node, session.Access(parse));
-            using var there = new LinkedSide(
-                new NodeClient(parse.GetValue(address)!, access) { Advice = "It should be where a node of the other cluster serves HTTP, 8098 unless it was configured otherwise." }, access);
-            var (near, far) = (await here.Ask(cancel), await there.AskAsOther(cancel));
-            var called = parse.GetValue(name)!;
-            if (near.Id == far.Id)
-                throw new CommandFailure(ExitCode.Failure, $"Both addresses are of the cluster {near.Name}, or both clusters were founded with the same configuration and cannot be told apart.");
-            if (Agreement.ComparePartitions(near.Partitions, called, far.Partitions) is { Length: > 0 } differ)
-                throw new CommandFailure(ExitCode.Failure, differ);
-            if (Agreement.Differences(near.Buckets, called, far.Buckets).ToList() is { Count: > 0 } differences)
+            var access = remoteAccess.Read(parse);
+            using var local = new LinkedSide(node, session.Access(parse));
+            using var remote = new LinkedSide(
+                new NodeClient(parse.GetValue(address)!, access) { Advice = "Specify the HTTP address of a node of the remote cluster (port 8098 by default)." }, access);
+            var (localCluster, remoteCluster) = (await local.Ask(cancel), await remote.AskAsOther(cancel));
+            var linkName = parse.GetValue(name)!;
+            if (localCluster.Id == remoteCluster.Id)
+                throw new CommandFailure(ExitCode.Failure, $"Both addresses belong to the cluster {localCluster.Name}, or both clusters were created with the same configuration and have the same id.");
+            if (Agreement.ComparePartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { Length: > 0 } mismatch)
+                throw new CommandFailure(ExitCode.Failure, mismatch);
+            if (Agreement.Differences(localCluster.Buckets, linkName, remoteCluster.Buckets).ToList() is { Count: > 0 } differences)
                 throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
 
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
-            // Both are asked first: one that was linked for a moment would count as linked before.
+            // Validate on both sides first: a cluster that was linked even briefly needs --force to link again.
             foreach (var verb in (string[])["check", "add"])
             {
-                await there.Change(verb, Body(parse.GetValue(own) ?? ClusterLink.NameFor(near.Name), near, parse.GetValue(ours)), cancel);
-                await here.Change(verb, Body(called, far, parse.GetValue(theirs)), cancel);
+                await remote.Change(verb, Body(parse.GetValue(localName) ?? ClusterLink.NameFor(localCluster.Name), localCluster, parse.GetValue(localNodes)), cancel);
+                await local.Change(verb, Body(linkName, remoteCluster, parse.GetValue(remoteNodes)), cancel);
             }
 
-            await Heard(here, there, cancel);
-            return await Show(session, parse, here, access, cancel);
+            await WaitUntilConnected(local, remote, cancel);
+            return await Show(session, parse, local, access, cancel);
 
-            JsonObject Body(string what, LinkAnswer cluster, string? nodes) => new()
+            JsonObject Body(string peerName, LinkAnswer cluster, string? nodes) => new()
             {
-                ["name"] = what,
+                ["name"] = peerName,
                 ["cluster"] = cluster.Id,
                 ["id"] = id,
                 ["address"] = Addresses(cluster, nodes),
@@ -125,136 +126,136 @@ internal static class LinkCommand
         return command;
     }
 
-    private static Command Change(Session session, AccessOptions thereAccess, string verb, string summary, string done)
+    private static Command Change(Session session, AccessOptions remoteAccess, string verb, string summary, string done)
     {
         var name = Name("The local name of the remote cluster.");
         var command = new Command(verb, summary) { name };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            using var here = new LinkedSide(node, session.Access(parse));
-            var near = await here.Ask(cancel);
-            var called = parse.GetValue(name)!;
-            if (near.Link?.Name != called)
-                throw new CommandFailure(ExitCode.Failure, $"The cluster is not linked with {called}{(near.Link is { } other ? $", but with {other.Name}" : "")}.");
-            var trouble = "";
+            using var local = new LinkedSide(node, session.Access(parse));
+            var localCluster = await local.Ask(cancel);
+            var linkName = parse.GetValue(name)!;
+            if (localCluster.Link?.Name != linkName)
+                throw new CommandFailure(ExitCode.Failure, $"The cluster is not linked with {linkName}{(localCluster.Link is { } other ? $", but with {other.Name}" : "")}.");
+            var remoteError = "";
             try
             {
-                // Found before this side forgets where it is.
-                using var there = await here.Other(thereAccess.Read(parse), cancel);
-                if (there.Cluster.Link is { } back && back.Cluster == near.Id) await there.Change(verb, By(back.Name), cancel);
+                // Contact the remote cluster first: removing the link locally discards its addresses.
+                using var remote = await local.Other(remoteAccess.Read(parse), cancel);
+                if (remote.Cluster.Link is { } reverse && reverse.Cluster == localCluster.Id) await remote.Change(verb, RequestBody(reverse.Name), cancel);
             }
             catch (CommandFailure failure)
             {
-                trouble = failure.Message;
+                remoteError = failure.Message;
             }
 
-            await here.Change(verb, By(called), cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Name = called, Both = trouble.Length == 0, Error = trouble.Length == 0 ? null : trouble });
-            else session.Terminal.Text.WriteLine($"The link with {called} {done}{(trouble.Length == 0 ? "" : " on this side")}.");
-            if (trouble.Length > 0) session.Terminal.Error.WriteLine($"{trouble} Do the same there: 'dynamo link {verb} {ClusterLink.NameFor(near.Name)}', or what this cluster is called there.");
+            await local.Change(verb, RequestBody(linkName), cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Name = linkName, Both = remoteError.Length == 0, Error = remoteError.Length == 0 ? null : remoteError });
+            else session.Terminal.Text.WriteLine($"The link with {linkName} {done}{(remoteError.Length == 0 ? "" : " on this side")}.");
+            if (remoteError.Length > 0) session.Terminal.Error.WriteLine($"{remoteError} Run 'dynamo link {verb} {ClusterLink.NameFor(localCluster.Name)}' on the remote cluster too, using its name for this cluster.");
             return ExitCode.Success;
         });
         return command;
 
-        static JsonObject By(string name) => new() { ["name"] = name, ["by"] = Environment.UserName };
+        static JsonObject RequestBody(string name) => new() { ["name"] = name, ["by"] = Environment.UserName };
     }
 
-    // The runtime reads the first ones, and this command those for HTTP; as many as there is room for.
+    // Node-to-node addresses come first, for replication. HTTP URLs, for this command, fill the remaining space.
     private static string Addresses(LinkAnswer cluster, string? nodes)
     {
-        var kept = "";
+        var joined = "";
         foreach (var address in (nodes?.Split(',', StringSplitOptions.TrimEntries) ?? cluster.Addresses).Take(16).Concat(cluster.Urls))
-            if (kept.Length + address.Length < ClusterLink.MaxAddressBytes) kept += kept.Length == 0 ? address : $",{address}";
-        return kept;
+            if (joined.Length + address.Length < ClusterLink.MaxAddressBytes) joined += joined.Length == 0 ? address : $",{address}";
+        return joined;
     }
 
-    // Both have to tell their members first.
-    private static async Task Heard(LinkedSide here, LinkedSide there, CancellationToken cancel)
+    // Waits until the link has been gossiped to all members of both clusters.
+    private static async Task WaitUntilConnected(LinkedSide local, LinkedSide remote, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(HeardWithin);
+        limit.CancelAfter(ConnectTimeout);
         try
         {
             do
             {
-                await Task.Delay(CheckEvery, limit.Token);
-                await here.AskAll(limit.Token);
-                await there.AskAll(limit.Token);
+                await Task.Delay(PollInterval, limit.Token);
+                await local.AskAll(limit.Token);
+                await remote.AskAll(limit.Token);
             }
-            while (!IsHealthy(here) || !IsHealthy(there));
+            while (!IsHealthy(local) || !IsHealthy(remote));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            // What is shown next says what is missing.
+            // The status that is printed next reports what is still missing.
         }
 
         static bool IsHealthy(LinkedSide side) => side is { Link: { Problem: null, RemoteUnreachable: [] }, Unresponsive: [] };
     }
 
-    private static async Task<int> Show(Session session, ParseResult parse, LinkedSide here, NodeAccess access, CancellationToken cancel)
+    private static async Task<int> Show(Session session, ParseResult parse, LinkedSide local, NodeAccess access, CancellationToken cancel)
     {
         var (terminal, json) = (session.Terminal, session.WantsJson(parse));
-        if (here.Link is not { } link)
+        if (local.Link is not { } link)
         {
             if (json) terminal.Json(new { Link = (object?)null });
-            else terminal.Text.WriteLine($"The cluster {here.Cluster.Name} is not linked with another one. 'dynamo link add --help' says how to.");
+            else terminal.Text.WriteLine($"The cluster {local.Cluster.Name} is not linked with another one. See 'dynamo link add --help'.");
             return ExitCode.Success;
         }
 
-        var (trouble, isAsked) = ("", false);
-        LinkDocument? back = null;
-        IEnumerable<string> downHere = here.Unresponsive, downThere = link.RemoteUnreachable;
+        var (remoteError, isRemoteQueried) = ("", false);
+        LinkDocument? reverse = null;
+        IEnumerable<string> localDown = local.Unresponsive, remoteDown = link.RemoteUnreachable;
         try
         {
-            using var there = await here.Other(access, cancel);
-            await there.AskAll(cancel);
-            isAsked = true;
-            back = there.Link?.Cluster == here.Cluster.Id ? there.Link : null;
-            downHere = downHere.Union(back?.RemoteUnreachable ?? []);
-            downThere = downThere.Union(back is null ? [] : there.Unresponsive);
-            if (back is null) trouble = $"{link.Name} knows nothing of this link, or has ended it: 'dynamo link remove {link.Name}' ends it here as well.";
+            using var remote = await local.Other(access, cancel);
+            await remote.AskAll(cancel);
+            isRemoteQueried = true;
+            reverse = remote.Link?.Cluster == local.Cluster.Id ? remote.Link : null;
+            localDown = localDown.Union(reverse?.RemoteUnreachable ?? []);
+            remoteDown = remoteDown.Union(reverse is null ? [] : remote.Unresponsive);
+            if (reverse is null) remoteError = $"{link.Name} does not have this link, or has removed it. Run 'dynamo link remove {link.Name}' to remove it here too.";
         }
         catch (CommandFailure failure)
         {
-            trouble = failure.Message;
+            remoteError = failure.Message;
         }
 
         List<UnresponsiveNode> unresponsive =
         [
-            .. downHere.Order(StringComparer.Ordinal).Select(node => new UnresponsiveNode(here.Cluster.Name, node)),
-            .. downThere.Order(StringComparer.Ordinal).Select(node => new UnresponsiveNode(link.Name, node)),
+            .. localDown.Order(StringComparer.Ordinal).Select(node => new UnresponsiveNode(local.Cluster.Name, node)),
+            .. remoteDown.Order(StringComparer.Ordinal).Select(node => new UnresponsiveNode(link.Name, node)),
         ];
         if (json)
         {
-            var error = trouble.Length == 0 ? null : trouble;
-            terminal.Json(new { Cluster = here.Cluster.Name, Link = link, Back = back, Unresponsive = unresponsive, Error = error });
+            var error = remoteError.Length == 0 ? null : remoteError;
+            terminal.Json(new { Cluster = local.Cluster.Name, Link = link, Back = reverse, Unresponsive = unresponsive, Error = error });
         }
         else
         {
-            var table = new Table().RoundedBorder().AddColumns("writes of", "on their way to", "behind", "keys waiting", "partitions to compare");
-            Row(here.Cluster.Name, link.Name, link, isPartial: downHere.Any());
-            Row(link.Name, here.Cluster.Name, back, isPartial: downThere.Any());
+            var table = new Table().RoundedBorder().AddColumns("from", "to", "behind", "keys waiting", "partitions to compare");
+            Row(local.Cluster.Name, link.Name, link, isPartial: localDown.Any());
+            Row(link.Name, local.Cluster.Name, reverse, isPartial: remoteDown.Any());
             terminal.Pretty.Write(table);
-            if (link.Problem is not null) terminal.Text.WriteLine($"! {here.Cluster.Name}: {link.Problem}");
-            if (back?.Problem is not null) terminal.Text.WriteLine($"! {link.Name}: {back.Problem}");
-            if (trouble.Length > 0) terminal.Text.WriteLine(isAsked || link.Problem is not null ? $"! {trouble}" : trouble);
-            if (!isAsked && link.Problem is not null && !link.Paused)
-                terminal.Text.WriteLine($"Both sides serve, and catch up by themselves when they hear each other. If {link.Name} is gone for good: 'dynamo link remove {link.Name}'.");
+            if (link.Problem is not null) terminal.Text.WriteLine($"! {local.Cluster.Name}: {link.Problem}");
+            if (reverse?.Problem is not null) terminal.Text.WriteLine($"! {link.Name}: {reverse.Problem}");
+            if (remoteError.Length > 0) terminal.Text.WriteLine(isRemoteQueried || link.Problem is not null ? $"! {remoteError}" : remoteError);
+            if (!isRemoteQueried && link.Problem is not null && !link.Paused)
+                terminal.Text.WriteLine($"Both clusters keep serving requests, and catch up when they reconnect. If {link.Name} is permanently lost, run 'dynamo link remove {link.Name}'.");
             foreach (var (cluster, node) in unresponsive)
                 terminal.Text.WriteLine($"! {cluster}: {node} is unresponsive and may hold writes that have not been replicated.");
 
             void Row(string from, string to, LinkDocument? of, bool isPartial) => table.AddRow(
-                Markup.Escape(from), Markup.Escape(to), Behind(of, isPartial || of?.PartitionsToCompare > 0),
+                Markup.Escape(from), Markup.Escape(to), FormatLag(of, isPartial || of?.PartitionsToCompare > 0),
                 of is null ? "?" : $"{of.BehindKeys}", of is null ? "?" : $"{of.PartitionsToCompare}");
         }
 
-        // Its HTTP port may be closed to this side while the link works.
-        var isHealthy = link.Problem is null && unresponsive.Count == 0 && (!isAsked || back is { Problem: null });
+        // The link can be healthy even if the remote HTTP port is unreachable from here.
+        var isHealthy = link.Problem is null && unresponsive.Count == 0 && (!isRemoteQueried || reverse is { Problem: null });
         return isHealthy ? ExitCode.Success : ExitCode.Failure;
     }
 
     // The lag of unresponsive nodes and of partitions that have not been compared is unknown.
-    private static string Behind(LinkDocument? link, bool isLowerBound) => link switch
+    private static string FormatLag(LinkDocument? link, bool isLowerBound) => link switch
     {
         null => "?",
         { BehindSeconds: 0 } => isLowerBound ? "?" : "-",
@@ -267,17 +268,17 @@ internal static class LinkCommand
         name.Validators.Add(static result =>
         {
             foreach (var token in result.Tokens)
-                if (ClusterLink.CheckName(token.Value) is { Length: > 0 } wrong) result.AddError(wrong);
+                if (ClusterLink.CheckName(token.Value) is { Length: > 0 } error) result.AddError(error);
         });
         return name;
     }
 
-    // Without a scheme as well: HOST:PORT is what people know.
+    // The scheme is optional.
     private static Uri Address(ArgumentResult result)
     {
         var text = Files.Tidy(result.Tokens[0].Value);
         if (Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}", UriKind.Absolute, out var url) && url.Scheme is "http" or "https") return url;
-        result.AddError($"'{text}' is not where a node serves HTTP, such as fra1:8098.");
+        result.AddError($"'{text}' is not an HTTP address such as fra1:8098.");
         return null!;
     }
 

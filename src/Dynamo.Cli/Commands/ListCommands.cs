@@ -6,10 +6,10 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo keys</c>.</summary>
 internal static class KeysCommand
 {
-    private const string Summary = "Lists a bucket's keys, one per line, as they are found.";
+    private const string Summary = "List a bucket's keys, one per line.";
 
-    private const string Lesson = """
-        It reads every partition: not for every request.
+    private const string Details = """
+        Listing scans every partition, so avoid it in regular request paths.
 
         Examples:
           dynamo keys carts | wc -l
@@ -18,7 +18,7 @@ internal static class KeysCommand
     public static Command Create(Session session)
     {
         var bucket = KeyArguments.Bucket();
-        var command = new TaughtCommand("keys", Summary, Lesson) { bucket };
+        var command = new TaughtCommand("keys", Summary, Details) { bucket };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var name = parse.GetValue(bucket)!;
@@ -37,7 +37,7 @@ internal static class BucketsCommand
     public static Command Create(Session session)
     {
         var command = new TaughtCommand(
-            "buckets", "Lists the buckets that hold keys.", "It reads every partition: not for every request.") { session.BucketType };
+            "buckets", "List the buckets that have keys.", "Listing scans every partition, so avoid it in regular request paths.") { session.BucketType };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var pages = node.Stream($"{node.BucketsPath}?buckets=stream", cancel);
@@ -52,7 +52,7 @@ internal static class BucketsCommand
 /// <summary>Prints a streamed list.</summary>
 internal static class Listing
 {
-    /// <summary>Prints each name as it comes; for JSON, collects them instead and returns them.</summary>
+    /// <summary>Prints names as they arrive and returns null. With <c>--json</c>, returns them instead.</summary>
     public static async Task<List<string>?> Print(
         Session session,
         ParseResult parse,

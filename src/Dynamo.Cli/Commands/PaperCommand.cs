@@ -10,14 +10,14 @@ internal static class PaperCommand
 {
     private const string Everything = "all";
 
-    private const string Summary = "Repeats the Dynamo paper's measurements on this system and sets the results beside the published ones.";
+    private const string Summary = "Reproduce the Dynamo paper's measurements and compare them with the published results.";
 
-    private static readonly string Lesson = $"""
+    private static readonly string Details = $"""
         Experiments:
         {string.Join('\n', PaperExperiment.All.Select(static e => $"  {e.Name,-7} {e.Sentence}"))}
 
-        They run on the real coordinators, replicas and placement, under virtual time where two hundred nodes or chosen latencies are
-        needed; the same seed gives the same figures. Each writes NAME.csv and NAME.svg into --out and says how it compares.
+        The experiments use the real coordinators, replicas and placement, in virtual time where they need 200 nodes or
+        specific latencies. The same seed gives the same results. Each writes NAME.csv and NAME.svg to --out.
 
         Examples:
           dynamo paper fig8
@@ -25,8 +25,8 @@ internal static class PaperCommand
           dynamo paper all --json
 
         Exit codes:
-          0  what the paper claims is so here
-          1  it is not, or the files could not be written
+          0  the paper's claims hold
+          1  a claim does not hold, or the files could not be written
         """;
 
     private static readonly Argument<string> Name = new("experiment")
@@ -36,26 +36,26 @@ internal static class PaperCommand
 
     private static readonly Option<string> Out = new("--out")
     {
-        Description = "The folder for the .csv and .svg files; it is made if it is not there.",
+        Description = "The directory for the .csv and .svg files. It is created if necessary.",
         HelpName = "DIR",
         DefaultValueFactory = static _ => "./paper",
     };
 
     private static readonly Option<ulong> Seed = new("--seed")
     {
-        Description = "What everything is drawn from.",
+        Description = "The random seed.",
         DefaultValueFactory = static _ => 1,
     };
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("paper", Summary, Lesson, asksNodes: false) { Name, Out, Seed };
+        var command = new TaughtCommand("paper", Summary, Details, asksNodes: false) { Name, Out, Seed };
         command.SetAction(parse =>
         {
             var name = parse.GetValue(Name)!;
             var experiments = name == Everything
                 ? PaperExperiment.All
-                : [PaperExperiment.Find(name) ?? throw Misunderstood(name)];
+                : [PaperExperiment.Find(name) ?? throw UnknownExperiment(name)];
             var holds = true;
             foreach (var experiment in experiments)
             {
@@ -71,13 +71,13 @@ internal static class PaperCommand
         return command;
     }
 
-    private static CommandFailure Misunderstood(string name) =>
+    private static CommandFailure UnknownExperiment(string name) =>
         new(ExitCode.Usage, $"There is no experiment {name}; --help lists them.");
 
     private static void Show(Terminal terminal, PaperExperiment experiment, PaperReport report, (string Csv, string Svg) files)
     {
         terminal.Text.WriteLine($"{report.Name}: {experiment.Sentence}; seed {report.Seed}");
-        foreach (var sentence in report.Setting) terminal.Text.WriteLine($"  {sentence}");
+        foreach (var setting in report.Setting) terminal.Text.WriteLine($"  {setting}");
         var table = new Table().RoundedBorder().AddColumns("", "published", "ours");
         foreach (var line in report.Comparisons)
             table.AddRow(Markup.Escape(line.What), Markup.Escape(line.Published), Markup.Escape(line.Ours));

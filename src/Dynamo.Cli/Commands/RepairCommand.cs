@@ -7,47 +7,48 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo repair</c>.</summary>
 internal static class RepairCommand
 {
-    private const string Summary = "Lets nodes compare what they hold with all other owners, and repair what differs.";
+    private const string Summary = "Run anti-entropy now: compare replicas and repair differences.";
 
-    private const string Lesson = """
-        Nodes that own the same keys compare them, and both end up with what either knew. They do so by themselves from time to
-        time; this does it now: after a disk was replaced, a backup restored, or hints refused.
+    private const string Details = """
+        Replicas of the same keys are compared and merged. Nodes do this periodically; use this command to do it
+        immediately, for example after replacing a disk, restoring a backup or losing hints.
 
-        The cluster serves meanwhile. A pair is two owners of the same keys. Ctrl-C ends the watching, not the repair.
+        The cluster keeps serving requests. A pair is two replicas of the same keys. Ctrl-C stops waiting, but the repair
+        continues.
 
         Examples:
-          dynamo repair                 all nodes, until they have finished
-          dynamo repair node2           what node2 holds or should hold, compared with its other owners
-          dynamo repair --no-wait       begin it, and look later with 'curl http://127.0.0.1:8098/admin/repair'
-          dynamo repair --json          one JSON object per node, at the end
+          dynamo repair                 repair all nodes and wait
+          dynamo repair node2           compare node2's partitions with their other replicas
+          dynamo repair --no-wait       start it; check later with 'curl http://127.0.0.1:8098/admin/repair'
+          dynamo repair --json          print one JSON object per node at the end
 
         Exit codes:
-          0  every node has finished (with --no-wait: begun), and every comparison succeeded
-          1  a comparison failed, or an owner could not be reached and was left out
-          3  a node did not answer
-          4  a node answered that it is down
+          0  every node has finished (with --no-wait: started), and every comparison succeeded
+          1  a comparison failed, or an unreachable replica was skipped
+          3  a node did not respond
+          4  a node reported that it is unavailable
         """;
 
     public static Command Create(Session session)
     {
         var names = new Argument<string[]>("NODE")
         {
-            Description = "The nodes that begin comparisons; all when none is named.",
+            Description = "The nodes to repair. Default: all.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         names.Validators.Add(static result =>
         {
-            // An option with a slip in it would else pass for the name of a node.
+            // Otherwise a misspelled option would be taken for a node name.
             foreach (var token in result.Tokens.Where(static t => t.Value.StartsWith('-')))
-                result.AddError($"'{token.Value}' is no option of repair, and no node.");
+                result.AddError($"'{token.Value}' is neither an option of repair nor a node name.");
         });
-        var noWait = new Option<bool>("--no-wait") { Description = "Begin the repair, and do not wait for its end." };
-        var command = new TaughtCommand("repair", Summary, Lesson) { names, noWait };
+        var noWait = new Option<bool>("--no-wait") { Description = "Start the repair without waiting for it to finish." };
+        var command = new TaughtCommand("repair", Summary, Details) { names, noWait };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterAnswer>("/admin/cluster", cancel);
             var members = new Members(node, cluster.Self, cluster.Id, session.Access(parse));
-            List<NodeRepair> repairs = [.. Named(cluster, parse.GetValue(names) ?? []).Select(m => new NodeRepair(m, members))];
+            List<NodeRepair> repairs = [.. SelectMembers(cluster, parse.GetValue(names) ?? []).Select(m => new NodeRepair(m, members))];
             var (terminal, json, waits) = (session.Terminal, session.WantsJson(parse), !parse.GetValue(noWait));
             await (!waits ? Task.WhenAll(repairs.Select(r => r.Begin(cancel)))
                 : json || !terminal.IsInteractive ? Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)))
@@ -60,12 +61,12 @@ internal static class RepairCommand
         return command;
     }
 
-    private static IEnumerable<MemberAnswer> Named(ClusterAnswer cluster, string[] names)
+    private static IEnumerable<MemberAnswer> SelectMembers(ClusterAnswer cluster, string[] names)
     {
-        var stranger = names.FirstOrDefault(name => cluster.Members.All(m => m.Name != name));
+        var unknown = names.FirstOrDefault(name => cluster.Members.All(m => m.Name != name));
         var all = string.Join(", ", cluster.Members.Select(static m => m.Name));
-        if (stranger is not null)
-            throw new CommandFailure(ExitCode.Usage, $"There is no node {stranger} in the cluster; there are {all}.");
+        if (unknown is not null)
+            throw new CommandFailure(ExitCode.Usage, $"There is no node {unknown} in the cluster. Its members are {all}.");
         return names.Length == 0 ? cluster.Members : cluster.Members.Where(m => names.Contains(m.Name));
     }
 
@@ -96,16 +97,16 @@ internal static class RepairCommand
         terminal.Pretty.Write(table);
         foreach (var repair in repairs)
         {
-            if (repair.Trouble is { } trouble) Say(repair, trouble);
+            if (repair.Trouble is { } error) Report(repair, error);
             if (repair.Failed > 0)
-                Say(repair, $"{repair.Failed} comparisons failed; its storage or that of other owners has trouble.");
+                Report(repair, $"{repair.Failed} comparisons failed; check the storage of this node and the other replicas.");
             if (repair.LeftOut > 0)
-                Say(repair, $"{repair.LeftOut} or more pairs were left out: their other owner could not be reached.");
+                Report(repair, $"{repair.LeftOut} or more pairs were skipped because the other replica was unreachable.");
         }
 
-        if (!waited && repairs.TrueForAll(static r => r.Trouble is null)) terminal.Text.WriteLine("The repair goes on.");
+        if (!waited && repairs.TrueForAll(static r => r.Trouble is null)) terminal.Text.WriteLine("The repair continues in the background.");
 
-        void Say(NodeRepair repair, string sentence) => terminal.Error.WriteLine($"{repair.Name}: {sentence}");
+        void Report(NodeRepair repair, string message) => terminal.Error.WriteLine($"{repair.Name}: {message}");
     }
 
     private static object Document(NodeRepair repair) => new

@@ -8,18 +8,17 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo ring</c>.</summary>
 internal static class RingCommand
 {
-    private const string Summary = "Draws the ring, and says which share of it each node owns.";
+    private const string Summary = "Draw the ring and show each node's share of it.";
 
-    private const string Lesson = """
-        There is one mark per partition in ring order, in its owner's colour and letter; after the last partition comes
-        the first again.
+    private const string Details = """
+        Each letter is a partition, in ring order. Its colour and letter identify the owner.
 
         Examples:
           dynamo ring
           dynamo ring --json
         """;
 
-    // More rows than this do not fit a screen, and the shares say what there is to see.
+    // A larger ring does not fit on a screen, so only the shares are printed.
     private const int MaxDrawn = 4096;
     private const int PerRow = 64;
     private const string Letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -32,7 +31,7 @@ internal static class RingCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("ring", Summary, Lesson);
+        var command = new TaughtCommand("ring", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var ring = await node.Json<RingAnswer>("/admin/ring", cancel);
@@ -73,11 +72,11 @@ internal static class RingCommand
 /// <summary><c>dynamo preflist</c>.</summary>
 internal static class PreflistCommand
 {
-    private const string Summary = "Shows a key's preference list: the nodes that hold it.";
+    private const string Summary = "Show a key's preference list: the nodes that store it.";
 
-    private const string Lesson = """
-        First come the primaries in ring order, then the nodes that stand in for one that cannot be reached. Nothing is
-        read: the key need not exist.
+    private const string Details = """
+        The primaries are listed in ring order, followed by the fallbacks that substitute for unreachable primaries.
+        The key does not have to exist.
 
         Examples:
           dynamo preflist carts alice
@@ -87,58 +86,58 @@ internal static class PreflistCommand
     {
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
-        var command = new TaughtCommand("preflist", Summary, Lesson) { bucket, key };
+        var command = new TaughtCommand("preflist", Summary, Details) { bucket, key };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (Uri.EscapeDataString(parse.GetValue(bucket)!), Uri.EscapeDataString(parse.GetValue(key)!));
             var type = node.BucketType is { } named ? $"?type={Uri.EscapeDataString(named)}" : "";
-            var answer = await node.Json<PreferenceListAnswer>($"/admin/preflist/{b}/{k}{type}", cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(answer);
-            else Show(session.Terminal, answer);
+            var response = await node.Json<PreferenceListAnswer>($"/admin/preflist/{b}/{k}{type}", cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else Show(session.Terminal, response);
             return ExitCode.Success;
         });
         return command;
     }
 
-    private static void Show(Terminal terminal, PreferenceListAnswer answer)
+    private static void Show(Terminal terminal, PreferenceListAnswer response)
     {
         var table = new Table().RoundedBorder().AddColumns("", "node", "role", "reachable");
-        foreach (var node in answer.Primaries) Add(node, "primary");
-        foreach (var node in answer.Fallbacks) Add(node, "fallback");
-        terminal.Text.WriteLine($"position {answer.Position}, partition {answer.Partition}, n_val {answer.NVal}");
+        foreach (var node in response.Primaries) Add(node, "primary");
+        foreach (var node in response.Fallbacks) Add(node, "fallback");
+        terminal.Text.WriteLine($"position {response.Position}, partition {response.Partition}, n_val {response.NVal}");
         terminal.Pretty.Write(table);
 
         void Add(PreferredNode node, string role)
         {
-            var place = $"{table.Rows.Count + 1}";
-            table.AddRow(place, Markup.Escape(node.Node), role, node.Reachable ? "[green]yes[/]" : "[red]no[/]");
+            var position = $"{table.Rows.Count + 1}";
+            table.AddRow(position, Markup.Escape(node.Node), role, node.Reachable ? "[green]yes[/]" : "[red]no[/]");
         }
     }
 }
 
-/// <summary>Where nodes stand and how far they are from the asked one: columns that a cluster in one place does not need.</summary>
+/// <summary>The optional zone and round-trip columns of a node table.</summary>
 internal sealed class Places
 {
-    private readonly bool _hasZones, _hasWays;
+    private readonly bool _hasZones, _hasRoundTrips;
 
-    private Places(bool hasZones, bool hasWays) => (_hasZones, _hasWays) = (hasZones, hasWays);
+    private Places(bool hasZones, bool hasRoundTrips) => (_hasZones, _hasRoundTrips) = (hasZones, hasRoundTrips);
 
-    /// <summary>The headings.</summary>
+    /// <summary>The column headings.</summary>
     public IEnumerable<string> Columns => Pick("zone", "round trip");
 
-    /// <summary>What there is to say of some nodes.</summary>
+    /// <summary>Selects the columns for which some node has a value.</summary>
     /// <param name="nodes">The nodes.</param>
-    /// <param name="always">Whether zones have their column where there are none, too.</param>
+    /// <param name="always">Whether to include the zone column even if no node has a zone.</param>
     public static Places Of(IReadOnlyList<(string Zone, double RoundTripMs)> nodes, bool always = false) =>
         new(always || nodes.Any(static node => node.Zone.Length > 0), nodes.Any(static node => node.RoundTripMs > 0));
 
-    /// <summary>A node's cells.</summary>
+    /// <summary>Returns a node's cells.</summary>
     public IEnumerable<string> Cells(string zone, double roundTripMs) =>
         Pick(Markup.Escape(zone), roundTripMs > 0 ? string.Create(CultureInfo.InvariantCulture, $"{roundTripMs:0} ms") : "near");
 
-    private IEnumerable<string> Pick(string zone, string way)
+    private IEnumerable<string> Pick(string zone, string roundTrip)
     {
         if (_hasZones) yield return zone;
-        if (_hasWays) yield return way;
+        if (_hasRoundTrips) yield return roundTrip;
     }
 }

@@ -6,20 +6,19 @@ namespace Dynamo.Cli.Commands;
 /// <summary><c>dynamo up</c>.</summary>
 internal static class UpCommand
 {
-    private const string Summary = "Starts a cluster on this machine and keeps it running.";
+    private const string Summary = "Start a cluster on this machine and keep it running.";
 
-    private const string Lesson = """
-        The nodes are called node1, node2, ...; node i serves HTTP on port http + i - 1 of 127.0.0.1. Once all of them
-        answer and reach each other, a line that begins "ready:" is printed. Ctrl-C or SIGTERM stops them cleanly.
+    private const string Details = """
+        The nodes are named node1, node2, ... and serve HTTP on 127.0.0.1, on consecutive ports from --http. A line that
+        starts with "ready:" is printed once all of them are connected. Ctrl-C or SIGTERM stops them cleanly.
 
-        Riak's protocol buffers are spoken on the HTTP port - 11: 8087, 8088, ...
+        Each node serves Riak's Protocol Buffers API on its HTTP port - 11: 8087, 8088, ...
 
-        With the same --data the cluster starts again as it was left, with the nodes that have joined since. More --nodes than it
-        has run beside it until they are taken in.
+        With the same --data, the cluster restarts with its data and current members. If --nodes is larger than the
+        cluster, the additional nodes are started, but must be joined with 'dynamo cluster join'.
 
-        Each node is a process of its own (--node-program) that logs to node.log in its folder and speaks Akka.Remote on
-        its HTTP port + 10000. With --embedded, or where there is no node program beside this one, all nodes live in
-        this process.
+        Each node is a separate process (--node-program) that logs to node.log in its directory and uses its HTTP port
+        + 10000 for Akka.Remote. With --embedded, or if the node program is not installed, all nodes run in this process.
 
         Examples:
           dynamo up
@@ -33,25 +32,25 @@ internal static class UpCommand
     {
         var nodes = new Option<int>("--nodes")
         {
-            Description = $"How many nodes, 1 to {UpOptions.MaxNodes}.",
+            Description = $"The number of nodes, 1 to {UpOptions.MaxNodes}.",
             DefaultValueFactory = _ => 3,
             HelpName = "N",
         };
-        var http = new Option<int>("--http")
+        var http = new Option<int>("--http", "--http-port")
         {
             Description = "The first node's HTTP port.",
             DefaultValueFactory = _ => 8098,
             HelpName = "PORT",
         };
-        var data = new Option<DirectoryInfo>("--data")
+        var data = new Option<DirectoryInfo>("--data", "--data-dir")
         {
-            Description = "The folder that holds one folder per node.",
+            Description = "The data directory, with one subdirectory per node.",
             DefaultValueFactory = _ => new DirectoryInfo("./data"),
-            HelpName = "FOLDER",
+            HelpName = "DIRECTORY",
         };
         var engine = new Option<string>("--engine")
         {
-            Description = "Where values are kept: on disk, on disk behind a buffer that answers first (see dw), or in memory and gone with the process.",
+            Description = "The storage engine: on disk, on disk with a write buffer (see dw), or in memory only.",
             DefaultValueFactory = _ => "sqlite",
         };
         engine.AcceptOnlyFromAmong("sqlite", "buffered", "memory");
@@ -64,10 +63,10 @@ internal static class UpCommand
         var embedded = new Option<bool>("--embedded") { Description = "Run all nodes inside this process." };
         var program = new Option<FileInfo?>("--node-program")
         {
-            Description = $"The node program to start; {NodeProgramName} beside this program by default.",
+            Description = $"The node program. Default: {NodeProgramName} next to this program.",
             HelpName = "PATH",
         };
-        var command = new TaughtCommand("up", Summary, Lesson, asksNodes: false)
+        var command = new TaughtCommand("up", Summary, Details, asksNodes: false)
         {
             nodes, http, data, embedded, engine, partitions, program,
         };
@@ -85,8 +84,8 @@ internal static class UpCommand
             var output = new UpOutput(session.Terminal, session.WantsJson(parse));
             var nodeProgram = parse.GetValue(embedded) ? null : NodeProgram(parse.GetValue(program), output);
             Option[] given = [nodes, http, engine, partitions];
-            var said = given.Where(option => parse.GetResult(option) is { Implicit: false }).Select(static option => option.Name).ToHashSet();
-            options = UpFolder.Complete(options, said, embedded: nodeProgram is null);
+            var explicitOptions = given.Where(option => parse.GetResult(option) is { Implicit: false }).Select(static option => option.Name).ToHashSet();
+            options = UpFolder.Complete(options, explicitOptions, embedded: nodeProgram is null);
             Check(options);
             return await Run(options, nodeProgram, output);
         });
@@ -102,19 +101,19 @@ internal static class UpCommand
                 ExitCode.Usage,
                 $"--http must be at most {65535 - UpOptions.RemoteOffset - options.Names.Count + 1}: "
                 + $"each node also listens on its HTTP port + {UpOptions.RemoteOffset}.");
-        if (Ports.InUse(ports) is { } sentence) throw new CommandFailure(ExitCode.Failure, sentence);
+        if (Ports.InUse(ports) is { } message) throw new CommandFailure(ExitCode.Failure, message);
         if (program is not null && !NodeLaunch.SpeaksRiak(program)) options = options with { HasRiak = false };
         if (Ports.InUse(options.Places.Select(options.RiakPort).OfType<int>()) is { } taken)
         {
-            output.Progress($"{taken} Until then these nodes speak HTTP alone, and no protocol buffers.");
+            output.Progress($"{taken} The nodes start without the Protocol Buffers API.");
             options = options with { HasRiak = false };
         }
 
         using var stop = new StopSignal();
         UpFolder.Keep(options);
-        output.Progress($"Starting {string.Join(", ", options.Places.Select(place => options.Names[place]))}.");
+        output.Progress($"Starting {string.Join(", ", options.Places.Select(index => options.Names[index]))}.");
         foreach (var name in options.Kept?.Elsewhere ?? [])
-            output.Progress($"{name} belongs to the cluster and has its folder elsewhere: start it as before.");
+            output.Progress($"{name} is a member, but its data directory is elsewhere. Start it separately.");
         if (program is null) return await EmbeddedUp.Run(options, output, stop.Token);
         await using var cluster = new AkkaUp(program, options, output);
         return await cluster.Run(stop.Token);
@@ -122,17 +121,17 @@ internal static class UpCommand
 
     private static void Check(UpOptions options)
     {
-        if (options.Check() is { Length: > 0 } wrong) throw new CommandFailure(ExitCode.Usage, wrong);
+        if (options.Check() is { Length: > 0 } error) throw new CommandFailure(ExitCode.Usage, error);
     }
 
-    /// <summary>The node program to start; null when the nodes are to live in this process.</summary>
+    /// <summary>Returns the node program to start; null to run the nodes in this process.</summary>
     private static string? NodeProgram(FileInfo? named, UpOutput output)
     {
-        if (named is { Exists: false }) throw new CommandFailure(ExitCode.Usage, $"There is no {named.FullName}.");
+        if (named is { Exists: false }) throw new CommandFailure(ExitCode.Usage, $"{named.FullName} does not exist.");
         if (named is not null) return named.FullName;
-        var beside = Path.Combine(AppContext.BaseDirectory, NodeProgramName);
-        if (File.Exists(beside)) return beside;
-        output.Print($"There is no {NodeProgramName} beside this program: starting the embedded cluster.");
+        var defaultPath = Path.Combine(AppContext.BaseDirectory, NodeProgramName);
+        if (File.Exists(defaultPath)) return defaultPath;
+        output.Print($"There is no {NodeProgramName} next to this program: starting the embedded cluster.");
         return null;
     }
 }

@@ -7,7 +7,7 @@ namespace Dynamo.Cli.Copy;
 internal static class CopiedProperties
 {
     // Riak's own properties with their defaults. Those with null have no meaning outside Riak.
-    private static readonly Dictionary<string, string?> OfRiak = new()
+    private static readonly Dictionary<string, string?> RiakOnlyDefaults = new()
     {
         ["name"] = null,
         ["active"] = null,
@@ -69,8 +69,8 @@ internal static class CopiedProperties
     /// <summary>Returns the unsupported properties that the source has changed from their defaults.</summary>
     public static IReadOnlyList<string> LeftOut(JsonObject source) => [.. source
         .Where(static property => !PropertyNames.All.Contains(property.Key)
-            && (!OfRiak.TryGetValue(property.Key, out var standard)
-                || (standard is not null && property.Value?.ToJsonString() != standard)))
-        .Select(static property => property.Value is JsonArray { Count: > 0 } several
-            ? $"{property.Key} ({several.Count})" : $"{property.Key}={property.Value?.ToJsonString()}")];
+            && (!RiakOnlyDefaults.TryGetValue(property.Key, out var defaultValue)
+                || (defaultValue is not null && property.Value?.ToJsonString() != defaultValue)))
+        .Select(static property => property.Value is JsonArray { Count: > 0 } array
+            ? $"{property.Key} ({array.Count})" : $"{property.Key}={property.Value?.ToJsonString()}")];
 }

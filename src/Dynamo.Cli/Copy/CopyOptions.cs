@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Dynamo.Cli.Copy;
 
-/// <summary>What to copy or verify, and how fast.</summary>
+/// <summary>The selection, mode and rate limit of a copy or verification.</summary>
 internal sealed record CopyOptions
 {
     /// <summary>The bucket types; empty for all that the source lists.</summary>

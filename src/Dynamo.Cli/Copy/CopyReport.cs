@@ -27,7 +27,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
 
     /// <summary>Formats a list of unsupported properties.</summary>
     public static string LeftOut(IEnumerable<string> properties) =>
-        $"left out, since there is no such thing here: {string.Join(", ", properties)}";
+        $"skipped as unsupported: {string.Join(", ", properties)}";
 
     /// <summary>Prints a line, unless the output is JSON.</summary>
     public void Print(string line)
@@ -52,7 +52,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
     }
 
     /// <summary>Reports a key that was not copied.</summary>
-    public void Reject(string key, string reason) => Fail(key, $"not taken. {reason}");
+    public void Reject(string key, string reason) => Fail(key, $"not copied. {reason}");
 
     /// <summary>Starts reporting progress for a bucket.</summary>
     public void Begin(CopyTally tally)
@@ -67,7 +67,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         {
             if (_current is not { } tally || isJson || Stopwatch.GetElapsedTime(_refreshed) < _interval) return;
             _refreshed = Stopwatch.GetTimestamp();
-            var line = $"{Name(tally)}: {Count(tally.Keys, "key")} so far, {Number(tally.Brought)} brought";
+            var line = $"{Name(tally)}: {Count(tally.Keys, "key")} so far, {Number(tally.Brought)} copied";
             _hasProgressLine = terminal.IsInteractive;
             if (_hasProgressLine) terminal.Text.Write($"\r{line}\e[K");
             else terminal.Error.WriteLine(line);
@@ -101,8 +101,8 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         var total = $"{Count(_finished.Sum(static tally => tally.Keys), "key")} in "
             + Count(_finished.Count(static tally => tally.Keys > 0), "bucket");
         Print(isDryRun ? $"{total}. Nothing was written."
-            : $"{total}: {Number(_finished.Sum(static tally => tally.Brought))} brought, "
-            + $"{Number(_finished.Sum(static tally => tally.NotTaken))} not taken.");
+            : $"{total}: {Number(_finished.Sum(static tally => tally.Brought))} copied, "
+            + $"{Number(_finished.Sum(static tally => tally.NotTaken))} not copied.");
     }
 
     private IEnumerable<string> Describe(CopyTally tally)
@@ -110,7 +110,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         if (isDryRun) yield return Count(tally.Keys, "key");
         else if (tally.Keys > 0 || tally.Deleted > 0)
         {
-            yield return $"{Count(tally.Keys, "key")}, {Number(tally.Brought)} brought, "
+            yield return $"{Count(tally.Keys, "key")}, {Number(tally.Brought)} copied, "
                 + $"{Number(tally.Unchanged)} unchanged";
         }
 
@@ -119,11 +119,12 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         if (tally.Vanished > 0) yield return $"{Number(tally.Vanished)} deleted or expired in the source";
         if (tally.NotTaken > 0)
         {
-            yield return $"{Number(tally.NotTaken)} not taken"
+            yield return $"{Number(tally.NotTaken)} not copied"
                 + (tally.Hidden > 0 ? $" ({Number(tally.Hidden)} deleted in the target)" : "");
         }
 
-        if (tally.Gone > 0) yield return $"{Number(tally.Gone)} gone there and left here (--deletes takes them along)";
+        if (tally.Gone > 0)
+            yield return $"{Number(tally.Gone)} missing in the source but kept in the target (--deletes removes them)";
         if (tally.Properties.Length > 0) yield return $"properties: {tally.Properties}";
         if (tally.LeftOut.Count > 0) yield return LeftOut(tally.LeftOut);
     }
@@ -152,7 +153,7 @@ internal sealed class CopyTally(CopyBucket bucket)
     /// <summary>Keys that the source has listed.</summary>
     public long Keys => _keys;
 
-    /// <summary>Keys that were written to the target and read back.</summary>
+    /// <summary>Keys that were copied: written to the target and read back.</summary>
     public long Brought => _results[(int)KeyResult.Copied];
 
     /// <summary>Keys that have not changed in the source since they were copied.</summary>

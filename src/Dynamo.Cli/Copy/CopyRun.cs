@@ -16,18 +16,18 @@ internal sealed class CopyRun
     private readonly SourceLister _lister;
     private readonly PropertyCopier _properties;
     private readonly KeyCopier _keys;
-    private readonly ILookup<CopyBucket, Key> _noted;
+    private readonly ILookup<CopyBucket, Key> _checkpointed;
     private readonly long _run;
 
     public CopyRun(ICopySource source, CopyTarget target, CopyNotes notes, CopyOptions options, CopyReport report)
     {
         (_source, _notes, _options, _report) = (source, notes, options, report);
 
-        // The time keeps run numbers increasing even if the notes are lost.
+        // The time keeps run numbers increasing even if the checkpoint is lost.
         var last = long.Parse(notes.Said("run") ?? "0", CultureInfo.InvariantCulture);
         _run = Math.Max(last + 1, CopyClock.Now.Microseconds);
         notes.Keep("run", _run.ToString(CultureInfo.InvariantCulture));
-        _noted = notes.Buckets().ToLookup(CopyBucket.Of);
+        _checkpointed = notes.Buckets().ToLookup(CopyBucket.Of);
         _lister = new SourceLister(source);
         _properties = new PropertyCopier(source, target, notes, options, report);
         _keys = new KeyCopier(source, target, notes, options, report, _run);
@@ -41,14 +41,14 @@ internal sealed class CopyRun
         foreach (var type in await selection.Types(cancel))
         {
             if (!await _properties.Copy(type, cancel) || !type.IsActive) continue;
-            var noted = _noted.Where(bucket => bucket.Key.Type == type.Name).Select(static bucket => bucket.Key.Name);
-            foreach (var bucket in await selection.Buckets(type, _lister, noted, cancel))
+            var checkpointed = _checkpointed.Where(bucket => bucket.Key.Type == type.Name).Select(static bucket => bucket.Key.Name);
+            foreach (var bucket in await selection.Buckets(type, _lister, checkpointed, cancel))
             {
                 using var keys = new KeySpool();
                 var tally = new CopyTally(bucket);
                 tally.Fail(await _lister.Keys(bucket, keys, cancel));
                 tally.Fail(_source.Gap(bucket.Type, bucket.Name));
-                if (keys.IsEmpty && tally.Error.Length == 0 && !Noted(bucket).Any() && _options.Buckets.Count > 0
+                if (keys.IsEmpty && tally.Error.Length == 0 && !Checkpointed(bucket).Any() && _options.Buckets.Count > 0
                     && !await _lister.IsConfigured(type, bucket.Name, cancel)) continue;
                 selection.Found(bucket);
                 await Copy(type, bucket, keys, tally, cancel);
@@ -76,12 +76,12 @@ internal sealed class CopyRun
             if (_options.Deletes)
             {
                 await Parallel.ForEachAsync(
-                    Noted(bucket).SelectMany(Unlisted),
+                    Checkpointed(bucket).SelectMany(Unlisted),
                     new ParallelOptions { MaxDegreeOfParallelism = 4, CancellationToken = cancel },
                     (batch, token) => new ValueTask(_keys.CopyUnlisted(bucket, batch, tally, token)));
             }
 
-            tally.Gone = Noted(bucket).Sum(part => _notes.CountUnseen(part, _run));
+            tally.Gone = Checkpointed(bucket).Sum(part => _notes.CountUnseen(part, _run));
         }
 
         _report.End(tally);
@@ -101,7 +101,7 @@ internal sealed class CopyRun
     }
 
     // One key for the bucket's values and one for its data types, if earlier runs have copied any.
-    private IEnumerable<Key> Noted(CopyBucket bucket) => _noted[bucket with { DataType = null }];
+    private IEnumerable<Key> Checkpointed(CopyBucket bucket) => _checkpointed[bucket with { DataType = null }];
 
     private IEnumerable<IReadOnlyList<Key>> Unlisted(Key part)
     {

@@ -6,23 +6,23 @@ namespace Dynamo.Cli.Copy;
 /// <summary>Copies batches of keys. Thread-safe.</summary>
 /// <remarks>
 /// <code>
-///   read what has changed  ->  note it as unconfirmed  ->  merge it  ->  read it back  ->  note it as confirmed
+///   read what has changed  ->  record as unconfirmed  ->  merge it  ->  read it back  ->  record as confirmed
 /// </code>
 /// If the run ends between two steps, the next one sends the same versions under the same dots.
 /// </remarks>
 /// <param name="source">The source.</param>
 /// <param name="target">The target.</param>
-/// <param name="notes">The record of earlier runs.</param>
+/// <param name="notes">The checkpoint, which records what earlier runs have copied.</param>
 /// <param name="options">The options of the run.</param>
 /// <param name="report">Receives the errors of individual keys.</param>
 /// <param name="run">The number of this run, above that of every earlier one.</param>
 internal sealed class KeyCopier(
     ICopySource source, CopyTarget target, CopyNotes notes, CopyOptions options, CopyReport report, long run)
 {
-    /// <summary>The tag in the notes of versions that may not have reached the target.</summary>
+    /// <summary>The tag in the checkpoint of versions that may not have reached the target.</summary>
     public const string Unconfirmed = "";
 
-    /// <summary>The tag in the notes of versions that a delete in the target hid when they arrived.</summary>
+    /// <summary>The tag in the checkpoint of versions that a delete in the target hid when they arrived.</summary>
     public const string Hidden = "hidden";
 
     private const long MaxRequestBytes = 4 << 20;
@@ -93,7 +93,7 @@ internal sealed class KeyCopier(
         var changes = items.FindAll(static item => !item.Change.IsEmpty);
         var settled = items.Except(changes).Where(static item => item.Result != KeyResult.Vanished).ToList();
         notes.See(run, settled.Where(static item => !item.Before.IsEmpty).Select(static item => item.Key));
-        Note(settled.Where(static item => item is { Result: KeyResult.Unchanged, Source.Status: ReadStatus.Found }),
+        Checkpoint(settled.Where(static item => item is { Result: KeyResult.Unchanged, Source.Status: ReadStatus.Found }),
             static item => (item.Source.Tag, item.After));
         await _rate.Wait(changes.Count, cancel);
         foreach (var request in SplitBySize(changes)) await Merge(request, cancel);
@@ -102,7 +102,7 @@ internal sealed class KeyCopier(
     private void Plan(Item item, bool isListed)
     {
         if (item.Source.IsError) item.Fail(item.Source.Error);
-        else if (item.Held.IsError) item.Fail($"It cannot be read in the target: {item.Held.Error}");
+        else if (item.Target.IsError) item.Fail($"It cannot be read in the target: {item.Target.Error}");
         else if (item.Source.Status == ReadStatus.Missing && isListed)
             item.Fail("Riak lists it, but no replica returns it. Repair or delete it in Riak.");
         else if (item.Source.Status == ReadStatus.Unchanged) item.Result = KeyResult.Unchanged;
@@ -112,37 +112,37 @@ internal sealed class KeyCopier(
 
     private void PlanWrite(Item item)
     {
-        var (found, held, isVisible) = (item.Source.Record, item.Held.Record, item.Held.Status == ReadStatus.Found);
+        var (found, inTarget, isVisible) = (item.Source.Record, item.Target.Record, item.Target.Status == ReadStatus.Found);
         item.Result = KeyResult.Unchanged;
         if (options.IsOwnBackup)
         {
-            item.Change = new Undelete((ulong)run, CopyClock.Now).Change(found, held, isVisible);
+            item.Change = new Undelete((ulong)run, CopyClock.Now).Change(found, inTarget, isVisible);
             return;
         }
 
-        if (source is RiakSource) found = ForeignVersions.Revise(found, item.Before, held);
+        if (source is RiakSource) found = ForeignVersions.Revise(found, item.Before, inTarget);
         item.After = CopiedVersions.Outline(found);
         var isUnconfirmed = item.Tag == Unconfirmed;
         var change = CopiedVersions.Changed(item.Before, found, End, resend: isUnconfirmed);
         if (isUnconfirmed && source is RiakSource { Aliases.Count: > 0 } riak)
-            change = ForeignVersions.ReplaceCounters(change, held, riak.Aliases);
+            change = ForeignVersions.ReplaceCounters(change, inTarget, riak.Aliases);
 
         if (change is null)
         {
             item.Fail("The target has a counter for it from an unknown Riak cluster, so it could be counted twice. "
-                + "Use the original notes file, or identify the source with --source-id.");
+                + "Use the original checkpoint file, or identify the source with --source-id.");
         }
-        else if (CopiedVersions.IsOutdated(change, item.Before, held)) item.Result = KeyResult.Superseded;
+        else if (CopiedVersions.IsOutdated(change, item.Before, inTarget)) item.Result = KeyResult.Superseded;
         else if (change.IsEmpty && item.Tag == Hidden && !isVisible) item.Hide();
         else item.Change = change;
     }
 
     private async Task Merge(List<Item> items, CancellationToken cancel)
     {
-        Note(items, static item => (Unconfirmed, CopiedVersions.Both(item.Before, item.After)));
+        Checkpoint(items, static item => (Unconfirmed, CopiedVersions.Both(item.Before, item.After)));
         var rejected = await target.Merge(items.ConvertAll(static item => (item.Key, item.Change)), cancel);
         foreach (var (index, error) in rejected) items[index].Fail(error);
-        Note(rejected.Keys.Select(index => items[index]), static item => (item.Tag, item.Before));
+        Checkpoint(rejected.Keys.Select(index => items[index]), static item => (item.Tag, item.Before));
 
         var merged = items.FindAll(static item => item.Result != KeyResult.Failed);
         foreach (var item in merged)
@@ -150,22 +150,22 @@ internal sealed class KeyCopier(
         var written = merged.FindAll(static item => item.Result == KeyResult.Copied);
         await ReadTarget(written, static item => DynamoSource.TagOf(item.Change), cancel);
         foreach (var item in written) Confirm(item);
-        Note(merged.Where(static item => item.Result != KeyResult.Failed),
+        Checkpoint(merged.Where(static item => item.Result != KeyResult.Failed),
             static item => (item.Result == KeyResult.Hidden ? Hidden : item.Source.Tag, item.After));
     }
 
     private static void Confirm(Item item)
     {
-        if (item.Held.Status == ReadStatus.Unchanged) return;
-        if (item.Held.IsError)
+        if (item.Target.Status == ReadStatus.Unchanged) return;
+        if (item.Target.IsError)
         {
-            item.Fail($"It was written, but cannot be read back: {item.Held.Error}");
+            item.Fail($"It was written, but cannot be read back: {item.Target.Error}");
             return;
         }
 
         // The margin covers values that expire meanwhile, or earlier by the target's clock.
         var now = CopyClock.Now + TimeSpan.FromMinutes(1);
-        switch (CopiedVersions.Check(item.Change, item.Held.Record, item.Held.Status == ReadStatus.Found, now))
+        switch (CopiedVersions.Check(item.Change, item.Target.Record, item.Target.Status == ReadStatus.Found, now))
         {
             case MergeResult.Superseded:
                 item.Result = KeyResult.Superseded;
@@ -185,10 +185,10 @@ internal sealed class KeyCopier(
     {
         var requests = items.ConvertAll(item => new ReadRequest(item.Key, known(item), Record.Empty));
         foreach (var (item, response) in items.Zip(await target.Reader.ReadWithRetries(requests, 0, cancel)))
-            item.Held = response;
+            item.Target = response;
     }
 
-    private void Note(IEnumerable<Item> items, Func<Item, (string Tag, Record Versions)> state)
+    private void Checkpoint(IEnumerable<Item> items, Func<Item, (string Tag, Record Versions)> state)
     {
         if (options.IsOwnBackup) return;
         notes.Keep(run, from item in items let note = state(item) select (item.Key, note.Tag, note.Versions));
@@ -217,13 +217,13 @@ internal sealed class KeyCopier(
     {
         public Key Key => key;
 
-        /// <summary>The tag in the notes before this run.</summary>
+        /// <summary>The tag in the checkpoint before this run.</summary>
         public string Tag { get; set; } = Unconfirmed;
 
-        /// <summary>The versions in the notes before this run.</summary>
+        /// <summary>The versions in the checkpoint before this run.</summary>
         public Record Before { get; set; } = Record.Empty;
 
-        /// <summary>The versions to note once the change has arrived.</summary>
+        /// <summary>The versions to record once the change has arrived.</summary>
         public Record After { get; set; } = Record.Empty;
 
         /// <summary>The record to merge; empty for none.</summary>
@@ -232,7 +232,7 @@ internal sealed class KeyCopier(
         public ReadResponse Source { get; set; } = ReadResponse.Absent;
 
         /// <summary>The latest read of the target.</summary>
-        public ReadResponse Held { get; set; } = ReadResponse.Absent;
+        public ReadResponse Target { get; set; } = ReadResponse.Absent;
 
         public KeyResult Result { get; set; } = KeyResult.Vanished;
 

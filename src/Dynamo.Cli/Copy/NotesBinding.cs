@@ -4,10 +4,10 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Copy;
 
-/// <summary>Checks that a notes file describes this source and this target before a run relies on it.</summary>
+/// <summary>Checks that a checkpoint (notes) file matches the source and target before a run relies on it.</summary>
 /// <remarks>
-/// A run skips whatever the notes record as copied. Cluster ids come from the configuration and survive the loss of
-/// all data, so the notes also record store ids.
+/// A run skips whatever the checkpoint records as copied. Cluster ids come from the configuration and survive the
+/// loss of all data, so the checkpoint also records store ids.
 /// </remarks>
 internal sealed class NotesBinding(
     CopyNotes notes, string path, ICopySource source, CopyTarget target, CopyReport report)
@@ -19,11 +19,11 @@ internal sealed class NotesBinding(
     // Allows for skew between the local clock and the clocks that date backups.
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
 
-    /// <summary>Validates the notes, repairs them if the target was rebuilt, and records both sides.</summary>
+    /// <summary>Validates the checkpoint, repairs it if the target was rebuilt, and records both sides.</summary>
     /// <param name="sourceId">The name that the operator has given a Riak source; null for none.</param>
     /// <param name="deletes">Whether the run propagates deletes.</param>
     /// <param name="cancel">Cancels the check.</param>
-    /// <exception cref="CommandFailure">The notes must not be used for this run.</exception>
+    /// <exception cref="CommandFailure">The checkpoint must not be used for this run.</exception>
     public async Task Bind(string? sourceId, bool deletes, CancellationToken cancel)
     {
         var recorded = notes.Said(Pair);
@@ -37,7 +37,7 @@ internal sealed class NotesBinding(
                 : "Name";
             throw new CommandFailure(
                 ExitCode.Usage,
-                $"{path} has the notes of another copy, {recorded}; this one is {pair}. "
+                $"{path} is the checkpoint of another copy, {recorded}; this one is {pair}. "
                 + $"{remedy} another file with --notes.");
         }
 
@@ -125,7 +125,7 @@ internal sealed class NotesBinding(
         return hasKeys;
     }
 
-    // Returns the keys that the notes record as confirmed, and whether the target has seen their versions.
+    // Returns the keys that the checkpoint records as confirmed, and whether the target has seen their versions.
     private async IAsyncEnumerable<List<(Key Key, bool IsInTarget)>> Compare(
         [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
@@ -134,15 +134,15 @@ internal sealed class NotesBinding(
             Key? after = null;
             for (; notes.Unseen(bucket, after, long.MaxValue, PageKeys) is { Count: > 0 } keys; after = keys[^1])
             {
-                var noted = keys.Zip(notes.Find(keys), static (key, note) => (Key: key, note.Tag, note.Versions))
+                var confirmed = keys.Zip(notes.Find(keys), static (key, note) => (Key: key, note.Tag, note.Versions))
                     .Where(static note => note.Tag is not (KeyCopier.Unconfirmed or KeyCopier.Hidden)).ToList();
-                var held = target.IsActive(CopyBucket.Of(bucket).Type)
+                var responses = target.IsActive(CopyBucket.Of(bucket).Type)
                     ? await target.Reader.ReadWithRetries(
-                        noted.ConvertAll(static n => ReadRequest.Of(n.Key)), 0, cancel)
-                    : [.. noted.Select(static _ => ReadResponse.Absent)];
-                if (Array.Find(held, static response => response.IsError) is { } failed)
+                        confirmed.ConvertAll(static n => ReadRequest.Of(n.Key)), 0, cancel)
+                    : [.. confirmed.Select(static _ => ReadResponse.Absent)];
+                if (Array.Find(responses, static response => response.IsError) is { } failed)
                     throw new CommandFailure(ExitCode.Unavailable, $"The target cannot be read: {failed.Error}");
-                yield return [.. noted.Zip(held,
+                yield return [.. confirmed.Zip(responses,
                     static (n, h) => (n.Key, CopiedVersions.HasSeen(h.Record, n.Versions)))];
             }
         }

@@ -12,7 +12,7 @@ namespace Dynamo.Cli.Copy;
 internal sealed class PropertyCopier(
     ICopySource source, CopyTarget target, CopyNotes notes, CopyOptions options, CopyReport report)
 {
-    /// <summary>The prefix of the notes that hold the properties last seen in the source.</summary>
+    /// <summary>The prefix of the checkpoint entries that hold the properties last seen in the source.</summary>
     public const string NotePrefix = "properties of ";
 
     private readonly SourceLister _target = new(target.Reader);
@@ -20,19 +20,19 @@ internal sealed class PropertyCopier(
     /// <summary>Creates or updates a bucket type. Returns false, with an error reported, if that fails.</summary>
     public async Task<bool> Copy(CopyType type, CancellationToken cancel)
     {
-        var (note, text) = ($"{NotePrefix}the type {type.Name}", CopiedProperties.Of(type.Properties).ToJsonString());
+        var (entryName, text) = ($"{NotePrefix}the type {type.Name}", CopiedProperties.Of(type.Properties).ToJsonString());
         try
         {
-            if (target.Types.GetValueOrDefault(type.Name) is { } held && (held.IsActive || !type.IsActive))
+            if (target.Types.GetValueOrDefault(type.Name) is { } existing && (existing.IsActive || !type.IsActive))
             {
                 // Other buckets follow the default type too, so it is copied only with all of them.
                 if (type.Name == TypedBucket.Default && options.Buckets.Count > 0) return true;
-                if (notes.Said(note) is var last && last != text) await Update(type, held, last is not null, cancel);
+                if (notes.Said(entryName) is var last && last != text) await Update(type, existing, last is not null, cancel);
             }
             else if (type.Name != TypedBucket.Default)
             {
                 if (!options.IsDryRun) await target.Create(type, cancel);
-                report.Print($"{type.Name}: the bucket type is {(options.IsDryRun ? "to be " : "")}made here"
+                report.Print($"{type.Name}: the bucket type is {(options.IsDryRun ? "to be " : "")}created"
                     + (type.IsActive ? "." : ", inactive as in the source."));
             }
         }
@@ -44,7 +44,7 @@ internal sealed class PropertyCopier(
 
         if (CopiedProperties.LeftOut(type.Properties) is { Count: > 0 } leftOut)
             report.Print($"{type.Name}: {CopyReport.LeftOut(leftOut)}");
-        notes.Keep(note, text);
+        notes.Keep(entryName, text);
         return true;
     }
 
@@ -55,14 +55,14 @@ internal sealed class PropertyCopier(
         {
             var wanted = await source.Properties(bucket.Type, bucket.Name, cancel);
             tally.LeftOut = bucket.Type == TypedBucket.Default ? CopiedProperties.LeftOut(wanted) : [];
-            var (note, text) = ($"{NotePrefix}{bucket}", wanted.ToJsonString());
-            if (!target.IsActive(bucket.Type) || notes.Said(note) == text) return;
+            var (entryName, text) = ($"{NotePrefix}{bucket}", wanted.ToJsonString());
+            if (!target.IsActive(bucket.Type) || notes.Said(entryName) == text) return;
             if (options.IsOwnBackup && (type.ConfiguredBuckets?.Contains(bucket.Name) != true
                 || await _target.IsConfigured(target.Types[type.Name], bucket.Name, cancel))) return;
             var differing = Differing(wanted, await target.Reader.Properties(bucket.Type, bucket.Name, cancel));
             if (differing.Count > 0 && !options.IsDryRun) await target.Update(bucket, differing, cancel);
             tally.Properties = CopiedProperties.Show(differing);
-            notes.Keep(note, text);
+            notes.Keep(entryName, text);
         }
         catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
         {
@@ -71,10 +71,10 @@ internal sealed class PropertyCopier(
     }
 
     // A type that the operator has set up in the target is changed only when the source's type changes.
-    private async Task Update(CopyType type, CopyType held, bool hasChanged, CancellationToken cancel)
+    private async Task Update(CopyType type, CopyType existing, bool hasChanged, CancellationToken cancel)
     {
-        if (Differing(type.Properties, held.Properties) is not { Count: > 0 } differing) return;
-        if (hasChanged || held.IsConfigured == false)
+        if (Differing(type.Properties, existing.Properties) is not { Count: > 0 } differing) return;
+        if (hasChanged || existing.IsConfigured == false)
         {
             if (!options.IsDryRun) await target.Update(type.Name, differing, cancel);
             report.Print($"{type.Name}: properties of the bucket type: {CopiedProperties.Show(differing)}");
@@ -87,6 +87,6 @@ internal sealed class PropertyCopier(
     }
 
     // Riak has no TTL property, so a TTL in the target does not contradict it.
-    private JsonObject Differing(JsonObject wanted, JsonObject held) =>
-        CopiedProperties.Differing(source is RiakSource ? wanted : CopiedProperties.WithDefault(wanted, "ttl"), held);
+    private JsonObject Differing(JsonObject wanted, JsonObject existing) =>
+        CopiedProperties.Differing(source is RiakSource ? wanted : CopiedProperties.WithDefault(wanted, "ttl"), existing);
 }

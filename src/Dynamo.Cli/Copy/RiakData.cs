@@ -45,8 +45,8 @@ internal static class RiakData
             case JsonObject fields when path.Kind == DataKind.Map:
                 foreach (var (name, field) in fields)
                 {
-                    if (!DataForm.TryField(path, name, out var below)) return $"{name} is not a valid field name.";
-                    if (Fill(to, below, field) is { Length: > 0 } wrong) return wrong;
+                    if (!DataForm.TryField(path, name, out var fieldPath)) return $"{name} is not a valid field name.";
+                    if (Fill(to, fieldPath, field) is { Length: > 0 } error) return error;
                 }
 
                 return "";

@@ -225,7 +225,7 @@ internal sealed class RiakSource : ICopySource
         HttpStatusCode.NotModified => ReadResponse.Unchanged,
         HttpStatusCode.NotFound => response.IsTombstone ? ReadResponse.Absent : ReadResponse.Missing,
         HttpStatusCode.ServiceUnavailable => ReadResponse.Unavailable("Too few of its replicas in Riak respond."),
-        _ => ReadResponse.Failed($"Riak answers {(int)response.Status} {response.Reason}."),
+        _ => ReadResponse.Failed($"Riak returned {(int)response.Status} {response.Reason}."),
     };
 
     private static bool IsDataType(string contentType, Key key) => key.IsData

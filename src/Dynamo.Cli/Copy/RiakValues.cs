@@ -21,7 +21,7 @@ internal sealed class RiakValues(IEnumerable<string> ambient)
     private static readonly string[] OfValue =
         ["Content-Type", "Content-Encoding", "Link", "ETag", "Last-Modified", "X-Riak-Deleted"];
 
-    private readonly HashSet<string> _ofResponse = new(
+    private readonly HashSet<string> _responseHeaders = new(
         [
             "Server", "Date", "Vary", "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Via",
             "X-Riak-Vclock", .. ambient,
@@ -60,9 +60,9 @@ internal sealed class RiakValues(IEnumerable<string> ambient)
         // A part of a multipart body has only the value's headers, and one line per index term.
         var isPart = sibling.Status == HttpStatusCode.MultipleChoices;
         var headers = new HeaderDictionary();
-        var bare = sibling.Headers.Select(static header => header.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        bare.ExceptWith(OfValue);
-        if (!isPart) bare.ExceptWith(_ofResponse);
+        var unprefixed = sibling.Headers.Select(static header => header.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        unprefixed.ExceptWith(OfValue);
+        if (!isPart) unprefixed.ExceptWith(_responseHeaders);
         foreach (var (name, text) in sibling.Headers)
         {
             if (OfValue.Contains(name, StringComparer.OrdinalIgnoreCase) && !(isPart && headers.ContainsKey(name)))
@@ -72,9 +72,9 @@ internal sealed class RiakValues(IEnumerable<string> ambient)
                     IndexText.WriteExact([Encoding.Latin1.GetBytes(text)]));
             else if (HasPrefix(name, IndexPrefix))
                 Add(name, text);
-            else if (HasPrefix(name, MetaPrefix) && !bare.Contains(name[MetaPrefix.Length..]))
+            else if (HasPrefix(name, MetaPrefix) && !unprefixed.Contains(name[MetaPrefix.Length..]))
                 Add(HeaderText.Read(name), text);
-            else if (isPart || bare.Contains(name))
+            else if (isPart || unprefixed.Contains(name))
                 Add(MetaPrefix + HeaderText.Read(name), text);
         }
 

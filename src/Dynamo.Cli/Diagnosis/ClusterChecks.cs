@@ -4,24 +4,25 @@ using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Diagnosis;
 
-/// <summary>Compares this machine with the nodes of a cluster that runs.</summary>
+/// <summary>The checks of <c>dynamo doctor</c> that compare this machine with a running cluster.</summary>
 internal static class ClusterChecks
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan FarOff = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(5);
 
-    /// <param name="url">Any node of it.</param>
-    /// <param name="access">What the nodes ask for, and how they are known.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <param name="facts">The configuration of a node that is to be one of them; null for none.</param>
-    public static async Task<IReadOnlyList<Finding>> Of(Uri url, NodeAccess access, CancellationToken cancel, JsonObject? facts = null)
+    /// <summary>Checks every member's clock, status, certificates and version.</summary>
+    /// <param name="url">The address of any node.</param>
+    /// <param name="access">The credentials and TLS settings.</param>
+    /// <param name="cancel">Cancels the checks.</param>
+    /// <param name="config">A node configuration to compare with the cluster; null for none.</param>
+    public static async Task<IReadOnlyList<Finding>> Of(Uri url, NodeAccess access, CancellationToken cancel, JsonObject? config = null)
     {
         try
         {
-            using var client = new NodeClient(url, access, Limit);
+            using var client = new NodeClient(url, access, RequestTimeout);
             var cluster = await client.Json<ClusterAnswer>("/admin/cluster", cancel);
             var findings = new List<Finding>();
-            if (facts is not null) findings.AddRange(Configured(facts, cluster));
+            if (config is not null) findings.AddRange(CheckConfiguration(config, cluster));
             var members = new Members(client, cluster.Self, cluster.Id, access);
             var versions = new SortedSet<string>(StringComparer.Ordinal);
             foreach (var member in cluster.Members)
@@ -29,13 +30,13 @@ internal static class ClusterChecks
                 if (member.Url.Length == 0) continue;
                 try
                 {
-                    using var other = (await members.Reach(member.Name, member.Url, Limit, cancel)).Client;
+                    using var other = (await members.Reach(member.Name, member.Url, RequestTimeout, cancel)).Client;
                     var before = DateTime.UtcNow;
-                    var own = await other.Json("/admin/node", cancel);
-                    findings.Add(Clock(member.Name, own, before, DateTime.UtcNow));
-                    findings.AddRange(Standing(member.Name, own));
-                    findings.AddRange(CertificateChecks.Of(own, member.Name));
-                    if (NodeVersions.Describe(own) is { } version) versions.Add(version);
+                    var report = await other.Json("/admin/node", cancel);
+                    findings.Add(CheckClock(member.Name, report, before, DateTime.UtcNow));
+                    findings.AddRange(CheckStatus(member.Name, report));
+                    findings.AddRange(CertificateChecks.Of(report, member.Name));
+                    if (NodeVersions.Describe(report) is { } version) versions.Add(version);
                 }
                 catch (CommandFailure failure)
                 {
@@ -47,85 +48,86 @@ internal static class ClusterChecks
                 ? Finding.Warn(
                     "versions", $"Nodes run {string.Join(" and ", versions)}.",
                     "Finish the rolling upgrade; 'dynamo status' lists the nodes of each version.")
-                : Finding.Ok("versions", $"All nodes that answered run {versions.FirstOrDefault() ?? "a version that does not say its number"}."));
+                : Finding.Ok("versions", $"All nodes that responded run {versions.FirstOrDefault() ?? "an unknown version"}."));
             return findings;
         }
         catch (CommandFailure failure)
         {
-            return [Finding.Fail("cluster", failure.Message, "Give the address of a node that runs, or leave --url out.")];
+            return [Finding.Fail("cluster", failure.Message, "Pass the address of a running node, or omit --url.")];
         }
     }
 
-    // What must be the same on all nodes, or on one alone.
-    private static IEnumerable<Finding> Configured(JsonObject facts, ClusterAnswer cluster)
+    // The cluster id must match, and the node name must be unique.
+    private static IEnumerable<Finding> CheckConfiguration(JsonObject config, ClusterAnswer cluster)
     {
-        var (name, id) = (facts["node"]!.ToString(), facts["cluster"]!.ToString());
+        var (name, id) = (config["node"]!.ToString(), config["cluster"]!.ToString());
         if (id != cluster.Id)
             yield return Finding.Fail(
-                "cluster", $"The configuration founds cluster {id}, and the nodes are of {cluster.Id}: they will refuse {name}.",
-                "dynamo.cluster must be the same on all nodes: name, first members, partitions and target-n-val.");
-        if (facts["http_url"]?.ToString() is { } here && cluster.Members.FirstOrDefault(m => m.Name == name) is { Reachable: true, Url: { Length: > 0 } there } && there != here)
+                "cluster", $"The configuration has cluster id {id}, but the running cluster has {cluster.Id} and will reject {name}.",
+                "dynamo.cluster must be the same on all nodes: name, initial members, partitions and target-n-val.");
+        if (config["http_url"]?.ToString() is { } here && cluster.Members.FirstOrDefault(m => m.Name == name) is { Reachable: true, Url: { Length: > 0 } there } && there != here)
             yield return Finding.Warn(
-                "name", $"{name} runs already, and says that it is at {there}, not at {here}.", "A second node needs a name of its own; or stop that one for good first.");
+                "name", $"{name} is already running at {there}, not at {here}.", "Give this node another name, or permanently stop the other one first.");
     }
 
-    // Whether it takes requests, whom it refuses, and how many connections it can have.
-    private static IEnumerable<Finding> Standing(string name, JsonNode own)
+    // Checks readiness, rejected peers and the open file limit.
+    private static IEnumerable<Finding> CheckStatus(string name, JsonNode report)
     {
-        if (own["absence"]?.ToString() is { Length: > 0 } absence)
-            yield return Finding.Fail("node", $"{name} takes no requests: {absence}", "Correct what it names, and start it again.");
-        foreach (var refused in own["refused"] as JsonArray ?? [])
+        if (report["absence"]?.ToString() is { Length: > 0 } absence)
+            yield return Finding.Fail("node", $"{name} is not accepting requests: {absence}", "Fix the cause and restart the node.");
+        foreach (var rejected in report["refused"] as JsonArray ?? [])
             yield return Finding.Fail(
-                "node", $"{name} refuses a process at {refused?["address"]} that says it is {refused?["name"]}: {refused?["why"]}.", "Correct its settings, or stop it.");
-        if (own["max_open_files"]?.GetValue<long>() is { } files && MachineChecks.Files(files, $" to {name}") is { Level: not "ok" } few) yield return few;
+                "node", $"{name} rejects a process at {rejected?["address"]} that claims to be {rejected?["name"]}: {rejected?["why"]}.", "Correct its settings, or stop it.");
+        if (report["max_open_files"]?.GetValue<long>() is { } files && MachineChecks.Files(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
     }
 
-    // Timestamps only decide where the bucket says that the last write wins; a clock that is far off lets the wrong one win.
-    private static Finding Clock(string name, JsonNode own, DateTime before, DateTime after)
+    // In last-write-wins buckets, clock skew can make an older write win.
+    private static Finding CheckClock(string name, JsonNode report, DateTime before, DateTime after)
     {
-        if (!DateTime.TryParse(own["clock"]?.ToString(), System.Globalization.CultureInfo.InvariantCulture, System.Globalization.DateTimeStyles.AdjustToUniversal, out var clock))
-            return Finding.Warn("clock", $"{name} does not say what time it has.", "It may be of an earlier version.");
-        var off = clock < before ? before - clock : clock > after ? clock - after : TimeSpan.Zero;
-        return off > FarOff
-            ? Finding.Warn("clock", $"{name}'s clock is {off.TotalSeconds:0} s off this machine's.", "Run a time service on both.")
-            : Finding.Ok("clock", $"{name}'s clock agrees to {Math.Ceiling(off.TotalSeconds):0} s.");
+        if (!DateTime.TryParse(report["clock"]?.ToString(), System.Globalization.CultureInfo.InvariantCulture, System.Globalization.DateTimeStyles.AdjustToUniversal, out var clock))
+            return Finding.Warn("clock", $"{name} does not report its time.", "It may run an earlier version.");
+        var skew = clock < before ? before - clock : clock > after ? clock - after : TimeSpan.Zero;
+        return skew > MaxClockSkew
+            ? Finding.Warn("clock", $"{name}'s clock differs from this machine's by {skew.TotalSeconds:0} s.", "Synchronize both with NTP.")
+            : Finding.Ok("clock", $"{name}'s clock is within {Math.Ceiling(skew.TotalSeconds):0} s of this machine's.");
     }
 }
 
-/// <summary>The node of a configuration when it runs already, on this machine or on another: whether it takes requests it tells without a token.</summary>
+/// <summary>Detects whether a configured node is already running, using the unauthenticated readiness check.</summary>
 internal static class RunningNode
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>What it says, and whether it runs on this machine; null when it does not run.</summary>
-    /// <param name="facts">What the node program read.</param>
-    /// <param name="cancel">Ends it.</param>
-    public static async Task<(Finding Finding, bool IsHere)?> Of(JsonObject facts, CancellationToken cancel)
+    /// <summary>Returns the node's readiness and whether it runs on this machine; null if it is not running.</summary>
+    /// <param name="config">The output of <c>dynamo-node --check --json</c>.</param>
+    /// <param name="cancel">Cancels the check.</param>
+    public static async Task<(Finding Finding, bool IsHere)?> Of(JsonObject config, CancellationToken cancel)
     {
-        if (!Uri.TryCreate(facts["http_url"]?.ToString(), UriKind.Absolute, out var told)) return null;
-        var name = facts["node"]!.ToString();
-        var host = facts["http_host"]!.ToString().Trim('[', ']');
-        var isEverywhere = host == "*" || (IPAddress.TryParse(host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)));
-        // Its address may lead to another machine, where a node of the same name runs.
-        var here = new UriBuilder(facts["http_tls"]?.GetValue<bool>() == true ? "https" : "http", isEverywhere ? "127.0.0.1" : host, facts["http_port"]!.GetValue<int>()).Uri;
-        if (await Ask(here) is { } said)
-            return (said.Length == 0 ? Finding.Ok("node", $"{name} runs, and takes requests.")
-                : Finding.Fail("node", $"{name} runs, and takes no requests: {said}", "Correct what it names, and start it again."), true);
-        return here == told || await Ask(told) is null ? null : (Finding.Fail(
-            "node", $"{name} runs already, at {facts["http_url"]}, and that is not here.", "A second node needs a name of its own; or stop that one for good first."), false);
+        if (!Uri.TryCreate(config["http_url"]?.ToString(), UriKind.Absolute, out var advertised)) return null;
+        var name = config["node"]!.ToString();
+        var host = config["http_host"]!.ToString().Trim('[', ']');
+        var isWildcard = host == "*" || (IPAddress.TryParse(host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)));
+        // Try the local port first: the advertised URL may lead to a node of the same name on another machine.
+        var here = new UriBuilder(config["http_tls"]?.GetValue<bool>() == true ? "https" : "http", isWildcard ? "127.0.0.1" : host, config["http_port"]!.GetValue<int>()).Uri;
+        if (await Probe(here) is { } reason)
+            return (reason.Length == 0 ? Finding.Ok("node", $"{name} is running and accepting requests.")
+                : Finding.Fail("node", $"{name} is running but not accepting requests: {reason}", "Fix the cause and restart the node."), true);
+        return here == advertised || await Probe(advertised) is null ? null : (Finding.Fail(
+            "node", $"{name} is already running elsewhere, at {config["http_url"]}.", "Give this node another name, or permanently stop the other one first."), false);
 
-        // "" when it takes requests, else why not; null when it does not answer. No secret is sent, so any certificate will do.
-        async Task<string?> Ask(Uri url)
+        // Returns "" if the node is ready, the reason if it is not, or null if it does not respond. No secret is
+        // sent, so the certificate need not be verified.
+        async Task<string?> Probe(Uri url)
         {
-            using var node = new NodeClient(url, new NodeAccess(AnyCertificate: true), Limit) { Meant = new Meant(name, facts["cluster"]!.ToString()) };
+            using var node = new NodeClient(url, new NodeAccess(AnyCertificate: true), RequestTimeout) { Meant = new Meant(name, config["cluster"]!.ToString()) };
             try
             {
                 await node.Send(HttpMethod.Get, "/health/ready", null, cancel);
                 return "";
             }
-            catch (CommandFailure refusal)
+            catch (CommandFailure failure)
             {
-                return refusal.ExitCode == ExitCode.Unavailable ? refusal.Message : null;
+                return failure.ExitCode == ExitCode.Unavailable ? failure.Message : null;
             }
         }
     }

@@ -7,54 +7,55 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Diagnosis;
 
-/// <summary>Holds what a configuration asks for against the machine that this process runs on.</summary>
+/// <summary>The checks of <c>dynamo doctor</c> that compare a configuration with the local machine.</summary>
 internal static class MachineChecks
 {
-    private const long LeastDisk = 1L << 30, LittleDisk = 10L << 30;
-    private const int FewFiles = 4096;
-    private static readonly TimeSpan ReachLimit = TimeSpan.FromSeconds(2);
+    private const long MinFreeBytes = 1L << 30, LowFreeBytes = 10L << 30;
+    private const int MinOpenFiles = 4096;
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <param name="facts">What the node program read.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <param name="isRunning">Whether the node runs, so that its ports are in use.</param>
-    public static async Task<IReadOnlyList<Finding>> Of(JsonObject facts, CancellationToken cancel, bool isRunning = false)
+    /// <summary>Checks ports, storage, limits, security settings and connectivity to the other members.</summary>
+    /// <param name="config">The output of <c>dynamo-node --check --json</c>.</param>
+    /// <param name="cancel">Cancels the checks.</param>
+    /// <param name="isRunning">Whether the node is running, so that its ports are expected to be in use.</param>
+    public static async Task<IReadOnlyList<Finding>> Of(JsonObject config, CancellationToken cancel, bool isRunning = false)
     {
         var findings = new List<Finding>
         {
-            Port("HTTP port", facts["http_host"]!.ToString(), facts["http_port"]!.GetValue<int>(), "dynamo.http.port", isRunning),
-            Port("Akka.Remote port", facts["bind_host"]!.ToString(), facts["remote_port"]!.GetValue<int>(), "the node's entry in dynamo.cluster.members", isRunning),
+            CheckPort("HTTP port", config["http_host"]!.ToString(), config["http_port"]!.GetValue<int>(), "dynamo.http.port", isRunning),
+            CheckPort("Akka.Remote port", config["bind_host"]!.ToString(), config["remote_port"]!.GetValue<int>(), "the node's entry in dynamo.cluster.members", isRunning),
         };
-        if (facts["riak_port"]?.GetValue<int>() is { } riak)
-            findings.Add(Port(
-                "Protocol Buffers port", facts["http_host"]!.ToString(), riak, "dynamo.riak.port", isRunning));
-        if (facts["sqlite_error"]?.ToString() is { } sqlite)
-            findings.Add(facts["folder"] is null
+        if (config["riak_port"]?.GetValue<int>() is { } riak)
+            findings.Add(CheckPort(
+                "Protocol Buffers port", config["http_host"]!.ToString(), riak, "dynamo.riak.port", isRunning));
+        if (config["sqlite_error"]?.ToString() is { } sqlite)
+            findings.Add(config["folder"] is null
                 ? Finding.Warn("SQLite", sqlite, "The memory engine works without it.")
                 : Finding.Fail("SQLite", sqlite, "The node cannot start until then."));
-        if (facts["folder"]?.ToString() is { } folder) findings.AddRange(Folder(folder, facts["node"]!.ToString(), facts["cluster"]!.ToString()));
+        if (config["folder"]?.ToString() is { } folder) findings.AddRange(CheckDataDirectory(folder, config["node"]!.ToString(), config["cluster"]!.ToString()));
         if (OpenFiles.Limit is { } files) findings.Add(Files(files));
-        findings.AddRange(Exposure(facts));
-        findings.AddRange((facts["token_file_warnings"] as JsonArray ?? [])
+        findings.AddRange(CheckExposure(config));
+        findings.AddRange((config["token_file_warnings"] as JsonArray ?? [])
             .Select(static warning => Finding.Warn("token file", $"{warning}", "")));
-        findings.AddRange(CertificateChecks.Of(facts));
-        if (!facts["has_key"]!.GetValue<bool>())
-            findings.Add(Finding.Warn("cluster key", "There is none, so contexts can be forged by who knows the cluster.", "Set dynamo.cluster.key, the same on all nodes."));
-        var others = await Task.WhenAll(facts["others"]!.AsArray().Select(other => Reach(other!["name"]!.ToString(), other["address"]!.ToString(), cancel)));
+        findings.AddRange(CertificateChecks.Of(config));
+        if (!config["has_key"]!.GetValue<bool>())
+            findings.Add(Finding.Warn("cluster key", "No key is set, so anyone who knows the cluster's configuration can forge contexts.", "Set dynamo.cluster.key to the same value on all nodes."));
+        var others = await Task.WhenAll(config["others"]!.AsArray().Select(other => CheckMember(other!["name"]!.ToString(), other["address"]!.ToString(), cancel)));
         findings.AddRange(others);
         return findings;
     }
 
-    /// <summary>Whether so many open files are enough: each connection of a client is one.</summary>
-    /// <param name="files">How many there may be.</param>
-    /// <param name="whose">Whose they are, behind "allowed".</param>
-    public static Finding Files(long files, string whose = "") => files >= FewFiles
-        ? Finding.Ok("open files", $"{files} are allowed{whose}.")
+    /// <summary>Checks an open file limit. Each client connection uses one file descriptor.</summary>
+    /// <param name="files">The limit.</param>
+    /// <param name="suffix">A phrase that names the node, such as " on node1"; "" for this machine.</param>
+    public static Finding Files(long files, string suffix = "") => files >= MinOpenFiles
+        ? Finding.Ok("open files", $"The limit is {files}{suffix}.")
         : Finding.Warn(
-            "open files", $"Only {files} are allowed{whose}, and each connection takes one: when few are left, clients are refused.",
+            "open files", $"The limit is only {files}{suffix}. Each connection uses one, and clients are rejected near the limit.",
             "Raise the limit (ulimit -n, LimitNOFILE) to 4096 or more.");
 
     // The all-clear covers every port, so it is given only when none has a warning.
-    private static List<Finding> Exposure(JsonObject facts)
+    private static List<Finding> CheckExposure(JsonObject config)
     {
         (string Field, string Advice)[] ports =
         [
@@ -62,61 +63,61 @@ internal static class MachineChecks
             ("http_exposure", "Set dynamo.http.token-file and dynamo.http.tls, or listen on loopback only."),
             ("riak_exposure", ""),
         ];
-        List<Finding> warnings = [.. ports.Where(port => facts[port.Field]?.ToString() is { Length: > 0 })
-            .Select(port => Finding.Warn("exposure", facts[port.Field]!.ToString(), port.Advice))];
+        List<Finding> warnings = [.. ports.Where(port => config[port.Field]?.ToString() is { Length: > 0 })
+            .Select(port => Finding.Warn("exposure", config[port.Field]!.ToString(), port.Advice))];
         return warnings.Count > 0 ? warnings
             : [Finding.Ok("exposure", "Every port either listens on loopback only or requires TLS and authentication.")];
     }
 
-    private static Finding Port(string what, string host, int port, string setting, bool isRunning)
+    private static Finding CheckPort(string subject, string host, int port, string setting, bool isRunning)
     {
-        if (isRunning) return Finding.Ok(what, $"{port} on {host} is the node's own, which runs.");
-        if (port == 0) return Finding.Ok(what, "Any free one is taken.");
+        if (isRunning) return Finding.Ok(subject, $"{port} on {host} is used by the running node.");
+        if (port == 0) return Finding.Ok(subject, "A free port is chosen at startup.");
         var address = host is "*" or "0.0.0.0" ? IPAddress.Any : host == "localhost" ? IPAddress.Loopback
             : IPAddress.TryParse(host, out var parsed) ? parsed : null;
-        if (address is null) return Finding.Ok(what, $"{port} on {host}; whether it is free shows at the start.");
+        if (address is null) return Finding.Ok(subject, $"{port} on {host} cannot be checked until the node starts.");
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             socket.Bind(new IPEndPoint(address, port));
             socket.Listen(1);
-            return Finding.Ok(what, $"{port} on {host} is free.");
+            return Finding.Ok(subject, $"{port} on {host} is free.");
         }
         catch (SocketException fault)
         {
-            var why = fault.SocketErrorCode switch
+            var error = fault.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse => $"{port} on {host} is in use" + (PortOwner.Of(port) is { } owner ? $" by {owner}." : " by another process."),
-                SocketError.AddressNotAvailable => $"{host} is no address of this machine.",
-                _ => $"{port} on {host} cannot be had: {fault.Message}",
+                SocketError.AddressNotAvailable => $"{host} is not an address of this machine.",
+                _ => $"{port} on {host} cannot be bound: {fault.Message}",
             };
-            return Finding.Fail(what, why, $"Stop what listens there, or change {setting}.");
+            return Finding.Fail(subject, error, $"Stop the process that uses the port, or change {setting}.");
         }
     }
 
-    private static IEnumerable<Finding> Folder(string folder, string node, string cluster)
+    private static IEnumerable<Finding> CheckDataDirectory(string folder, string node, string cluster)
     {
         var path = Path.GetFullPath(folder);
         var marker = Path.Combine(path, DataFolder.MarkerFile);
         string[] lines = File.Exists(marker) ? [.. File.ReadLines(marker).Take(16)] : [];
         if (lines.Length > 0 && !(lines.Contains($"node={node}") && lines.Contains($"cluster={cluster}")))
             yield return Finding.Fail(
-                "data folder", $"{path} belongs to {lines.FirstOrDefault(static l => l.StartsWith("node=", StringComparison.Ordinal)) ?? "another node"} of another cluster or name.",
-                "Give each node a folder of its own, for life; first members and the number of partitions may not change.");
-        else yield return Finding.Ok("data folder", lines.Length > 0 ? $"{path} is {node}'s." : $"{path} is new.");
+                "data folder", $"{path} belongs to a different node or cluster ({lines.FirstOrDefault(static l => l.StartsWith("node=", StringComparison.Ordinal)) ?? "node unknown"}).",
+                "Give each node its own directory, and do not change the initial members or the number of partitions.");
+        else yield return Finding.Ok("data folder", lines.Length > 0 ? $"{path} belongs to {node}." : $"{path} is new.");
         yield return Flush(path);
         if (DiskSpace.Free(path) is not { } free) yield break;
-        var said = $"{free >> 20} MiB are free.";
-        yield return free < LeastDisk ? Finding.Fail("disk", said, "A node needs 1 GiB at the very least.")
-            : free < LittleDisk ? Finding.Warn("disk", said, "Plan for twice the data, since backups and the write-ahead log take room.")
-            : Finding.Ok("disk", said);
+        var message = $"{free >> 20} MiB are free.";
+        yield return free < MinFreeBytes ? Finding.Fail("disk", message, "A node needs at least 1 GiB.")
+            : free < LowFreeBytes ? Finding.Warn("disk", message, "Allow twice the size of the data, for backups and the write-ahead log.")
+            : Finding.Ok("disk", message);
     }
 
     private static Finding Flush(string path)
     {
         try
         {
-            // Where the folder would be made, when it is not there yet.
+            // If the directory does not exist yet, test its nearest existing ancestor.
             while (!Directory.Exists(path) && Path.GetDirectoryName(path) is { } parent) path = parent;
             var probe = Path.Combine(path, $".doctor-{Environment.ProcessId}");
             using (var file = new FileStream(probe, FileMode.CreateNew, FileAccess.Write, FileShare.None, 4096, FileOptions.DeleteOnClose))
@@ -129,33 +130,33 @@ internal static class MachineChecks
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            return Finding.Fail("disk", $"{path} cannot be written: {fault.Message}", "Give it to the user that the node runs as.");
+            return Finding.Fail("disk", $"{path} cannot be written: {fault.Message}", "Make it writable by the user that the node runs as.");
         }
     }
 
-    private static async Task<Finding> Reach(string name, string address, CancellationToken cancel)
+    private static async Task<Finding> CheckMember(string name, string address, CancellationToken cancel)
     {
         var at = address.LastIndexOf(':');
         if (at < 0 || !int.TryParse(address[(at + 1)..], out var port)) return Finding.Warn("member", $"{name} has no address.", "");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(ReachLimit);
+        limit.CancelAfter(ConnectTimeout);
         try
         {
             using var socket = new TcpClient();
             await socket.ConnectAsync(address[..at].Trim('[', ']'), port, limit.Token);
-            return Finding.Ok("member", $"{name} listens at {address}.");
+            return Finding.Ok("member", $"{name} is listening at {address}.");
         }
         catch (Exception fault) when (fault is SocketException or OperationCanceledException)
         {
-            return Finding.Warn("member", $"{name} is not reached at {address}.", "It may not be started yet; else look at its host name and the firewall.");
+            return Finding.Warn("member", $"{name} is unreachable at {address}.", "If it is running, check its host name and the firewall.");
         }
     }
 }
 
-/// <summary>Which process listens on a port, where the system tells: Linux, and processes of the same user.</summary>
+/// <summary>Finds the process that listens on a port. Works only on Linux, for processes of the same user.</summary>
 internal static class PortOwner
 {
-    /// <summary>"name (pid 123)"; null when it is not known.</summary>
+    /// <summary>Returns "name (pid 123)"; null if the process is unknown.</summary>
     public static string? Of(int port)
     {
         try
@@ -174,7 +175,7 @@ internal static class PortOwner
         return null;
     }
 
-    // Of lines such as "0: 0100007F:1FA2 00000000:0000 0A ... 12345", 0A meaning that it listens.
+    // Parses lines such as "0: 0100007F:1FA2 00000000:0000 0A ... 12345": state 0A is LISTEN, and 12345 is the inode.
     private static HashSet<string> Sockets(int port)
     {
         var found = new HashSet<string>(StringComparer.Ordinal);
@@ -201,22 +202,22 @@ internal static class PortOwner
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            // Another user's, or gone.
+            // The process belongs to another user or has exited.
             return false;
         }
     }
 }
 
-/// <summary>One thing that was looked at.</summary>
+/// <summary>The result of one check of <c>dynamo doctor</c>. Property names are the JSON field names.</summary>
 /// <param name="Level">"ok", "warn" or "fail".</param>
-/// <param name="What">What was looked at.</param>
-/// <param name="Sentence">What was found.</param>
-/// <param name="Advice">What to do; empty when nothing.</param>
+/// <param name="What">The subject of the check.</param>
+/// <param name="Sentence">The message that describes the result.</param>
+/// <param name="Advice">The remedy; "" if there is none.</param>
 internal sealed record Finding(string Level, string What, string Sentence, string Advice)
 {
-    public static Finding Ok(string what, string sentence) => new("ok", what, sentence, "");
+    public static Finding Ok(string subject, string message) => new("ok", subject, message, "");
 
-    public static Finding Warn(string what, string sentence, string advice) => new("warn", what, sentence, advice);
+    public static Finding Warn(string subject, string message, string advice) => new("warn", subject, message, advice);
 
-    public static Finding Fail(string what, string sentence, string advice) => new("fail", what, sentence, advice);
+    public static Finding Fail(string subject, string message, string advice) => new("fail", subject, message, advice);
 }

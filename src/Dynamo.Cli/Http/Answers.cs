@@ -9,7 +9,7 @@ namespace Dynamo.Cli.Http;
 /// <summary>One of a key's values.</summary>
 /// <param name="Tag">Its entity tag, which tells siblings apart.</param>
 /// <param name="ContentType">Its content type.</param>
-/// <param name="LastModified">When it was written, as the node says it; "" when it does not.</param>
+/// <param name="LastModified">The Last-Modified header; "" if absent.</param>
 /// <param name="Metadata">The user's metadata, without the header's prefix.</param>
 /// <param name="Deleted">Whether this is a tombstone.</param>
 /// <param name="Bytes">The value.</param>
@@ -21,65 +21,65 @@ internal sealed record StoredValue(
     bool Deleted,
     byte[] Bytes)
 {
-    /// <summary>The terms by which its key can be found, by index field.</summary>
+    /// <summary>The secondary index terms, by field.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Index { get; init; } = new Dictionary<string, IReadOnlyList<string>>();
 }
 
-/// <summary>What a node says about a key.</summary>
-/// <param name="Context">The context to give back with the next put or delete; null when the node sent none.</param>
-/// <param name="Values">None: not found. Several: siblings.</param>
-/// <param name="Deleted">Not found because it was deleted.</param>
+/// <summary>The result of reading or writing a key.</summary>
+/// <param name="Context">The context for the next put or delete; null if the node sent none.</param>
+/// <param name="Values">The values: none if the key was not found, several if it has siblings.</param>
+/// <param name="Deleted">Whether the key was not found because it has been deleted.</param>
 internal sealed record KeyAnswer(string? Context, IReadOnlyList<StoredValue> Values, bool Deleted);
 
-/// <summary>Reads what a node answers.</summary>
+/// <summary>Extension methods that parse a node's HTTP responses.</summary>
 internal static class AnswerReading
 {
-    /// <summary>A whole number.</summary>
-    public static async Task<Int128?> ReadNumber(this HttpResponseMessage answer, CancellationToken cancel)
+    /// <summary>Reads the body as an integer.</summary>
+    public static async Task<Int128?> ReadNumber(this HttpResponseMessage response, CancellationToken cancel)
     {
-        await answer.Check(cancel);
-        var text = await answer.Content.ReadAsStringAsync(cancel);
+        await response.Check(cancel);
+        var text = await response.Content.ReadAsStringAsync(cancel);
         return Int128.TryParse(text, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new CommandFailure(ExitCode.Failure, $"The node answered with something that is no number: {text}");
+            : throw new CommandFailure(ExitCode.Failure, $"The node's response is not a number: {text}");
     }
 
-    /// <summary>What is said about a key.</summary>
-    public static async Task<KeyAnswer> ReadKey(this HttpResponseMessage answer, CancellationToken cancel)
+    /// <summary>Reads a key's context and values.</summary>
+    public static async Task<KeyAnswer> ReadKey(this HttpResponseMessage response, CancellationToken cancel)
     {
-        var context = answer.Header("X-Riak-Vclock");
-        if (answer.StatusCode == HttpStatusCode.NotFound)
-            return new KeyAnswer(context, [], answer.Header("X-Riak-Deleted") is not null);
-        if (answer.StatusCode == HttpStatusCode.MultipleChoices)
+        var context = response.Header("X-Riak-Vclock");
+        if (response.StatusCode == HttpStatusCode.NotFound)
+            return new KeyAnswer(context, [], response.Header("X-Riak-Deleted") is not null);
+        if (response.StatusCode == HttpStatusCode.MultipleChoices)
         {
-            await using var body = await answer.Content.ReadAsStreamAsync(cancel);
-            var siblings = await Siblings.Read(answer.Header("Content-Type") ?? "", body, cancel);
+            await using var body = await response.Content.ReadAsStreamAsync(cancel);
+            var siblings = await Siblings.Read(response.Header("Content-Type") ?? "", body, cancel);
             return new KeyAnswer(context, siblings, false);
         }
 
-        await answer.Check(cancel);
-        if (answer.StatusCode == HttpStatusCode.NoContent) return new KeyAnswer(context, [], false);
-        var headers = answer.Headers.NonValidated.Select(h => KeyValuePair.Create(h.Key, h.Value.ToString()));
-        var bytes = await answer.Content.ReadAsByteArrayAsync(cancel);
-        var value = Siblings.Make(name => answer.Header(name), headers, bytes);
+        await response.Check(cancel);
+        if (response.StatusCode == HttpStatusCode.NoContent) return new KeyAnswer(context, [], false);
+        var headers = response.Headers.NonValidated.Select(h => KeyValuePair.Create(h.Key, h.Value.ToString()));
+        var bytes = await response.Content.ReadAsByteArrayAsync(cancel);
+        var value = Siblings.Make(name => response.Header(name), headers, bytes);
         return new KeyAnswer(context, [value], false);
     }
 
-    /// <summary>Makes sure that nothing was refused.</summary>
-    /// <exception cref="CommandFailure">It was; with the node's own sentence.</exception>
-    public static async Task Check(this HttpResponseMessage answer, CancellationToken cancel)
+    /// <summary>Checks that the request succeeded.</summary>
+    /// <exception cref="CommandFailure">It failed. The message is the response body.</exception>
+    public static async Task Check(this HttpResponseMessage response, CancellationToken cancel)
     {
-        if (answer.IsSuccessStatusCode) return;
-        var body = (await answer.Content.ReadAsStringAsync(cancel)).Trim();
-        var sentence = body.Length > 0 ? body : $"The node answered {(int)answer.StatusCode} without a sentence.";
-        var code = answer.StatusCode == HttpStatusCode.ServiceUnavailable ? ExitCode.Unavailable : ExitCode.Failure;
-        throw new CommandFailure(code, sentence);
+        if (response.IsSuccessStatusCode) return;
+        var body = (await response.Content.ReadAsStringAsync(cancel)).Trim();
+        var message = body.Length > 0 ? body : $"The node returned status {(int)response.StatusCode} without a message.";
+        var code = response.StatusCode == HttpStatusCode.ServiceUnavailable ? ExitCode.Unavailable : ExitCode.Failure;
+        throw new CommandFailure(code, message);
     }
 
-    /// <summary>A header of the answer or of its body; null when absent.</summary>
-    public static string? Header(this HttpResponseMessage answer, string name) =>
-        answer.Headers.NonValidated.TryGetValues(name, out var values)
-        || answer.Content.Headers.NonValidated.TryGetValues(name, out values)
+    /// <summary>Returns a response header or content header; null if absent.</summary>
+    public static string? Header(this HttpResponseMessage response, string name) =>
+        response.Headers.NonValidated.TryGetValues(name, out var values)
+        || response.Content.Headers.NonValidated.TryGetValues(name, out values)
             ? values.ToString()
             : null;
 }
@@ -97,7 +97,7 @@ internal sealed record MemberAnswer(string Name, int Weight, string Zone, int Sh
 /// <summary><c>/admin/ring</c>: the owner of every partition, in ring order.</summary>
 internal sealed record RingAnswer(int Partitions, IReadOnlyList<string> Owners);
 
-/// <summary><c>/admin/preflist/{bucket}/{key}</c>: where a key belongs.</summary>
+/// <summary><c>/admin/preflist/{bucket}/{key}</c>: a key's preference list.</summary>
 internal sealed record PreferenceListAnswer(
     string Bucket,
     string Key,
@@ -110,7 +110,7 @@ internal sealed record PreferenceListAnswer(
 /// <summary>A node of a preference list.</summary>
 internal sealed record PreferredNode(string Node, bool Reachable);
 
-/// <summary><c>/admin/cluster</c> as far as membership goes; null where the node cannot say.</summary>
+/// <summary>The membership part of <c>/admin/cluster</c>, which is null if the node cannot report it.</summary>
 internal sealed record ClusterMembershipAnswer(string Name, string Id, string Self, MembershipDocument? Membership);
 
 /// <summary>The membership as one node knows it.</summary>
@@ -118,29 +118,29 @@ internal sealed record MembershipDocument(
     int Commits, VersionDocument Settled, VersionDocument? Next, int TransfersLeft, IReadOnlyList<StandingDocument> Nodes,
     IReadOnlyList<ChangeDocument> Staged, string? Absence = null);
 
-/// <summary>A ring: how many commits made it, and what gave way in it.</summary>
+/// <summary>A ring's version (its number of commits) and the placement rules that it violates.</summary>
 internal sealed record VersionDocument(int Version, IReadOnlyList<string> Violations);
 
-/// <summary>A node of the ring that is or of the one that is coming, and how far it has come.</summary>
+/// <summary>A node of the current or pending ring, and its step in the membership change.</summary>
 internal sealed record StandingDocument(
     string Name, string Zone, int Weight, int WeightNext, int Partitions, int PartitionsNext, string Step, bool Reachable,
     string Url, double RoundTripMs = 0)
 {
-    /// <summary>Whether it is to become a member.</summary>
+    /// <summary>Whether the node is in the pending ring only.</summary>
     public bool IsJoining => Weight == 0 && WeightNext > 0;
 
-    /// <summary>Whether it is to become a member and nobody has ever heard of it.</summary>
+    /// <summary>Whether the node is joining but has never contacted the cluster.</summary>
     public bool IsMissing => IsJoining && !Reachable && Url.Length == 0;
 
-    /// <summary>What to do about a node that is missing.</summary>
+    /// <summary>Returns the remedy for a node that is missing.</summary>
     public static string ToStart(string name) =>
-        $"Start it (docs/operations/membership.md says how; 'dynamo up' does it when it is started again), or take its join back: 'dynamo cluster remove {name}', then commit.";
+        $"Start it (see docs/operations/membership.md, or restart 'dynamo up'), or cancel the join with 'dynamo cluster remove {name}', then commit.";
 }
 
-/// <summary>A change that is staged.</summary>
+/// <summary>A staged change: its author and description.</summary>
 internal sealed record ChangeDocument(string By, string Sentence);
 
-/// <summary>What answers a change that was staged, and clear.</summary>
+/// <summary>The response to staging or clearing changes.</summary>
 internal sealed record StagedDocument(IReadOnlyList<ChangeDocument> Staged);
 
 /// <summary><c>/admin/cluster/plan</c>: what committing would do.</summary>
@@ -160,25 +160,18 @@ internal sealed record PlanDocument(
 internal sealed record PlannedNodeDocument(
     string Name, string Zone, string State, int Weight, int WeightNext, int Partitions, int PartitionsNext);
 
-/// <summary>What one node gets from another; from nobody when all who have it are removed.</summary>
+/// <summary>A planned transfer between two nodes. It has no source if all its replicas are being removed.</summary>
 internal sealed record MoveDocument(string? From, string To, int Replicas, long? Keys, long? Bytes);
 
-/// <summary>Sets and maps of a node.</summary>
+/// <summary>Extension methods for a node's set and map API.</summary>
 internal static class DataTypes
 {
-    /// <summary>Reads one; null when there is none.</summary>
+    /// <summary>Reads a set or map; returns null if it does not exist.</summary>
     public static Task<JsonNode?> Data(
         this NodeClient node, string bucket, string key, string query, CancellationToken cancel) =>
         node.JsonIfFound(HttpMethod.Get, Path(node, bucket, key) + query, cancel);
 
-    /// <summary>Changes one.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="bucket">The bucket.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="query">Options.</param>
-    /// <param name="update">What to change.</param>
-    /// <param name="context">What was seen, for removes; null to take what the node sees.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Updates a set or map. Without a context, removes apply to the state that the node reads.</summary>
     public static Task Update(
         this NodeClient node, string bucket, string key, string query, JsonObject update, string? context,
             CancellationToken cancel)
@@ -187,7 +180,7 @@ internal static class DataTypes
         return node.Send(HttpMethod.Post, Path(node, bucket, key) + query, update, cancel);
     }
 
-    /// <summary>Deletes one, or what a context has seen of it; false when there was none.</summary>
+    /// <summary>Deletes a set or map, or the part that a context covers. Returns false if it was not found.</summary>
     public static async Task<bool> DeleteData(
         this NodeClient node, string bucket, string key, string query, string? context, CancellationToken cancel) =>
         await node.JsonIfFound(
@@ -198,18 +191,18 @@ internal static class DataTypes
         $"{node.BucketPath(bucket)}/datatypes/{Uri.EscapeDataString(key)}";
 }
 
-/// <summary>Reads the siblings of a <c>multipart/mixed</c> answer.</summary>
+/// <summary>Parses the siblings in a <c>multipart/mixed</c> response.</summary>
 internal static class Siblings
 {
     private const string MetadataPrefix = "X-Riak-Meta-";
 
-    /// <summary>Every part of the body, in the node's order.</summary>
-    /// <exception cref="CommandFailure">The body is not what its content type says.</exception>
+    /// <summary>Returns the siblings, in the order of the response.</summary>
+    /// <exception cref="CommandFailure">The body is not valid multipart content.</exception>
     public static async Task<IReadOnlyList<StoredValue>> Read(string contentType, Stream body, CancellationToken cancel) =>
         [.. (await Parts(contentType, body, cancel)).Select(static part => Make(part.Headers.GetValueOrDefault, part.Headers, part.Body))];
 
-    /// <summary>The same with all headers.</summary>
-    /// <exception cref="CommandFailure">The body is not what its content type says.</exception>
+    /// <summary>Returns the headers and body of each part.</summary>
+    /// <exception cref="CommandFailure">The body is not valid multipart content.</exception>
     public static async Task<List<(Dictionary<string, string> Headers, byte[] Body)>> Parts(string contentType, Stream body, CancellationToken cancel)
     {
         if (!MediaTypeHeaderValue.TryParse(contentType, out var type)
@@ -220,7 +213,7 @@ internal static class Siblings
 
         var reader = new MultipartReader(boundary.ToString(), body)
         {
-            // A value carries its user's metadata in headers, and there may be far more of them than a form field has.
+            // User metadata is sent as headers, which can exceed the default limits for form data.
             HeadersCountLimit = 1024,
             HeadersLengthLimit = 1 << 20,
         };
@@ -244,7 +237,7 @@ internal static class Siblings
         return parts;
     }
 
-    /// <summary>A value from its headers and bytes.</summary>
+    /// <summary>Creates a value from its headers and bytes.</summary>
     /// <param name="header">Looks a header up; null when it is absent.</param>
     /// <param name="all">Every header, for the metadata.</param>
     /// <param name="bytes">The value.</param>

@@ -4,46 +4,42 @@ using Dynamo.Core;
 
 namespace Dynamo.Cli.Http;
 
-/// <summary>What is asked of an index field.</summary>
+/// <summary>A secondary index query.</summary>
 /// <param name="Bucket">The bucket.</param>
 /// <param name="Field">The field.</param>
-/// <param name="From">The only term, or the lowest one.</param>
-/// <param name="To">The highest one; null to ask for one term.</param>
-/// <param name="Pattern">A regular expression that the terms match; null for any.</param>
-/// <param name="Limit">How many matches at most.</param>
+/// <param name="From">The exact term, or the lower bound of a range.</param>
+/// <param name="To">The inclusive upper bound; null for an exact match.</param>
+/// <param name="Pattern">A regular expression that the terms must match; null for any.</param>
+/// <param name="Limit">The maximum number of matches.</param>
 internal sealed record IndexQuestion(string Bucket, string Field, string From, string? To, string? Pattern, long Limit);
 
 /// <summary>A key that was found, and its term.</summary>
 internal sealed record IndexMatch(string Term, string Key);
 
-/// <summary>A page of what an index field found: keys, or each with its term before it.</summary>
+/// <summary>A page of index query results: either keys, or term-to-key pairs.</summary>
 internal sealed record MatchPage(IReadOnlyList<string>? Keys, IReadOnlyList<IReadOnlyDictionary<string, string>>? Results, string? Continuation);
 
-/// <summary>Index fields of a node: questions, and the headers that carry a value's terms.</summary>
+/// <summary>Runs secondary index queries, and converts index terms to and from HTTP headers.</summary>
 internal static class Indexes
 {
-    // An entry of a value's metadata is named after the header that it came in.
-    private const string Entry = "header:";
+    // A value's metadata entries are named with this prefix and the header's name.
+    private const string EntryPrefix = "header:";
 
-    /// <summary>Asks page by page, so that no more than one is held.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="asked">What for.</param>
-    /// <param name="withTerms">Whether the node is to tell the terms.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>Streams the matches of a query, holding one page at a time.</summary>
     public static async IAsyncEnumerable<IndexMatch> Find(
-        this NodeClient node, IndexQuestion asked, bool withTerms, [EnumeratorCancellation] CancellationToken cancel)
+        this NodeClient node, IndexQuestion query, bool withTerms, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var path = $"{node.BucketPath(asked.Bucket)}/index/{Uri.EscapeDataString(asked.Field)}/{Uri.EscapeDataString(asked.From)}";
-        if (asked.To is not null) path += $"/{Uri.EscapeDataString(asked.To)}";
-        var more = (withTerms ? "&return_terms=true" : "") + (asked.Pattern is null ? "" : $"&term_regex={Uri.EscapeDataString(asked.Pattern)}");
-        var (left, next) = (asked.Limit, "");
-        while (left > 0)
+        var path = $"{node.BucketPath(query.Bucket)}/index/{Uri.EscapeDataString(query.Field)}/{Uri.EscapeDataString(query.From)}";
+        if (query.To is not null) path += $"/{Uri.EscapeDataString(query.To)}";
+        var parameters = (withTerms ? "&return_terms=true" : "") + (query.Pattern is null ? "" : $"&term_regex={Uri.EscapeDataString(query.Pattern)}");
+        var (remaining, next) = (query.Limit, "");
+        while (remaining > 0)
         {
-            var page = await node.Json<MatchPage>($"{path}?max_results={Math.Min(left, FindRequest.MostOnPage)}{more}{next}", cancel);
-            foreach (var match in MatchesOf(page, asked))
+            var page = await node.Json<MatchPage>($"{path}?max_results={Math.Min(remaining, FindRequest.MostOnPage)}{parameters}{next}", cancel);
+            foreach (var match in MatchesOf(page, query))
             {
                 yield return match;
-                left--;
+                remaining--;
             }
 
             if (page.Continuation is null) yield break;
@@ -51,30 +47,30 @@ internal static class Indexes
         }
     }
 
-    // Riak tells no term where it is known: of one that was asked for alone, and of keys.
-    private static IEnumerable<IndexMatch> MatchesOf(MatchPage page, IndexQuestion asked) =>
+    // Like Riak, nodes omit the term where it is implied: in exact matches and $key queries.
+    private static IEnumerable<IndexMatch> MatchesOf(MatchPage page, IndexQuestion query) =>
         page.Results?.SelectMany(static result => result.Select(static match => new IndexMatch(match.Key, match.Value)))
-        ?? (page.Keys ?? []).Select(key => new IndexMatch(asked.Field == IndexField.Keys ? key : asked.From, key));
+        ?? (page.Keys ?? []).Select(key => new IndexMatch(query.Field == IndexField.Keys ? key : query.From, key));
 
-    /// <summary>The headers that give a value its terms; "" when they can be, else one sentence.</summary>
+    /// <summary>Encodes index terms as headers. Returns "" or an error message.</summary>
     /// <param name="terms">Fields and terms, in any order.</param>
     /// <param name="headers">The headers, by name.</param>
     public static string Write(IEnumerable<(string Field, string Term)> terms, out IReadOnlyDictionary<string, string> headers)
     {
         var metadata = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var wrong = terms.GroupBy(static term => term.Field.ToLowerInvariant(), static term => Encoding.UTF8.GetBytes(term.Term))
-            .Select(field => IndexText.Write(metadata, field.Key, field)).FirstOrDefault(static sentence => sentence.Length > 0, "");
-        headers = metadata.ToDictionary(static entry => entry.Key[Entry.Length..], static entry => entry.Value);
-        return wrong;
+        var error = terms.GroupBy(static term => term.Field.ToLowerInvariant(), static term => Encoding.UTF8.GetBytes(term.Term))
+            .Select(field => IndexText.Write(metadata, field.Key, field)).FirstOrDefault(static message => message.Length > 0, "");
+        headers = metadata.ToDictionary(static entry => entry.Key[EntryPrefix.Length..], static entry => entry.Value);
+        return error;
     }
 
-    /// <summary>The terms that a value's headers carry, by field.</summary>
+    /// <summary>Returns the index terms in a value's headers, by field.</summary>
     public static IReadOnlyDictionary<string, IReadOnlyList<string>> Read(IEnumerable<KeyValuePair<string, string>> headers)
     {
         var index = new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var (name, text) in headers)
         {
-            var terms = IndexText.TermsOf(Entry + name.ToLowerInvariant(), text, isLatin: false, out var field).Select(Encoding.UTF8.GetString).ToList();
+            var terms = IndexText.TermsOf(EntryPrefix + name.ToLowerInvariant(), text, isLatin: false, out var field).Select(Encoding.UTF8.GetString).ToList();
             if (terms.Count > 0) index[field] = [.. index.GetValueOrDefault(field, []), .. terms];
         }
 

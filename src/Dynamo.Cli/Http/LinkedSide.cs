@@ -2,20 +2,20 @@ using System.Text.Json.Nodes;
 
 namespace Dynamo.Cli.Http;
 
-/// <summary><c>/admin/link</c>: a cluster as one of its nodes sees it, and its link with another one.</summary>
-/// <param name="Self">The node.</param>
+/// <summary><c>/admin/link</c>: a cluster and its replication link, as one node sees them.</summary>
+/// <param name="Self">The responding node.</param>
 /// <param name="Name">The cluster's name.</param>
-/// <param name="Id">Its id.</param>
-/// <param name="Partitions">How many it has.</param>
-/// <param name="Addresses">Where its nodes listen for others.</param>
-/// <param name="Urls">Where they serve HTTP.</param>
-/// <param name="Buckets">What must agree of types, and of buckets that are not as their type.</param>
-/// <param name="Link">The link; null when there is none.</param>
+/// <param name="Id">The cluster's id.</param>
+/// <param name="Partitions">The number of partitions.</param>
+/// <param name="Addresses">The nodes' node-to-node addresses.</param>
+/// <param name="Urls">The nodes' HTTP addresses.</param>
+/// <param name="Buckets">The bucket type and bucket properties that must match in both clusters.</param>
+/// <param name="Link">The link; null if there is none.</param>
 internal sealed record LinkAnswer(
     string Self, string Name, string Id, int Partitions, IReadOnlyList<string> Addresses, IReadOnlyList<string> Urls,
     IReadOnlyDictionary<string, string> Buckets, LinkDocument? Link);
 
-/// <summary>A link as a node sees it, and how far the other cluster is behind for what that node is to bring.</summary>
+/// <summary>A link as one node sees it, with the replication lag of that node's partitions.</summary>
 internal sealed record LinkDocument(
     string Name, string Cluster, string Address, bool Paused, string? Problem, double BehindSeconds, long BehindKeys, int PartitionsToCompare)
 {
@@ -34,53 +34,53 @@ internal sealed record BarrierDocument(string State, string? Problem, long Hints
 /// <summary>A node's barrier status, or null and the reason why the node did not return one.</summary>
 internal sealed record NodeBarrier(string Name, BarrierDocument? Barrier, string Error = "");
 
-/// <summary>One of two linked clusters: what its nodes say together.</summary>
+/// <summary>A client for one of two linked clusters, which aggregates the link status of its nodes.</summary>
 internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposable
 {
-    /// <summary>Where nodes tell of links.</summary>
+    /// <summary>The path of the link API.</summary>
     public const string Path = "/admin/link";
 
-    // A node that hangs must not hold the others' results.
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(5);
+    // An unresponsive node must not hold up the other results.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>What the asked node says of its cluster.</summary>
+    /// <summary>The latest response of the queried node.</summary>
     public LinkAnswer Cluster { get; private set; } = null!;
 
-    /// <summary>The link with what all nodes say of it: the longest time, all keys and partitions, and the first problem; null when there is none.</summary>
+    /// <summary>The link's maximum lag, total backlog and first problem over all nodes; null if unlinked.</summary>
     public LinkDocument? Link { get; private set; }
 
     /// <summary>The nodes that did not report their progress, or that the queried node cannot reach.</summary>
     public IReadOnlyList<string> Unresponsive { get; private set; } = [];
 
-    /// <summary>Asks a node alone.</summary>
-    /// <exception cref="CommandFailure">It does not answer, or knows no links.</exception>
-    public Task<LinkAnswer> Ask(CancellationToken cancel) => Ask(isOther: false, cancel);
+    /// <summary>Queries a single node.</summary>
+    /// <exception cref="CommandFailure">It does not respond, or does not support links.</exception>
+    public Task<LinkAnswer> Ask(CancellationToken cancel) => Ask(isRemote: false, cancel);
 
-    /// <summary>The same of the other cluster, for which the token has another option.</summary>
-    public Task<LinkAnswer> AskAsOther(CancellationToken cancel) => Ask(isOther: true, cancel);
+    /// <summary>Queries a single node of the remote cluster, whose token is set by a different option.</summary>
+    public Task<LinkAnswer> AskAsOther(CancellationToken cancel) => Ask(isRemote: true, cancel);
 
-    private async Task<LinkAnswer> Ask(bool isOther, CancellationToken cancel)
+    private async Task<LinkAnswer> Ask(bool isRemote, CancellationToken cancel)
     {
-        using var answer = await node.Ask(HttpMethod.Get, Path, "", cancel);
-        if (isOther && answer.StatusCode == System.Net.HttpStatusCode.Unauthorized)
-            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} asks for a token of its cluster: give it with --there-token-file.");
-        if (answer.StatusCode == System.Net.HttpStatusCode.NotFound)
-            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} has a version that knows no links: upgrade its cluster first.");
-        await answer.Check(cancel);
-        return Cluster = node.Shape<LinkAnswer>(JsonNode.Parse(await answer.Content.ReadAsStringAsync(cancel))!, Path);
+        using var response = await node.Ask(HttpMethod.Get, Path, "", cancel);
+        if (isRemote && response.StatusCode == System.Net.HttpStatusCode.Unauthorized)
+            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} requires a token of its cluster. Pass it with --there-token-file.");
+        if (response.StatusCode == System.Net.HttpStatusCode.NotFound)
+            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} runs a version without cross-cluster replication. Upgrade its cluster first.");
+        await response.Check(cancel);
+        return Cluster = node.Shape<LinkAnswer>(JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel))!, Path);
     }
 
-    /// <summary>Asks all nodes.</summary>
-    /// <exception cref="CommandFailure">The first one does not answer, or knows no links.</exception>
+    /// <summary>Queries every member, and updates <see cref="Link"/> and <see cref="Unresponsive"/>.</summary>
+    /// <exception cref="CommandFailure">The first node does not respond, or does not support links.</exception>
     public async Task AskAll(CancellationToken cancel)
     {
         Link = (await Ask(cancel)).Link;
         if (Link is null) return;
         var cluster = await node.Json<ClusterAnswer>(NodeClient.ClusterPath, cancel);
         var members = new Members(node, cluster.Self, cluster.Id, access);
-        var said = await Task.WhenAll(cluster.Members.Select(async member => (member.Name, member.Reachable, Link: await Ask(members, member, cancel))));
-        List<LinkDocument> all = [.. said.Select(static one => one.Link).OfType<LinkDocument>()];
-        Unresponsive = [.. said.Where(static one => one.Link is null || !one.Reachable).Select(static one => one.Name)];
+        var reports = await Task.WhenAll(cluster.Members.Select(async member => (member.Name, member.Reachable, Link: await Ask(members, member, cancel))));
+        List<LinkDocument> all = [.. reports.Select(static report => report.Link).OfType<LinkDocument>()];
+        Unresponsive = [.. reports.Where(static report => report.Link is null || !report.Reachable).Select(static report => report.Name)];
         if (all.Count > 0) Link = Link with
         {
             Problem = all.Select(static link => link.Problem).FirstOrDefault(static problem => problem is not null),
@@ -100,35 +100,33 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
         return [.. await Task.WhenAll(cluster.Members.Select(member => Barrier(members, member, method, cancel)))];
     }
 
-    /// <summary>Changes the link on this side.</summary>
+    /// <summary>Changes the link in this cluster.</summary>
     public Task Change(string verb, JsonObject body, CancellationToken cancel) => node.Send(HttpMethod.Post, $"{Path}/{verb}", body, cancel);
 
-    /// <summary>The other side, at one of the addresses that this one has of it.</summary>
-    /// <param name="there">How its nodes let one in.</param>
-    /// <param name="cancel">Ends the asking.</param>
-    /// <exception cref="CommandFailure">None of them answers as that cluster.</exception>
-    public async Task<LinkedSide> Other(NodeAccess there, CancellationToken cancel)
+    /// <summary>Connects to the remote cluster at the first HTTP address in the link that works.</summary>
+    /// <exception cref="CommandFailure">No address leads to that cluster.</exception>
+    public async Task<LinkedSide> Other(NodeAccess remoteAccess, CancellationToken cancel)
     {
         var link = Cluster.Link!;
-        var trouble = "it is not known where its nodes serve HTTP.";
+        var error = "its HTTP addresses are unknown.";
         foreach (var address in link.Address.Split(','))
         {
             if (!Uri.TryCreate(address, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https")) continue;
-            var side = new LinkedSide(new NodeClient(url, there, AnswerLimit) { Advice = "" }, there);
+            var side = new LinkedSide(new NodeClient(url, remoteAccess, RequestTimeout) { Advice = "" }, remoteAccess);
             try
             {
                 if ((await side.AskAsOther(cancel)).Id == link.Cluster) return side;
-                trouble = $"{address} is answered by another cluster, {side.Cluster.Name}.";
+                error = $"{address} belongs to another cluster, {side.Cluster.Name}.";
             }
             catch (CommandFailure failure)
             {
-                trouble = failure.Message.Trim();
+                error = failure.Message.Trim();
             }
 
             side.Dispose();
         }
 
-        throw new CommandFailure(ExitCode.Unreachable, $"{link.Name} could not be asked: {trouble}");
+        throw new CommandFailure(ExitCode.Unreachable, $"{link.Name} could not be queried: {error}");
     }
 
     public void Dispose() => node.Dispose();
@@ -140,7 +138,7 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
         var isPermanent = false;
         try
         {
-            using var client = (await members.Reach(member.Name, member.Url, AnswerLimit, cancel)).Client;
+            using var client = (await members.Reach(member.Name, member.Url, RequestTimeout, cancel)).Client;
             using var response = await client.Ask(method, BarrierPath, "", cancel);
             // Waiting does not help with a missing route or a rejected token.
             isPermanent = (int)response.StatusCode is 401 or 403 or 404;
@@ -161,8 +159,8 @@ internal sealed class LinkedSide(NodeClient node, NodeAccess? access) : IDisposa
     {
         try
         {
-            using var reached = (await members.Reach(member.Name, member.Url, AnswerLimit, cancel)).Client;
-            return (await reached.Json<LinkAnswer>(Path, cancel)).Link;
+            using var client = (await members.Reach(member.Name, member.Url, RequestTimeout, cancel)).Client;
+            return (await client.Json<LinkAnswer>(Path, cancel)).Link;
         }
         catch (CommandFailure)
         {

@@ -11,8 +11,8 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli.Http;
 
-/// <summary>Asks one node over HTTP, in Riak's dialect and the admin endpoints.</summary>
-/// <remarks>Whatever a node refuses ends in a <see cref="CommandFailure"/> with the node's own sentence.</remarks>
+/// <summary>An HTTP client for one node's Riak-compatible API and admin endpoints.</summary>
+/// <remarks>An error response is thrown as a <see cref="CommandFailure"/> with the node's own message.</remarks>
 internal sealed class NodeClient : IDisposable
 {
     private static readonly JsonSerializerOptions JsonStyle = new()
@@ -20,22 +20,22 @@ internal sealed class NodeClient : IDisposable
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
     };
 
-    /// <summary>Where a node tells its name and its cluster's id.</summary>
+    /// <summary>The endpoint that returns a node's name, cluster id and membership.</summary>
     public const string ClusterPath = "/admin/cluster";
 
-    private static readonly TimeSpan UsualConnectLimit = TimeSpan.FromSeconds(5);
-    private readonly TimeSpan _connectLimit;
+    private static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(5);
+    private readonly TimeSpan _connectTimeout;
     private readonly string _root;
     private readonly HttpClient _http;
 
     /// <param name="url">The node's address.</param>
-    /// <param name="access">What it asks for, and how it is known; null for nothing.</param>
-    /// <param name="limit">How long an answer may take; a minute by default, above any request's own time-out.</param>
-    /// <param name="connectLimit">How long a connection may take, TLS with it; five seconds by default.</param>
-    /// <param name="headers">How texts in headers of answers are read; UTF-8 by default.</param>
+    /// <param name="access">The credentials and TLS settings; null for none.</param>
+    /// <param name="limit">The response timeout. The default of a minute exceeds the node's own timeouts.</param>
+    /// <param name="connectLimit">The connect timeout, including the TLS handshake; five seconds by default.</param>
+    /// <param name="headers">The encoding of response headers; UTF-8 by default.</param>
     public NodeClient(Uri url, NodeAccess? access = null, TimeSpan? limit = null, TimeSpan? connectLimit = null, Encoding? headers = null)
     {
-        _connectLimit = connectLimit ?? UsualConnectLimit;
+        _connectTimeout = connectLimit ?? DefaultConnectTimeout;
         Url = UrlCredentials.Strip(url);
         access ??= new NodeAccess();
         Access = access.Token is null && url is NodeUrl { Password: { } password }
@@ -44,7 +44,7 @@ internal sealed class NodeClient : IDisposable
         _root = Url.GetLeftPart(UriPartial.Path).TrimEnd('/');
         var handler = new SocketsHttpHandler
         {
-            ConnectTimeout = _connectLimit,
+            ConnectTimeout = _connectTimeout,
             UseProxy = false,
             SslOptions = Access.Tls(),
             AllowAutoRedirect = false,
@@ -61,16 +61,16 @@ internal sealed class NodeClient : IDisposable
     /// <summary>The credentials in use, including a password from the URL.</summary>
     public NodeAccess Access { get; }
 
-    /// <summary>Which node is to answer; null for whichever does.</summary>
+    /// <summary>The node that must respond; null to accept any.</summary>
     public Meant? Meant { get; init; }
 
-    /// <summary>Whether the node serves requests.</summary>
+    /// <summary>Returns whether the node is serving requests.</summary>
     public async Task<bool> Ping(CancellationToken cancel)
     {
         try
         {
-            using var answer = await Send(HttpMethod.Get, "/ping", cancel);
-            return answer.IsSuccessStatusCode;
+            using var response = await Send(HttpMethod.Get, "/ping", cancel);
+            return response.IsSuccessStatusCode;
         }
         catch (CommandFailure)
         {
@@ -78,15 +78,15 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    /// <summary>Reads a key; one that is not found is an answer without values.</summary>
+    /// <summary>Reads a key. If it is not found, the result has no values.</summary>
     public async Task<KeyAnswer> Get(string bucket, string key, string query, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Get, KeyPath(bucket, key) + query);
-        using var answer = await Send(request, cancel);
-        return await answer.ReadKey(cancel);
+        using var response = await Send(request, cancel);
+        return await response.ReadKey(cancel);
     }
 
-    /// <summary>Stores a value; values come back when the query asks for the body.</summary>
+    /// <summary>Stores a value. The result has values only if the query sets <c>returnbody</c>.</summary>
     public async Task<KeyAnswer> Put(
         string bucket, string key, string query, string? context, StoredValue value, CancellationToken cancel, string? ttl = null)
     {
@@ -96,78 +96,78 @@ internal sealed class NodeClient : IDisposable
         Add(request.Content.Headers, "Content-Type", value.ContentType, "The content type");
         foreach (var (name, text) in value.Metadata)
             if (!Add(request.Headers, "X-Riak-Meta-" + name, text, $"The metadata '{name}'"))
-                throw new CommandFailure(ExitCode.Usage, $"'{name}' cannot be the name of metadata.");
+                throw new CommandFailure(ExitCode.Usage, $"'{name}' is not a valid metadata name.");
         _ = Indexes.Write(value.Index.SelectMany(static field => field.Value.Select(term => (field.Key, term))), out var index);
         foreach (var (name, text) in index) Add(request.Headers, name, text, "An index field");
-        using var answer = await Send(request, cancel);
-        var stored = await answer.ReadKey(cancel);
-        return ttl is null || answer.Headers.Contains(TtlText.Header) ? stored : throw new CommandFailure(
-            ExitCode.Failure, "The value is stored, but that node's version does not know --ttl: it stays until it is deleted.");
+        using var response = await Send(request, cancel);
+        var stored = await response.ReadKey(cancel);
+        return ttl is null || response.Headers.Contains(TtlText.Header) ? stored : throw new CommandFailure(
+            ExitCode.Failure, "The value was stored, but the node's version does not support --ttl, so it will not expire.");
     }
 
     /// <summary>Deletes a key; false when there was nothing to delete.</summary>
     public async Task<bool> Delete(string bucket, string key, string query, string? context, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Delete, KeyPath(bucket, key) + query, context);
-        using var answer = await Send(request, cancel);
-        if (answer.StatusCode == HttpStatusCode.NotFound) return false;
-        await answer.Check(cancel);
+        using var response = await Send(request, cancel);
+        if (response.StatusCode == HttpStatusCode.NotFound) return false;
+        await response.Check(cancel);
         return true;
     }
 
     /// <summary>Reads a counter; null when there is none.</summary>
     public async Task<Int128?> Counter(string bucket, string key, string query, CancellationToken cancel)
     {
-        using var answer = await Send(HttpMethod.Get, CounterPath(bucket, key) + query, cancel);
-        return answer.StatusCode == HttpStatusCode.NotFound ? null : await answer.ReadNumber(cancel);
+        using var response = await Send(HttpMethod.Get, CounterPath(bucket, key) + query, cancel);
+        return response.StatusCode == HttpStatusCode.NotFound ? null : await response.ReadNumber(cancel);
     }
 
-    /// <summary>Adds to a counter and gives what it comes to.</summary>
+    /// <summary>Adds to a counter and returns its new value.</summary>
     public async Task<Int128?> AddToCounter(string bucket, string key, long delta, string query, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Post, CounterPath(bucket, key) + query);
         request.Content = new StringContent(delta.ToString(CultureInfo.InvariantCulture));
-        using var answer = await Send(request, cancel);
-        return await answer.ReadNumber(cancel);
+        using var response = await Send(request, cancel);
+        return await response.ReadNumber(cancel);
     }
 
     /// <summary>Reads a JSON document.</summary>
     public Task<JsonNode> Json(string path, CancellationToken cancel) => Json(HttpMethod.Get, path, null, cancel);
 
-    /// <summary>Reads a JSON document of a known shape.</summary>
+    /// <summary>Reads and deserializes a JSON document.</summary>
     public Task<T> Json<T>(string path, CancellationToken cancel) => Json<T>(HttpMethod.Get, path, cancel);
 
-    /// <summary>Sends a JSON document, or nothing, and reads the JSON document that answers.</summary>
+    /// <summary>Sends a request with an optional JSON body, and returns the JSON response.</summary>
     public async Task<JsonNode> Json(HttpMethod method, string path, JsonNode? body, CancellationToken cancel)
     {
         using var request = Request(method, path);
         if (body is not null) request.Content = Content(body);
-        using var answer = await Send(request, cancel);
-        await answer.Check(cancel);
-        var document = await ReadJson(answer, path, cancel);
-        if (path == ClusterPath) Expect(document["self"]?.ToString(), document["id"]?.ToString());
+        using var response = await Send(request, cancel);
+        await response.Check(cancel);
+        var document = await ReadJson(response, path, cancel);
+        if (path == ClusterPath) VerifyIdentity(document["self"]?.ToString(), document["id"]?.ToString());
         return document;
     }
 
-    /// <summary>A JSON document, or an empty one for an answer without a body; null when there is nothing.</summary>
+    /// <summary>Returns the JSON response: an empty object if there is no body, or null if not found.</summary>
     public async Task<JsonNode?> JsonIfFound(HttpMethod method, string path, CancellationToken cancel, JsonNode? body = null)
     {
         using var request = Request(method, path);
         if (body is not null) request.Content = Content(body);
-        using var answer = await Send(request, cancel);
-        // Of an unknown bucket type it says so.
-        if (answer.StatusCode == HttpStatusCode.NotFound && (await answer.Content.ReadAsStringAsync(cancel)).Trim() is "not found" or ['{', ..]) return null;
-        await answer.Check(cancel);
-        return answer.StatusCode == HttpStatusCode.NoContent ? new JsonObject() : await ReadJson(answer, path, cancel);
+        using var response = await Send(request, cancel);
+        // A 404 for an unknown bucket type has a different body, and is reported as an error.
+        if (response.StatusCode == HttpStatusCode.NotFound && (await response.Content.ReadAsStringAsync(cancel)).Trim() is "not found" or ['{', ..]) return null;
+        await response.Check(cancel);
+        return response.StatusCode == HttpStatusCode.NoContent ? new JsonObject() : await ReadJson(response, path, cancel);
     }
 
-    /// <summary>Asks for something without a body; the answer is a JSON document of a known shape.</summary>
+    /// <summary>Sends a request without a body, and deserializes the JSON response.</summary>
     public async Task<T> Json<T>(HttpMethod method, string path, CancellationToken cancel)
     {
         return Shape<T>(await Json(method, path, null, cancel), path);
     }
 
-    /// <summary>A JSON document as a known shape; the path is for the sentence when it has another.</summary>
+    /// <summary>Deserializes a JSON response. The path is used only in the error message.</summary>
     public T Shape<T>(JsonNode document, string path)
     {
         try
@@ -177,38 +177,38 @@ internal sealed class NodeClient : IDisposable
         catch (JsonException e)
         {
             throw new CommandFailure(
-                ExitCode.Failure, $"{_root}{path} answered in another shape than expected: {e.Message}");
+                ExitCode.Failure, $"The response from {_root}{path} has an unexpected format: {e.Message}");
         }
     }
 
-    /// <summary>Sends a JSON document, or nothing, and expects no answer but success.</summary>
+    /// <summary>Sends a request with an optional JSON body, and checks that it succeeded.</summary>
     public async Task Send(HttpMethod method, string path, JsonNode? body, CancellationToken cancel)
     {
         using var request = Request(method, path);
         if (body is not null) request.Content = Content(body);
-        using var answer = await Send(request, cancel);
-        await answer.Check(cancel);
+        using var response = await Send(request, cancel);
+        await response.Check(cancel);
     }
 
-    /// <summary>Sends bytes, and reads those that answer.</summary>
+    /// <summary>Posts a binary body and returns the response body.</summary>
     public async Task<byte[]> Post(string path, string contentType, byte[] body, CancellationToken cancel)
     {
-        using var answer = await Open(path, contentType, body, cancel);
-        return await answer.Content.ReadAsByteArrayAsync(cancel);
+        using var response = await Open(path, contentType, body, cancel);
+        return await response.Content.ReadAsByteArrayAsync(cancel);
     }
 
-    /// <summary>Sends bytes, and leaves those that answer to be read as they come.</summary>
+    /// <summary>Posts a binary body and returns the response, whose body can be streamed.</summary>
     public async Task<HttpResponseMessage> Open(string path, string contentType, byte[] body, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Post, path);
         request.Content = new ByteArrayContent(body);
         request.Content.Headers.TryAddWithoutValidation("Content-Type", contentType);
-        var answer = await Send(request, cancel);
-        await answer.Check(cancel);
-        return answer;
+        var response = await Send(request, cancel);
+        await response.Check(cancel);
+        return response;
     }
 
-    /// <summary>Asks for something as it is, unless it is what its tag names already.</summary>
+    /// <summary>Sends a request, conditional on an ETag unless that is "". The status is not checked.</summary>
     public async Task<HttpResponseMessage> Ask(HttpMethod method, string path, string tag, CancellationToken cancel)
     {
         using var request = Request(method, path);
@@ -216,13 +216,13 @@ internal sealed class NodeClient : IDisposable
         return await Send(request, cancel);
     }
 
-    /// <summary>Reads a list that the node streams as one JSON document after the other.</summary>
+    /// <summary>Reads a listing that the node streams as a sequence of JSON documents.</summary>
     public async IAsyncEnumerable<ListPage> Stream(
         string path, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
-        using var answer = await Send(HttpMethod.Get, path, cancel);
-        await answer.Check(cancel);
-        await using var body = await answer.Content.ReadAsStreamAsync(cancel);
+        using var response = await Send(HttpMethod.Get, path, cancel);
+        await response.Check(cancel);
+        await using var body = await response.Content.ReadAsStreamAsync(cancel);
         var pages = JsonSerializer.DeserializeAsyncEnumerable<ListPage>(body, topLevelValues: true, JsonStyle, cancel);
         await foreach (var page in pages)
         {
@@ -233,30 +233,30 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    /// <summary>What is said to whoever reaches nobody there.</summary>
-    public string Advice { get; init; } = "'dynamo up' starts a cluster; --url names another node.";
+    /// <summary>The remedy appended to the error message if the node is unreachable.</summary>
+    public string Advice { get; init; } = "Start a cluster with 'dynamo up', or specify another node with --url.";
 
-    /// <summary>The type of the buckets that are asked for; null for those without one.</summary>
+    /// <summary>The bucket type of requests; null for the default type.</summary>
     public string? BucketType { get; init; }
 
-    /// <summary>Where the buckets are.</summary>
+    /// <summary>The path of the bucket type's buckets.</summary>
     public string BucketsPath => BucketType is null ? "/buckets" : $"/types/{Uri.EscapeDataString(BucketType)}/buckets";
 
-    /// <summary>The path of a bucket.</summary>
+    /// <summary>Returns the path of a bucket.</summary>
     public string BucketPath(string bucket) => $"{BucketsPath}/{Uri.EscapeDataString(bucket)}";
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<JsonNode> ReadJson(HttpResponseMessage answer, string path, CancellationToken cancel)
+    private async Task<JsonNode> ReadJson(HttpResponseMessage response, string path, CancellationToken cancel)
     {
         try
         {
-            await using var document = await answer.Content.ReadAsStreamAsync(cancel);
+            await using var document = await response.Content.ReadAsStreamAsync(cancel);
             return await JsonNode.ParseAsync(document, cancellationToken: cancel) ?? throw new JsonException("it is null");
         }
         catch (JsonException e)
         {
-            throw new CommandFailure(ExitCode.Failure, $"What {_root}{path} answered is not JSON: {e.Message}");
+            throw new CommandFailure(ExitCode.Failure, $"The response from {_root}{path} is not JSON: {e.Message}");
         }
     }
 
@@ -270,7 +270,7 @@ internal sealed class NodeClient : IDisposable
 
     private HttpRequestMessage Request(HttpMethod method, string path, string? context = null)
     {
-        // The path is sent as it was escaped: the keys "." and ".." would otherwise be taken for folders.
+        // Without this option, the keys "." and ".." would be treated as path segments.
         var exact = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
         var request = new HttpRequestMessage(method, new Uri(_root + path, exact));
         // Only siblings come as multipart/mixed; a single value comes as it was stored, whatever it is.
@@ -282,10 +282,10 @@ internal sealed class NodeClient : IDisposable
         return request;
     }
 
-    // Blanks about a header's text are no part of it; the end of a line within would begin another header. False when no header can have the name.
-    private static bool Add(HttpHeaders to, string name, string text, string what) => !text.Trim().Any(static c => char.IsControl(c) && c != '\t')
+    // Rejects line breaks, which would inject another header. Returns false if the header name is invalid.
+    private static bool Add(HttpHeaders to, string name, string text, string subject) => !text.Trim().Any(static c => char.IsControl(c) && c != '\t')
         ? to.TryAddWithoutValidation(name, text.Trim())
-        : throw new CommandFailure(ExitCode.Usage, $"{what} has several lines or a control character, which HTTP cannot carry. Nothing was sent.");
+        : throw new CommandFailure(ExitCode.Usage, $"{subject} contains a line break or control character, which HTTP headers cannot carry. Nothing was sent.");
 
     private async Task<HttpResponseMessage> Send(HttpMethod method, string path, CancellationToken cancel)
     {
@@ -295,39 +295,39 @@ internal sealed class NodeClient : IDisposable
 
     private async Task<HttpResponseMessage> Send(HttpRequestMessage request, CancellationToken cancel)
     {
-        var began = Stopwatch.GetTimestamp();
+        var started = Stopwatch.GetTimestamp();
         try
         {
-            var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
-            if (answer.StatusCode == HttpStatusCode.MisdirectedRequest) Expect(answer.Header(MeantFor.Node), null);
-            return answer;
+            var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
+            if (response.StatusCode == HttpStatusCode.MisdirectedRequest) VerifyIdentity(response.Header(MeantFor.Node), null);
+            return response;
         }
         catch (HttpRequestException e)
         {
             if (e.InnerException is AuthenticationException)
                 throw new CommandFailure(
                     ExitCode.Unreachable,
-                    $"The node at {_root} is not trusted: {e.InnerException.Message.TrimEnd('.')}. --ca-file FILE names who signed its certificate.");
-            var why = e.InnerException?.Message ?? e.Message;
+                    $"The node at {_root} is not trusted: {e.InnerException.Message.TrimEnd('.')}. Specify its CA with --ca-file FILE.");
+            var reason = e.InnerException?.Message ?? e.Message;
             throw new CommandFailure(
                 ExitCode.Unreachable,
-                $"No node answers at {_root} ({why}). {Advice}");
+                $"No node responded at {_root} ({reason}). {Advice}");
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            // Both limits end a request in the same way, and only the time tells which it was.
+            // Both timeouts throw the same exception, so only the elapsed time distinguishes them.
             throw new CommandFailure(
                 ExitCode.Unreachable,
-                Stopwatch.GetElapsedTime(began) < _http.Timeout
-                    ? $"There was no connection to {_root} within {_connectLimit.TotalSeconds:0.#} seconds: the node is very busy, or something on the way is silent."
-                    : $"The node at {_root} did not answer within {_http.Timeout.TotalSeconds:0.#} seconds.");
+                Stopwatch.GetElapsedTime(started) < _http.Timeout
+                    ? $"Could not connect to {_root} within {_connectTimeout.TotalSeconds:0.#} seconds: the node is overloaded, or the network is dropping packets."
+                    : $"The node at {_root} did not respond within {_http.Timeout.TotalSeconds:0.#} seconds.");
         }
     }
 
-    private void Expect(string? self, string? cluster)
+    private void VerifyIdentity(string? self, string? cluster)
     {
-        if (Meant?.Another(self, cluster) is not { } another) return;
-        var sentence = $"{_root} is answered by {another}. Set dynamo.http.url at {Meant.Node} to an address that leads to it.";
-        throw new CommandFailure(ExitCode.Unreachable, sentence) { IsOfAnother = true };
+        if (Meant?.Another(self, cluster) is not { } actual) return;
+        var message = $"The node at {_root} is {actual}. Set dynamo.http.url on {Meant.Node} to an address that reaches it.";
+        throw new CommandFailure(ExitCode.Unreachable, message) { IsOfAnother = true };
     }
 }

@@ -2,169 +2,160 @@ using Dynamo.Cli.Commands;
 
 namespace Dynamo.Cli.Http;
 
-/// <summary>How far a node has come, by its own account; "silent" when it gives none.</summary>
+/// <summary>A node's own report of its progress in a membership change.</summary>
 /// <param name="Name">The node.</param>
-/// <param name="Step">A word of <c>/admin/cluster</c>, "silent", or "missing" for one that was never started.</param>
-/// <param name="TransfersLeft">What it still copies or compares; null when it is silent.</param>
-/// <param name="IsSettled">Whether no ring is coming there and nothing is left to copy.</param>
-/// <param name="Trouble">Why it is silent, where that is more than that it does not answer.</param>
+/// <param name="Step">A step of <c>/admin/cluster</c>, "silent" if unresponsive, or "missing" if never started.</param>
+/// <param name="TransfersLeft">The remaining transfers or comparisons; null if unknown.</param>
+/// <param name="IsSettled">Whether the node has no pending ring and no transfers left.</param>
+/// <param name="Trouble">The error if another node responded at its address; otherwise null.</param>
 internal sealed record NodeAtStep(string Name, string Step, int? TransfersLeft, bool IsSettled, string? Trouble = null)
 {
     public override string ToString() => Step switch
     {
         "silent" when Trouble is not null => $"{Name}: {Trouble}",
-        "silent" => $"{Name}: does not answer, and is waited for",
-        "missing" => $"{Name}: was never started, and is waited for",
-        "settled" when TransfersLeft > 0 => $"{Name}: settled, {TransfersLeft} comparisons left before it drops what it lost",
+        "silent" => $"{Name}: unresponsive; waiting for it",
+        "missing" => $"{Name}: was never started; waiting for it",
+        "settled" when TransfersLeft > 0 => $"{Name}: settled, {TransfersLeft} comparisons left before it drops its former partitions",
         _ => TransfersLeft > 0 ? $"{Name}: {Step}, {TransfersLeft} transfers left" : $"{Name}: {Step}",
     };
 }
 
-/// <summary>Asks all nodes how far they have come with a change of the membership, and follows it until it is settled.</summary>
-/// <param name="asked">The node at which it was committed; when it has settled, every node has switched.</param>
-/// <param name="access">What the nodes ask for, and how they are known.</param>
-internal sealed class Settling(NodeClient asked, NodeAccess? access)
+/// <summary>Polls the progress of a membership change on all nodes until it has settled.</summary>
+/// <param name="committer">The committing node. Once it has settled, every node has switched rings.</param>
+/// <param name="access">The credentials and TLS settings.</param>
+internal sealed class Settling(NodeClient committer, NodeAccess? access)
 {
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    // A node that hangs must not hold the others' results.
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(5);
+    // An unresponsive node must not hold up the other results.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Completes when the asked node and every other one that answers has settled.</summary>
-    /// <param name="look">Called with all nodes, in order of their names, whenever they were asked.</param>
-    /// <param name="cancel">Ends the watching, not the change.</param>
-    public async Task Run(Action<IReadOnlyList<NodeAtStep>> look, CancellationToken cancel)
+    /// <summary>Waits until the committing node and every other responsive node have settled.</summary>
+    /// <param name="onProgress">Called after each poll with all nodes, ordered by name.</param>
+    /// <param name="cancel">Stops waiting; the change continues.</param>
+    public async Task Run(Action<IReadOnlyList<NodeAtStep>> onProgress, CancellationToken cancel)
     {
         while (true)
         {
-            var cluster = await asked.Json<ClusterMembershipAnswer>(ClusterCommand.Path, cancel);
+            var cluster = await committer.Json<ClusterMembershipAnswer>(ClusterCommand.Path, cancel);
             var membership = ClusterStatusCommand.Membership(cluster);
-            var standings = await AskAll(cluster, membership, cancel);
-            look(standings);
-            if (membership.Next is null && standings.All(static at => at.Step != "leaving" && (at.IsSettled || at.Step == "silent"))
+            var statuses = await AskAll(cluster, membership, cancel);
+            onProgress(statuses);
+            if (membership.Next is null && statuses.All(static status => status.Step != "leaving" && (status.IsSettled || status.Step == "silent"))
                 && membership.Nodes.All(static row => row.Step != "leaving")) return;
-            await Task.Delay(CheckEvery, cancel);
+            await Task.Delay(PollInterval, cancel);
         }
     }
 
-    /// <summary>How far each node of the membership has come, by its own account, in the membership's order.</summary>
-    /// <param name="cluster">What the asked node has just answered.</param>
-    /// <param name="membership">The membership as that node has just told it.</param>
-    /// <param name="cancel">Ends the asking.</param>
+    /// <summary>Queries each node's progress, and returns the results in the order of the membership.</summary>
     public Task<NodeAtStep[]> AskAll(ClusterMembershipAnswer cluster, MembershipDocument membership, CancellationToken cancel) =>
         Task.WhenAll(membership.Nodes.Select(row => row.Name == cluster.Self
-            ? Task.FromResult(At(row.Name, membership))
+            ? Task.FromResult(ProgressOf(row.Name, membership))
             : row.Step == "gone" ? Task.FromResult(new NodeAtStep(row.Name, "gone", 0, true))
-            : Ask(new Members(asked, cluster.Self, cluster.Id, access), row, cancel)));
+            : Query(new Members(committer, cluster.Self, cluster.Id, access), row, cancel)));
 
-    private static async Task<NodeAtStep> Ask(Members members, StandingDocument row, CancellationToken cancel)
+    private static async Task<NodeAtStep> Query(Members members, StandingDocument row, CancellationToken cancel)
     {
         try
         {
             if (row.IsMissing) return new NodeAtStep(row.Name, "missing", null, false);
-            // Of one that is in no ring any more nobody tells the address, only that it still hands over.
+            // A leaving node that is no longer in any ring has no known address.
             if (row.Url.Length == 0)
-                return row.Step == "leaving" ? new NodeAtStep(row.Name, row.Step, null, false) : Silent(row.Name);
-            var (node, document) = await members.Reach(row.Name, row.Url, AnswerLimit, cancel);
-            using var reached = node;
-            var answer = node.Shape<ClusterMembershipAnswer>(document, ClusterCommand.Path);
-            return answer.Membership is { } membership ? At(row.Name, membership) : Silent(row.Name);
+                return row.Step == "leaving" ? new NodeAtStep(row.Name, row.Step, null, false) : Unresponsive(row.Name);
+            var (node, document) = await members.Reach(row.Name, row.Url, RequestTimeout, cancel);
+            using var client = node;
+            var response = node.Shape<ClusterMembershipAnswer>(document, ClusterCommand.Path);
+            return response.Membership is { } membership ? ProgressOf(row.Name, membership) : Unresponsive(row.Name);
         }
         catch (CommandFailure failure)
         {
-            return Silent(row.Name) with { Trouble = failure.IsOfAnother ? failure.Message : null };
+            return Unresponsive(row.Name) with { Trouble = failure.IsOfAnother ? failure.Message : null };
         }
     }
 
-    private static NodeAtStep At(string name, MembershipDocument own)
+    private static NodeAtStep ProgressOf(string name, MembershipDocument own)
     {
         var step = own.Nodes.FirstOrDefault(row => row.Name == name)?.Step ?? (own.Next is null ? "settled" : "unaware");
         return new NodeAtStep(name, step, own.TransfersLeft, own.Next is null && own.TransfersLeft == 0);
     }
 
-    private static NodeAtStep Silent(string name) => new(name, "silent", null, false);
+    private static NodeAtStep Unresponsive(string name) => new(name, "silent", null, false);
 }
 
-/// <summary>
-/// <c>/admin/repair</c>: what anti-entropy has done on a node since its process started, and what is left.
-/// </summary>
+/// <summary><c>/admin/repair</c>: a node's anti-entropy totals since it started, and its remaining work.</summary>
 internal sealed record RepairAnswer(
     string Name, int Pairs, int PairsOfRepair, int PairsLeft, long Exchanges, long Failed, long KeysRepaired);
 
-/// <summary>The repair of one node: begun, then followed until nothing is left of it.</summary>
-/// <param name="member">The node.</param>
-/// <param name="members">How it is reached.</param>
+/// <summary>Starts a repair on one node and tracks its progress.</summary>
 internal sealed class NodeRepair(MemberAnswer member, Members members)
 {
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    // A node that hangs must not hold the others' results.
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(10);
-    private RepairAnswer? _begun;
-    private RepairAnswer? _now;
+    // An unresponsive node must not hold up the other results.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    private RepairAnswer? _initial;
+    private RepairAnswer? _latest;
 
     /// <summary>The node's name.</summary>
     public string Name => member.Name;
 
-    /// <summary>Pairs of a replica of the node and another owner of the same keys that it began with.</summary>
-    public int Pairs => _begun?.PairsOfRepair ?? 0;
+    /// <summary>The number of replica pairs (this node and another owner) to compare in this repair.</summary>
+    public int Pairs => _initial?.PairsOfRepair ?? 0;
 
     /// <summary>Pairs that are still to be compared; never more than <see cref="Pairs"/>.</summary>
-    public int Left => Math.Min(_now?.PairsLeft ?? 0, Pairs);
+    public int Left => Math.Min(_latest?.PairsLeft ?? 0, Pairs);
 
-    /// <summary>Keys on which two owners agree since, and did not before.</summary>
-    public long KeysRepaired => Since(static answer => answer.KeysRepaired);
+    /// <summary>The number of keys repaired since the start.</summary>
+    public long KeysRepaired => Since(static response => response.KeysRepaired);
 
-    /// <summary>Comparisons that failed since: a store that cannot be read, or an owner that fell silent.</summary>
-    public long Failed => Since(static answer => answer.Failed);
+    /// <summary>The number of comparisons that failed because of a storage error or an unresponsive owner.</summary>
+    public long Failed => Since(static response => response.Failed);
 
-    /// <summary>Whether the node has said that nothing is left.</summary>
+    /// <summary>Whether the node has reported that no pairs are left.</summary>
     public bool IsFinished { get; private set; }
 
-    /// <summary>
-    /// Pairs that were passed over, because their other owner could not be reached when it was their turn.
-    /// </summary>
+    /// <summary>A lower bound on the pairs that were skipped because the other owner was unreachable.</summary>
     /// <remarks>
-    /// A node counts what it has compared and does not mention what it passes over, so this is what is missing from its
-    /// count, and a few less than it was when its own round went on meanwhile.
+    /// Nodes count exchanges but not skips, so this is the shortfall in exchanges. Periodic exchanges that ran during
+    /// the repair make it an underestimate.
     /// </remarks>
-    public long LeftOut => IsFinished ? Math.Max(0, Pairs - Since(static answer => answer.Exchanges) - Failed) : 0;
+    public long LeftOut => IsFinished ? Math.Max(0, Pairs - Since(static response => response.Exchanges) - Failed) : 0;
 
-    /// <summary>Why there is no result, in one sentence; null while all is well.</summary>
+    /// <summary>The error that ended the repair; null if there is none.</summary>
     public string? Trouble { get; private set; }
 
-    /// <summary>What this node's repair makes of the command's exit code.</summary>
+    /// <summary>The exit code for this node's result.</summary>
     public int Code { get; private set; }
 
-    /// <summary>Begins the repair.</summary>
-    public Task Begin(CancellationToken cancel) => Ask(node => Begin(node, cancel), cancel);
+    /// <summary>Starts the repair.</summary>
+    public Task Begin(CancellationToken cancel) => Query(node => Begin(node, cancel), cancel);
 
-    /// <summary>Begins the repair and waits for its end.</summary>
-    /// <param name="look">Called whenever the node has said how it stands.</param>
-    /// <param name="cancel">Ends the waiting, not the repair.</param>
-    public Task Run(Action<NodeRepair> look, CancellationToken cancel) => Ask(async node =>
+    /// <summary>Starts the repair and waits for it to finish.</summary>
+    /// <param name="onProgress">Called after each poll.</param>
+    /// <param name="cancel">Stops waiting; the repair continues.</param>
+    public Task Run(Action<NodeRepair> onProgress, CancellationToken cancel) => Query(async node =>
     {
         await Begin(node, cancel);
-        look(this);
+        onProgress(this);
         while (!IsFinished)
         {
-            await Task.Delay(CheckEvery, cancel);
-            Take(await node.Json<RepairAnswer>("/admin/repair", cancel));
-            look(this);
+            await Task.Delay(PollInterval, cancel);
+            Update(await node.Json<RepairAnswer>("/admin/repair", cancel));
+            onProgress(this);
         }
 
         if (Failed > 0 || LeftOut > 0) Code = ExitCode.Failure;
     }, cancel);
 
     private async Task Begin(NodeClient node, CancellationToken cancel) =>
-        Take(await node.Json<RepairAnswer>(HttpMethod.Post, "/admin/repair", cancel));
+        Update(await node.Json<RepairAnswer>(HttpMethod.Post, "/admin/repair", cancel));
 
-    private async Task Ask(Func<NodeClient, Task> questions, CancellationToken cancel)
+    private async Task Query(Func<NodeClient, Task> requests, CancellationToken cancel)
     {
         try
         {
-            using var node = (await members.Reach(member.Name, member.Url, AnswerLimit, cancel)).Client;
-            await questions(node);
+            using var node = (await members.Reach(member.Name, member.Url, RequestTimeout, cancel)).Client;
+            await requests(node);
         }
         catch (CommandFailure failure)
         {
@@ -172,16 +163,16 @@ internal sealed class NodeRepair(MemberAnswer member, Members members)
         }
     }
 
-    private void Take(RepairAnswer answer)
+    private void Update(RepairAnswer response)
     {
-        _begun ??= answer;
-        // Only a process that knows nothing of a repair says that the last one began with no pairs.
-        if (answer.PairsOfRepair == 0 && Pairs > 0)
-            throw new CommandFailure(ExitCode.Failure, "It was restarted and has forgotten the repair; begin it again.");
-        _now = answer;
-        IsFinished = answer.PairsLeft == 0;
+        _initial ??= response;
+        // PairsOfRepair drops to 0 only if the process has restarted.
+        if (response.PairsOfRepair == 0 && Pairs > 0)
+            throw new CommandFailure(ExitCode.Failure, "The node restarted during the repair. Run the repair again.");
+        _latest = response;
+        IsFinished = response.PairsLeft == 0;
     }
 
     private long Since(Func<RepairAnswer, long> count) =>
-        _begun is null || _now is null ? 0 : Math.Max(0, count(_now) - count(_begun));
+        _initial is null || _latest is null ? 0 : Math.Max(0, count(_latest) - count(_initial));
 }

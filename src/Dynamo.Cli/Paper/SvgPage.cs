@@ -5,10 +5,10 @@ using Dynamo.Simulation;
 
 namespace Dynamo.Cli.Paper;
 
-/// <summary>A picture in the making: a white page, and what is put on it, the last on top. Lengths are pixels.</summary>
+/// <summary>An SVG builder with a white background. Later elements are drawn on top; units are pixels.</summary>
 internal sealed class SvgPage
 {
-    /// <summary>Colours that stay apart in print and for most colour-blind eyes.</summary>
+    /// <summary>Colours that remain distinguishable in print and for most colour-blind readers.</summary>
     private static readonly string[] Colours = ["#d1495b", "#e0a030", "#1f6f8b", "#6a4c93", "#3a7d44", "#b9c0c6"];
 
     private readonly StringBuilder _body = new();
@@ -22,49 +22,43 @@ internal sealed class SvgPage
             """);
     }
 
-    /// <summary>The colour of a number, whatever it is.</summary>
+    /// <summary>Returns the palette colour at an index, wrapping around.</summary>
     public static string Colour(int number) => Colours[number % Colours.Length];
 
     public void Line(double x1, double y1, double x2, double y2, string colour, double width = 1) =>
-        Add($"""<line x1="{At(x1)}" y1="{At(y1)}" x2="{At(x2)}" y2="{At(y2)}" stroke="{colour}" stroke-width="{width}"/>""");
+        Add($"""<line x1="{Format(x1)}" y1="{Format(y1)}" x2="{Format(x2)}" y2="{Format(y2)}" stroke="{colour}" stroke-width="{width}"/>""");
 
-    /// <summary>A line through points, broken into dashes if asked.</summary>
-    public void Path(IEnumerable<(double X, double Y)> points, string colour, bool isBroken)
+    /// <summary>Draws a solid or dashed polyline.</summary>
+    public void Path(IEnumerable<(double X, double Y)> points, string colour, bool isDashed)
     {
-        var dashes = isBroken ? " stroke-dasharray=\"6 4\"" : "";
-        Add($"""<polyline points="{Joined(points)}" fill="none" stroke="{colour}" stroke-width="2"{dashes}/>""");
+        var dashes = isDashed ? " stroke-dasharray=\"6 4\"" : "";
+        Add($"""<polyline points="{FormatPoints(points)}" fill="none" stroke="{colour}" stroke-width="2"{dashes}/>""");
     }
 
     public void Area(IEnumerable<(double X, double Y)> points, string colour) =>
-        Add($"""<polygon points="{Joined(points)}" fill="{colour}" fill-opacity="0.3"/>""");
+        Add($"""<polygon points="{FormatPoints(points)}" fill="{colour}" fill-opacity="0.3"/>""");
 
     public void Ring(double x, double y, string colour) =>
-        Add($"""<circle cx="{At(x)}" cy="{At(y)}" r="4" fill="white" stroke="{colour}" stroke-width="2"/>""");
+        Add($"""<circle cx="{Format(x)}" cy="{Format(y)}" r="4" fill="white" stroke="{colour}" stroke-width="2"/>""");
 
     public void Box(double x, double y, double width, double height, string fill, string stroke = "none", double round = 0) =>
-        Add($"""<rect x="{At(x)}" y="{At(y)}" width="{At(width)}" height="{At(height)}" rx="{round}" fill="{fill}" stroke="{stroke}"/>""");
+        Add($"""<rect x="{Format(x)}" y="{Format(y)}" width="{Format(width)}" height="{Format(height)}" rx="{round}" fill="{fill}" stroke="{stroke}"/>""");
 
-    /// <summary>A line of text.</summary>
-    /// <param name="x">Where it is anchored.</param>
-    /// <param name="y">Its base line.</param>
-    /// <param name="text">The text.</param>
-    /// <param name="anchor">start, middle or end.</param>
-    /// <param name="size">The size of its letters.</param>
-    /// <param name="isUpright">Whether it runs from below to above.</param>
-    public void Text(double x, double y, string text, string anchor = "start", int size = 13, bool isUpright = false)
+    /// <summary>Draws text on the baseline y, anchored at its "start", "middle" or "end".</summary>
+    public void Text(double x, double y, string text, string anchor = "start", int size = 13, bool isVertical = false)
     {
-        var turn = isUpright ? $" transform=\"rotate(-90 {At(x)} {At(y)})\"" : "";
-        var safe = text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
-        Add($"""<text x="{At(x)}" y="{At(y)}" text-anchor="{anchor}" font-size="{size}" fill="#222"{turn}>{safe}</text>""");
+        var rotation = isVertical ? $" transform=\"rotate(-90 {Format(x)} {Format(y)})\"" : "";
+        var escaped = text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
+        Add($"""<text x="{Format(x)}" y="{Format(y)}" text-anchor="{anchor}" font-size="{size}" fill="#222"{rotation}>{escaped}</text>""");
     }
 
     public override string ToString() => $"{_body}</svg>\n";
 
-    private static string Joined(IEnumerable<(double X, double Y)> points) =>
-        string.Join(' ', points.Select(static p => $"{At(p.X)},{At(p.Y)}"));
+    private static string FormatPoints(IEnumerable<(double X, double Y)> points) =>
+        string.Join(' ', points.Select(static p => $"{Format(p.X)},{Format(p.Y)}"));
 
-    // A tenth of a pixel is finer than anybody sees, and the same text on every machine.
-    private static string At(double length) => length.ToString("0.#", CultureInfo.InvariantCulture);
+    // A tenth of a pixel is precise enough, and makes the output identical on every machine.
+    private static string Format(double length) => length.ToString("0.#", CultureInfo.InvariantCulture);
 
     private void Add(string element) => _body.Append(element).Append('\n');
 }
@@ -78,7 +72,7 @@ internal static class SvgBars
     {
         var page = new SvgPage(Width, Height);
         page.Text(Left, 28, $"{chart.Title}, {chart.Unit}", size: 16);
-        var most = chart.Groups.Max(static group => group.Values.Max());
+        var max = chart.Groups.Max(static group => group.Values.Max());
         var group = (double)(Right - Left) / chart.Groups.Length;
         var bar = (group - Gap) / chart.Names.Length;
         for (var g = 0; g < chart.Groups.Length; g++)
@@ -86,7 +80,7 @@ internal static class SvgBars
             var (name, values) = chart.Groups[g];
             for (var b = 0; b < values.Length; b++)
             {
-                var height = values[b] / most * (Bottom - Top);
+                var height = values[b] / max * (Bottom - Top);
                 var x = Left + (g * group) + (Gap / 2.0) + (b * bar);
                 page.Box(x, Bottom - height, bar - 3, height, SvgPage.Colour(b));
                 page.Text(x + ((bar - 3) / 2), Bottom - height - 5, $"{values[b]:0.#}", "middle", 11);
@@ -106,7 +100,7 @@ internal static class SvgBars
     }
 }
 
-/// <summary>Draws a <see cref="CurveChart"/>: curves at the left, what they are at the right.</summary>
+/// <summary>Draws a <see cref="CurveChart"/>, with the legend on the right.</summary>
 internal static class SvgCurves
 {
     private const int Width = 960, Height = 480, Left = 70, Top = 50, Right = 650, Bottom = 420;
@@ -120,7 +114,7 @@ internal static class SvgCurves
         var y = Top + 10;
         foreach (var series in chart.Series)
         {
-            Sample(page, series, Right + 20, y);
+            DrawLegendMark(page, series, Right + 20, y);
             page.Text(Right + 56, y + 4, series.Name, size: 12);
             y += 22;
         }
@@ -145,7 +139,7 @@ internal static class SvgCurves
         page.Line(Left, Bottom, Right, Bottom, "#222");
         page.Line(Left, Top, Left, Bottom, "#222");
         page.Text((Left + Right) / 2.0, Bottom + 42, chart.X.Label, "middle");
-        page.Text(22, (Top + Bottom) / 2.0, chart.Y.Label, "middle", isUpright: true);
+        page.Text(22, (Top + Bottom) / 2.0, chart.Y.Label, "middle", isVertical: true);
     }
 
     private static void Draw(SvgPage page, CurveChart chart, ChartSeries series)
@@ -166,7 +160,7 @@ internal static class SvgCurves
         }
     }
 
-    private static void Sample(SvgPage page, ChartSeries series, double x, double y)
+    private static void DrawLegendMark(SvgPage page, ChartSeries series, double x, double y)
     {
         var colour = SvgPage.Colour(series.Colour);
         if (series.Style == SeriesStyle.Rings) page.Ring(x + 14, y, colour);
@@ -174,12 +168,12 @@ internal static class SvgCurves
         else page.Path([(x, y), (x + 28, y)], colour, series.Style == SeriesStyle.Broken);
     }
 
-    private static double X(CurveChart chart, double value) => Left + (Place(chart.X, value) * (Right - Left));
+    private static double X(CurveChart chart, double value) => Left + (Normalize(chart.X, value) * (Right - Left));
 
-    private static double Y(CurveChart chart, double value) => Bottom - (Place(chart.Y, value) * (Bottom - Top));
+    private static double Y(CurveChart chart, double value) => Bottom - (Normalize(chart.Y, value) * (Bottom - Top));
 
-    // What lies beyond an end is drawn at it.
-    private static double Place(ChartAxis axis, double value) => Math.Clamp(
+    // Maps a value to 0..1 along an axis, clamping values outside its range.
+    private static double Normalize(ChartAxis axis, double value) => Math.Clamp(
         axis.IsLogarithmic
             ? Math.Log(value / axis.From) / Math.Log(axis.To / axis.From)
             : (value - axis.From) / (axis.To - axis.From), 0, 1);
@@ -204,7 +198,7 @@ internal static class SvgCurves
     private static string Number(double value) => value >= 1_000 ? $"{value:#,0}" : $"{value:0.###}";
 }
 
-/// <summary>Draws a <see cref="VersionChart"/>: a box for each version, and lines to those it came from.</summary>
+/// <summary>Draws a <see cref="VersionChart"/>: a box for each version, with lines to its parents.</summary>
 internal static class SvgVersions
 {
     private const int Width = 820, Top = 60, BoxWidth = 230, BoxHeight = 52, RowHeight = 96;
@@ -216,27 +210,27 @@ internal static class SvgVersions
         var byName = chart.Versions.ToDictionary(static v => v.Name);
         foreach (var version in chart.Versions)
             foreach (var parent in version.Parents)
-                page.Line(Middle(byName[parent]), Above(byName[parent]) + BoxHeight, Middle(version), Above(version), "#888", 1.5);
+                page.Line(CenterOf(byName[parent]), TopOf(byName[parent]) + BoxHeight, CenterOf(version), TopOf(version), "#888", 1.5);
         foreach (var version in chart.Versions)
         {
-            page.Box(Middle(version) - (BoxWidth / 2.0), Above(version), BoxWidth, BoxHeight, "#f4f7f9", SvgPage.Colour(2), 6);
-            page.Text(Middle(version), Above(version) + 22, $"{version.Name} {version.Clock}", "middle", 14);
-            page.Text(Middle(version), Above(version) + 41, version.Note, "middle", 12);
+            page.Box(CenterOf(version) - (BoxWidth / 2.0), TopOf(version), BoxWidth, BoxHeight, "#f4f7f9", SvgPage.Colour(2), 6);
+            page.Text(CenterOf(version), TopOf(version) + 22, $"{version.Name} {version.Clock}", "middle", 14);
+            page.Text(CenterOf(version), TopOf(version) + 41, version.Note, "middle", 12);
         }
 
         return page.ToString();
     }
 
-    private static double Middle(ChartVersion version) => 150 + (version.Column * 260);
+    private static double CenterOf(ChartVersion version) => 150 + (version.Column * 260);
 
-    private static double Above(ChartVersion version) => Top + (version.Row * RowHeight);
+    private static double TopOf(ChartVersion version) => Top + (version.Row * RowHeight);
 }
 
-/// <summary>Writes a report into a folder: its figures as NAME.csv, and NAME.svg.</summary>
+/// <summary>Writes an experiment's data as NAME.csv and its chart as NAME.svg.</summary>
 internal static class PaperFiles
 {
-    /// <summary>Writes both and gives their paths.</summary>
-    /// <exception cref="CommandFailure">The folder cannot be written to.</exception>
+    /// <summary>Writes both files and returns their paths.</summary>
+    /// <exception cref="CommandFailure">The directory cannot be written.</exception>
     public static (string Csv, string Svg) Write(PaperReport report, string folder)
     {
         var (csv, svg) = (Path.Combine(folder, $"{report.Name}.csv"), Path.Combine(folder, $"{report.Name}.svg"));
@@ -254,12 +248,12 @@ internal static class PaperFiles
         return (csv, svg);
     }
 
-    /// <summary>The picture of a chart.</summary>
+    /// <summary>Renders a chart as SVG.</summary>
     public static string Draw(PaperChart chart) => chart switch
     {
         CurveChart curves => SvgCurves.Draw(curves),
         BarChart bars => SvgBars.Draw(bars),
         VersionChart versions => SvgVersions.Draw(versions),
-        _ => throw new UnreachableException($"Nobody draws a {chart.GetType().Name}."),
+        _ => throw new UnreachableException($"There is no renderer for {chart.GetType().Name}."),
     };
 }

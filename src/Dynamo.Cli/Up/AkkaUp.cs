@@ -2,40 +2,40 @@ using System.Diagnostics;
 
 namespace Dynamo.Cli.Up;
 
-/// <summary>Starts node processes on this machine, watches over them, and stops them all together.</summary>
+/// <summary>Starts node processes on this machine, monitors them, and stops them together.</summary>
 internal sealed class AkkaUp(string program, UpOptions options, UpOutput output) : IAsyncDisposable
 {
-    private static readonly TimeSpan StandstillLimit = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
 
-    // Requests under way have ten seconds, and then the store is closed.
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(40);
-    private static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(10);
+    // Allows ten seconds for in-flight requests, plus time to close the store.
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
 
     private readonly List<(string Name, Uri Url, NodeProcess Process)> _nodes = [];
     private readonly List<Task> _reports = [];
 
-    /// <summary>Runs the cluster until it is told to stop or its last node has ended.</summary>
-    /// <returns>The exit code: success when every node that was left stopped cleanly because it was told to.</returns>
-    /// <exception cref="CommandFailure">A node cannot be started; one sentence says why.</exception>
+    /// <summary>Runs the cluster until a stop is requested or its last node has exited.</summary>
+    /// <returns>The exit code: success if a stop was requested and every remaining node stopped cleanly.</returns>
+    /// <exception cref="CommandFailure">A node cannot be started.</exception>
     public async Task<int> Run(CancellationToken stop)
     {
-        foreach (var place in options.Places) Start(new NodeLaunch(program, options, place), stop);
-        var ready = await BecomeReady(stop);
+        foreach (var index in options.Places) Start(new NodeLaunch(program, options, index), stop);
+        var ready = await WaitUntilReady(stop);
         if (ready)
         {
             output.Ready("akka", options, [.. _nodes.Select(n => (n.Name, n.Url, n.Process.Id))]);
             if (options.Newcomers is { Count: > 0 } newcomers)
                 output.Complain(
-                    $"{string.Join(" and ", newcomers)} {(newcomers.Count == 1 ? "is no member" : "are no members")} yet. To take {(newcomers.Count == 1 ? "it" : "them")} in: "
+                    $"{string.Join(" and ", newcomers)} {(newcomers.Count == 1 ? "is not a member" : "are not members")} yet. To add {(newcomers.Count == 1 ? "it" : "them")}: "
                     + $"{string.Join(", ", newcomers.Select(static name => $"'dynamo cluster join {name}'"))}, then 'dynamo cluster commit --wait'.");
             var allEnded = Task.WhenAll(_nodes.Select(n => n.Process.Exited));
             await Task.WhenAny(allEnded, Task.Delay(Timeout.Infinite, stop));
-            if (allEnded.IsCompleted && !stop.IsCancellationRequested) output.Complain("Every node has ended.");
+            if (allEnded.IsCompleted && !stop.IsCancellationRequested) output.Complain("Every node has exited.");
         }
 
-        var toldTo = stop.IsCancellationRequested;
+        var stopRequested = stop.IsCancellationRequested;
         var clean = await StopAll();
-        return toldTo && clean ? ExitCode.Success : ExitCode.Failure;
+        return stopRequested && clean ? ExitCode.Success : ExitCode.Failure;
     }
 
     public async ValueTask DisposeAsync()
@@ -49,35 +49,35 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
         _nodes.Add((launch.Name, options.Url(launch.Index), process));
         _reports.Add(Report());
 
-        // One node's end is told and the rest go on: that is what a cluster is for.
+        // If one node exits, report it and keep the others running.
         async Task Report()
         {
             var code = await process.Exited;
-            var asked = stop.IsCancellationRequested || process.IsStopping;
-            if (code != 0 || !asked) output.Complain($"{launch.Name} ended with exit code {code}.");
+            var isExpected = stop.IsCancellationRequested || process.IsStopping;
+            if (code != 0 || !isExpected) output.Complain($"{launch.Name} exited with code {code}.");
         }
     }
 
-    private async Task<bool> BecomeReady(CancellationToken stop)
+    private async Task<bool> WaitUntilReady(CancellationToken stop)
     {
-        using var enough = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var readiness = new Readiness([.. _nodes.Select(static n => (n.Name, n.Url))], options.Newcomers);
-        var ready = readiness.Wait(enough.Token);
-        var (patience, began, standsStill) = (new StandstillTimer(StandstillLimit), Stopwatch.StartNew(), false);
-        // A node that ends before the cluster is complete leaves it incomplete for good.
+        var ready = readiness.Wait(waiting.Token);
+        var (stallDetector, clock, isStalled) = (new StandstillTimer(StallTimeout), Stopwatch.StartNew(), false);
+        // If a node exits during startup, the cluster can never become ready.
         List<Task> ends = [ready, .. _nodes.Select(n => n.Process.Exited)];
         Task first;
-        while (!ends.Contains(first = await Task.WhenAny([.. ends, Task.Delay(TellEvery, stop)])) && !stop.IsCancellationRequested && !standsStill)
+        while (!ends.Contains(first = await Task.WhenAny([.. ends, Task.Delay(ProgressInterval, stop)])) && !stop.IsCancellationRequested && !isStalled)
         {
-            standsStill = patience.IsOver(began.Elapsed, readiness.Missing, ProcessorTime(readiness.Silent));
-            if (!standsStill) output.Complain($"Still waiting: {readiness.Missing}.");
+            isStalled = stallDetector.IsOver(clock.Elapsed, readiness.Missing, ProcessorTime(readiness.Silent));
+            if (!isStalled) output.Complain($"Still waiting: {readiness.Missing}.");
         }
 
-        await enough.CancelAsync();
+        await waiting.CancelAsync();
         if (first == ready && ready.IsCompletedSuccessfully) return true;
         if (!stop.IsCancellationRequested)
-            output.Complain(standsStill
-                ? $"Nothing has got on for {StandstillLimit.TotalMinutes:0} minutes: {readiness.Missing}. The nodes are stopped; their logs are in {options.Data}."
+            output.Complain(isStalled
+                ? $"No progress for {StallTimeout.TotalMinutes:0} minutes: {readiness.Missing}. Stopping the nodes; their logs are in {options.Data}."
                 : $"The cluster did not start; the nodes' logs are in {options.Data}.");
         return false;
     }
@@ -85,14 +85,14 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
     private TimeSpan ProcessorTime(IReadOnlyList<string> names) =>
         _nodes.Where(n => names.Contains(n.Name)).Aggregate(TimeSpan.Zero, static (sum, n) => sum + n.Process.ProcessorTime);
 
-    // A node that had ended before has been told of already and says nothing about how the others stop.
+    // Nodes that exited earlier have already been reported, and do not affect the result.
     private async Task<bool> StopAll()
     {
         var running = _nodes.Where(n => !n.Process.Exited.IsCompleted).ToList();
-        var codes = await Task.WhenAll(running.Select(async n => (n.Name, Code: await n.Process.Stop(StopLimit))));
+        var codes = await Task.WhenAll(running.Select(async n => (n.Name, Code: await n.Process.Stop(StopTimeout))));
         await Task.WhenAll(_reports);
         foreach (var (name, _) in codes.Where(c => c.Code is null))
-            output.Complain($"{name} did not stop within {StopLimit.TotalSeconds:0} seconds and was killed.");
+            output.Complain($"{name} did not stop within {StopTimeout.TotalSeconds:0} seconds and was killed.");
         return codes.All(c => c.Code == 0);
     }
 }

@@ -9,9 +9,9 @@ namespace Dynamo.Cli.Up;
 /// <summary>Runs all nodes inside this process.</summary>
 internal static class EmbeddedUp
 {
-    /// <summary>Runs the cluster until it is told to stop.</summary>
+    /// <summary>Runs the cluster until a stop is requested.</summary>
     /// <returns>The exit code.</returns>
-    /// <exception cref="CommandFailure">The cluster could not start; one sentence says why.</exception>
+    /// <exception cref="CommandFailure">The cluster could not start.</exception>
     public static async Task<int> Run(UpOptions options, UpOutput output, CancellationToken stop)
     {
         var log = options.InMemory ? null : new EventFile(options.Data);
@@ -26,7 +26,7 @@ internal static class EmbeddedUp
         }
         catch (OperationCanceledException)
         {
-            // Told to stop: that is how it ends.
+            // Cancellation is the normal way to stop.
         }
 
         return ExitCode.Success;
@@ -46,7 +46,7 @@ internal static class EmbeddedUp
         };
         try
         {
-            return await EmbeddedCluster.StartAsync(options.Kept is { } kept ? As(kept.Founding, embedded) : embedded);
+            return await EmbeddedCluster.StartAsync(options.Kept is { } existing ? WithBootstrap(existing.Founding, embedded) : embedded);
         }
         catch (EmbeddedStartException e)
         {
@@ -54,24 +54,24 @@ internal static class EmbeddedUp
         }
     }
 
-    // The options that found the same cluster again.
-    private static EmbeddedOptions As(Founding founding, EmbeddedOptions options)
+    // Returns options that reproduce an existing cluster's bootstrap configuration.
+    private static EmbeddedOptions WithBootstrap(Founding bootstrap, EmbeddedOptions options)
     {
-        List<RingMember> members = [.. Enumerable.Range(1, founding.Members.Length).SelectMany(i => founding.Members.Where(m => m.Node.Name == $"node{i}"))];
-        return members.Count == founding.Members.Length && founding.TargetNVal == 3 && members.TrueForAll(static member => member.Weight == 1)
-            ? options with { Nodes = members.Count, ClusterName = founding.ClusterName, Zones = [.. members.Select(static member => member.Zone)] }
+        List<RingMember> members = [.. Enumerable.Range(1, bootstrap.Members.Length).SelectMany(i => bootstrap.Members.Where(m => m.Node.Name == $"node{i}"))];
+        return members.Count == bootstrap.Members.Length && bootstrap.TargetNVal == 3 && members.TrueForAll(static member => member.Weight == 1)
+            ? options with { Nodes = members.Count, ClusterName = bootstrap.ClusterName, Zones = [.. members.Select(static member => member.Zone)] }
             : throw new CommandFailure(
-                ExitCode.Failure, $"The cluster in {options.DataFolder} has names, weights or a target-n-val of its own: start it without --embedded.");
+                ExitCode.Failure, $"The cluster in {options.DataFolder} has custom node names, weights or target-n-val. Start it without --embedded.");
     }
 }
 
-/// <summary>The log of an embedded cluster: <c>dynamo.log</c> in its data folder, one line an event of any node.</summary>
+/// <summary>The log of an embedded cluster: <c>dynamo.log</c> in its data directory, shared by all nodes.</summary>
 internal sealed class EventFile
 {
     private readonly AppendedLog _log;
 
-    /// <summary>Opens the log in a folder, which is made when there is none.</summary>
-    /// <exception cref="CommandFailure">It cannot be written; one sentence says why.</exception>
+    /// <summary>Opens the log, creating the directory if necessary.</summary>
+    /// <exception cref="CommandFailure">The log cannot be written.</exception>
     public EventFile(string folder)
     {
         try
@@ -84,6 +84,6 @@ internal sealed class EventFile
         }
     }
 
-    /// <summary>Adds a line.</summary>
-    public void Add(NodeEvent said) => _log.Add(EventText.Line(LogFormat.Text, DateTime.UtcNow, said));
+    /// <summary>Appends an event as one line.</summary>
+    public void Add(NodeEvent nodeEvent) => _log.Add(EventText.Line(LogFormat.Text, DateTime.UtcNow, nodeEvent));
 }

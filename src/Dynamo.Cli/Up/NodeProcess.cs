@@ -7,18 +7,18 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli.Up;
 
-/// <summary>A running node process; what it prints goes to <c>node.log</c> in its folder.</summary>
+/// <summary>A running node process, whose output goes to <c>node.log</c> in its data directory.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
     private readonly Process _process;
     private readonly AppendedLog _log;
-    private readonly Action<string> _say;
+    private readonly Action<string> _report;
     private readonly string _name;
 
-    private NodeProcess(NodeLaunch launch, Action<string> say)
+    private NodeProcess(NodeLaunch launch, Action<string> report)
     {
         _name = launch.Name;
-        _say = say;
+        _report = report;
         var folder = PrivateFiles.CreateDirectory(launch.Options.Folder(launch.Index));
         _log = new AppendedLog(Path.Combine(folder, "node.log"));
         var start = new ProcessStartInfo(launch.Executable, launch.Arguments)
@@ -28,22 +28,22 @@ internal sealed class NodeProcess : IAsyncDisposable
             RedirectStandardInput = true,
         };
         _process = new Process { StartInfo = start };
-        _process.OutputDataReceived += (_, e) => Keep(e.Data, isError: false);
-        _process.ErrorDataReceived += (_, e) => Keep(e.Data, isError: true);
+        _process.OutputDataReceived += (_, e) => OnOutput(e.Data, isError: false);
+        _process.ErrorDataReceived += (_, e) => OnOutput(e.Data, isError: true);
         _process.Start();
         Exited = Run();
     }
 
-    /// <summary>Ends with the exit code once the process has ended and everything it printed is in the log.</summary>
+    /// <summary>Completes with the exit code once the process has exited and all its output is logged.</summary>
     public Task<int> Exited { get; }
 
     /// <summary>Whether the process was asked to stop.</summary>
     public bool IsStopping { get; private set; }
 
-    /// <summary>The operating system's number for the process.</summary>
+    /// <summary>The process id.</summary>
     public int Id => _process.Id;
 
-    /// <summary>The processor time that it has used; none when it has ended.</summary>
+    /// <summary>The CPU time used so far; zero after the process has exited.</summary>
     public TimeSpan ProcessorTime
     {
         get
@@ -61,18 +61,18 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     /// <summary>Starts a node.</summary>
-    /// <param name="launch">Which node, and how.</param>
-    /// <param name="say">Takes a line for the user.</param>
-    /// <exception cref="CommandFailure">It cannot be started; one sentence says why.</exception>
-    public static NodeProcess Start(NodeLaunch launch, Action<string> say)
+    /// <param name="launch">The node's command line.</param>
+    /// <param name="report">Receives the error lines to show to the user.</param>
+    /// <exception cref="CommandFailure">The node cannot be started.</exception>
+    public static NodeProcess Start(NodeLaunch launch, Action<string> report)
     {
         try
         {
-            return new NodeProcess(launch, say);
+            return new NodeProcess(launch, report);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The folder {launch.Options.Folder(launch.Index)} cannot be written: {fault.Message}");
+            throw new CommandFailure(ExitCode.Failure, $"The directory {launch.Options.Folder(launch.Index)} cannot be written: {fault.Message}");
         }
         catch (Win32Exception fault)
         {
@@ -80,7 +80,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Asks the process to stop, and kills it when it has not within the limit.</summary>
+    /// <summary>Requests a graceful stop, and kills the process if it has not exited within the timeout.</summary>
     /// <returns>Its exit code; null when it had to be killed.</returns>
     public async Task<int?> Stop(TimeSpan limit)
     {
@@ -113,20 +113,20 @@ internal sealed class NodeProcess : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    private void Keep(string? line, bool isError)
+    private void OnOutput(string? line, bool isError)
     {
         if (line is null) return;
         _log.Add(line);
-        // A stack trace stays in the log: only the line that says what happened is for the terminal.
+        // Show the error message on the terminal, but leave its stack trace in the log.
         var isTrace = line.Length == 0 || char.IsWhiteSpace(line[0]);
-        if (!isTrace && (isError || line.Split(' ', 3) is [_, "ERROR", _])) _say($"{_name}: {line}");
+        if (!isTrace && (isError || line.Split(' ', 3) is [_, "ERROR", _])) _report($"{_name}: {line}");
     }
 }
 
-/// <summary>How one node process is started: the only place that knows Dynamo.Node's command line.</summary>
+/// <summary>The command line of one node process.</summary>
 /// <param name="Program">The path of Dynamo.Node.dll, or of an executable.</param>
-/// <param name="Options">What is started.</param>
-/// <param name="Index">Which of its nodes this is, 0-based.</param>
+/// <param name="Options">The cluster's options.</param>
+/// <param name="Index">The node's index in <see cref="UpOptions.Names"/>.</param>
 internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
 {
     /// <summary>The node's name.</summary>
@@ -147,14 +147,14 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
         .. Setting("dynamo.storage.folder", Options.Folder(Index)),
         .. Setting("dynamo.storage.engine", Options.Engine),
         .. Setting("dynamo.cluster.partitions", $"{Options.Partitions}"),
-        .. Setting("dynamo.cluster.members", $"[{string.Join(',', First.Select(Member))}]"),
+        .. Setting("dynamo.cluster.members", $"[{string.Join(',', InitialMembers.Select(Member))}]"),
         .. Founding is null ? [] : Setting("dynamo.cluster.name", Founding.ClusterName),
         .. Founding is null ? [] : Setting("dynamo.cluster.target-n-val", $"{Founding.TargetNVal}"),
-        .. IsFirst(Name) ? [] : Setting("dynamo.node.address", $"127.0.0.1:{Options.RemotePort(Index)}"),
-        .. Later.Count == 0 ? [] : Setting("dynamo.node.contacts", $"[{string.Join(',', Later.Select(Member))}]"),
+        .. IsInitialMember(Name) ? [] : Setting("dynamo.node.address", $"127.0.0.1:{Options.RemotePort(Index)}"),
+        .. JoinedMembers.Count == 0 ? [] : Setting("dynamo.node.contacts", $"[{string.Join(',', JoinedMembers.Select(Member))}]"),
     ];
 
-    /// <summary>Whether a node program knows Riak's protocol buffers: that of an earlier release does not, and refuses their setting.</summary>
+    /// <summary>Returns whether a node program supports Protocol Buffers. Older ones reject the setting.</summary>
     public static bool SpeaksRiak(string program)
     {
         var folder = Path.GetDirectoryName(Path.GetFullPath(program))!;
@@ -163,18 +163,18 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
 
     private Founding? Founding => Options.Kept?.Founding;
 
-    private IEnumerable<string> First => Options.Names.Where(IsFirst);
+    private IEnumerable<string> InitialMembers => Options.Names.Where(IsInitialMember);
 
-    // Members that have joined: no list of first members says where they are.
-    private List<string> Later => [.. Options.Kept?.Running.Where(name => !IsFirst(name) && name != Name) ?? []];
+    // Members that joined later must be passed as contacts, because the initial member list omits them.
+    private List<string> JoinedMembers => [.. Options.Kept?.Running.Where(name => !IsInitialMember(name) && name != Name) ?? []];
 
-    private bool IsFirst(string name) => Founding is null || Founding.Members.Any(member => member.Node.Name == name);
+    private bool IsInitialMember(string name) => Founding is null || Founding.Members.Any(member => member.Node.Name == name);
 
     private string Member(string name)
     {
         var port = Options.RemotePort(Options.Names.ToList().IndexOf(name));
-        return Founding?.Members.FirstOrDefault(member => member.Node.Name == name) is { } first && (first.Weight != 1 || first.Zone.Length > 0)
-            ? $$"""{name="{{name}}",host="127.0.0.1",port={{port}},weight={{first.Weight}},zone={{Quoted(first.Zone)}}}"""
+        return Founding?.Members.FirstOrDefault(member => member.Node.Name == name) is { } initial && (initial.Weight != 1 || initial.Zone.Length > 0)
+            ? $$"""{name="{{name}}",host="127.0.0.1",port={{port}},weight={{initial.Weight}},zone={{Quoted(initial.Zone)}}}"""
             : $"\"{name}@127.0.0.1:{port}\"";
     }
 
@@ -186,7 +186,7 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
     private bool IsAssembly => Program.EndsWith(".dll", StringComparison.OrdinalIgnoreCase);
 }
 
-/// <summary>Ctrl-C, SIGTERM and a closed terminal, as a token that says: stop cleanly.</summary>
+/// <summary>Turns SIGINT, SIGTERM and SIGHUP into a cancellation token for a graceful stop.</summary>
 internal sealed class StopSignal : IDisposable
 {
     private readonly CancellationTokenSource _source = new();
@@ -197,7 +197,7 @@ internal sealed class StopSignal : IDisposable
         foreach (var signal in new[] { PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP })
             _registrations.Add(PosixSignalRegistration.Create(signal, context =>
             {
-                // Not the default, which ends the process at once and would leave the nodes alone.
+                // The default handler would exit immediately and orphan the nodes.
                 context.Cancel = true;
                 _source.Cancel();
             }));
@@ -213,25 +213,26 @@ internal sealed class StopSignal : IDisposable
     }
 }
 
-/// <summary>A log that others may empty or move away while it is written, as <c>truncate</c> and logrotate do.</summary>
+/// <summary>A log file that can be truncated or rotated while it is being written.</summary>
 /// <remarks>
-/// Each line opens the file anew. A stream that stays open goes on at the place where it was, and what lies before that in an emptied file is a hole
-/// of zeros: .NET has no way to open a file so that the system itself appends.
+/// The file is reopened for each line. .NET cannot open a file with O_APPEND, so an open stream would continue at
+/// its old offset after a truncation and leave a hole of zeros.
 /// </remarks>
 internal sealed class AppendedLog
 {
     private readonly Lock _lock = new();
     private readonly string _path;
 
-    /// <summary>A log in a folder that is there.</summary>
-    /// <exception cref="IOException">It cannot be written; so it is with <see cref="UnauthorizedAccessException"/>.</exception>
+    /// <summary>Creates the log file if necessary. Its directory must exist.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission is denied.</exception>
     public AppendedLog(string path)
     {
         _path = path;
         PrivateFiles.AppendAllText(path, "");
     }
 
-    /// <summary>Adds a line; what a full disk does not take is lost.</summary>
+    /// <summary>Appends a line, or drops it if the write fails.</summary>
     public void Add(string line)
     {
         try
@@ -240,48 +241,47 @@ internal sealed class AppendedLog
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            // It must not stop the nodes, which say themselves what is wrong with the disk.
+            // A logging failure must not stop the nodes, which report disk errors themselves.
         }
     }
 }
 
-/// <summary>Finds out when a cluster can be used.</summary>
-/// <param name="nodes">The nodes that are being started: names and addresses.</param>
-/// <param name="newcomers">Those among them that are no members: they need only answer.</param>
+/// <summary>Polls a starting cluster until it is ready.</summary>
+/// <param name="nodes">The names and addresses of the nodes being started.</param>
+/// <param name="newcomers">The nodes that are not members yet, which only have to respond.</param>
 internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IReadOnlyList<string> newcomers)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private const string NoAnswer = "no answer yet";
-    private readonly string[] _missing = [.. nodes.Select(static _ => NoAnswer)];
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private const string NoResponse = "no response yet";
+    private readonly string[] _missing = [.. nodes.Select(static _ => NoResponse)];
 
-    /// <summary>What is still waited for, in a few words.</summary>
+    /// <summary>A short description of the conditions that are not met yet.</summary>
     public string Missing => string.Join("; ", nodes.Zip(_missing).Where(static node => node.Second.Length > 0)
         .GroupBy(static node => node.Second, static node => node.First.Name).Select(static same => $"{string.Join(", ", same)}: {same.Key}"));
 
-    /// <summary>The nodes that have not answered yet.</summary>
-    public IReadOnlyList<string> Silent => [.. nodes.Zip(_missing).Where(static node => node.Second == NoAnswer).Select(static node => node.First.Name)];
+    /// <summary>The nodes that have not responded yet.</summary>
+    public IReadOnlyList<string> Silent => [.. nodes.Zip(_missing).Where(static node => node.Second == NoResponse).Select(static node => node.First.Name)];
 
-    /// <summary>Waits until every node answers, and every member says that it reaches all the others here.</summary>
-    /// <param name="cancel">Gives up.</param>
+    /// <summary>Waits until every node responds and every member can reach all the other local members.</summary>
     public async Task Wait(CancellationToken cancel) =>
         await Task.WhenAll(Enumerable.Range(0, nodes.Count).Select(i => WaitFor(i, cancel)));
 
     private async Task WaitFor(int index, CancellationToken cancel)
     {
         using var client = new NodeClient(nodes[index].Url, limit: TimeSpan.FromSeconds(5));
-        while ((_missing[index] = await Lacks(client, nodes[index].Name, cancel)).Length > 0) await Task.Delay(Pause, cancel);
+        while ((_missing[index] = await UnmetCondition(client, nodes[index].Name, cancel)).Length > 0) await Task.Delay(PollInterval, cancel);
     }
 
-    private async Task<string> Lacks(NodeClient client, string name, CancellationToken cancel)
+    private async Task<string> UnmetCondition(NodeClient client, string name, CancellationToken cancel)
     {
-        if (!await client.Ping(cancel)) return NoAnswer;
+        if (!await client.Ping(cancel)) return NoResponse;
         if (newcomers.Contains(name)) return "";
         try
         {
             var cluster = await client.Json<ClusterAnswer>("/admin/cluster", cancel);
             var reached = cluster.Members.Where(static member => member.Reachable).Select(static member => member.Name);
-            List<string> away = [.. nodes.Select(static node => node.Name).Except(newcomers).Except(reached).Except(Coming(cluster))];
-            return away.Count == 0 ? "" : $"does not reach {string.Join(" and ", away)} yet";
+            List<string> unreachable = [.. nodes.Select(static node => node.Name).Except(newcomers).Except(reached).Except(JoiningOrLeaving(cluster))];
+            return unreachable.Count == 0 ? "" : $"cannot reach {string.Join(" and ", unreachable)} yet";
         }
         catch (CommandFailure failure)
         {
@@ -289,32 +289,31 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
         }
     }
 
-    // A member of no settled ring: it is on its way in or out, and whether it is reached is told elsewhere.
-    private static IEnumerable<string> Coming(ClusterAnswer cluster) =>
+    // Joining and leaving nodes are not in the settled ring, so the member list does not report their reachability.
+    private static IEnumerable<string> JoiningOrLeaving(ClusterAnswer cluster) =>
         cluster.Membership?.Nodes.Where(row => cluster.Members.All(member => member.Name != row.Name)).Select(static row => row.Name) ?? [];
 }
 
-/// <summary>Knows when a start does not get on any more, however slow the machine is.</summary>
+/// <summary>Detects a stalled startup, regardless of how slow the machine is.</summary>
 /// <remarks>
-/// On a busy machine a node may take minutes until it answers. All that shows from outside meanwhile is that it uses what processor time it gets; one
-/// that hangs uses none.
+/// On a busy machine a node may take minutes to respond. A slow node keeps using CPU time; a hung one does not.
 /// </remarks>
-/// <param name="limit">How long nothing may get on.</param>
+/// <param name="limit">The maximum time without progress.</param>
 internal sealed class StandstillTimer(TimeSpan limit)
 {
-    // A process that waits for something still wakes now and then.
-    private const double Idle = 0.002;
+    // The CPU share below which a process counts as idle: even a blocked one wakes up occasionally.
+    private const double IdleCpuShare = 0.002;
     private string _missing = "";
-    private TimeSpan _lookedAt, _changedAt, _used;
+    private TimeSpan _sampledAt, _changedAt, _cpuTime;
 
-    /// <summary>Looks again; true when nothing has got on for too long.</summary>
+    /// <summary>Records a sample, and returns whether there has been no progress for too long.</summary>
     /// <param name="now">The time since the start.</param>
-    /// <param name="missing">What is waited for, in words.</param>
-    /// <param name="used">The processor time that the nodes which do not answer yet have used so far.</param>
-    public bool IsOver(TimeSpan now, string missing, TimeSpan used)
+    /// <param name="missing">The conditions that are not met yet. Any change counts as progress.</param>
+    /// <param name="cpuTime">The total CPU time of the nodes that have not responded yet.</param>
+    public bool IsOver(TimeSpan now, string missing, TimeSpan cpuTime)
     {
-        if (missing != _missing || used - _used > (now - _lookedAt) * Idle) _changedAt = now;
-        (_missing, _used, _lookedAt) = (missing, used, now);
+        if (missing != _missing || cpuTime - _cpuTime > (now - _sampledAt) * IdleCpuShare) _changedAt = now;
+        (_missing, _cpuTime, _sampledAt) = (missing, cpuTime, now);
         return now - _changedAt >= limit;
     }
 }

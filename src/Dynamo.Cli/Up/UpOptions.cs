@@ -6,127 +6,124 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli.Up;
 
-/// <summary>What <c>dynamo up</c> is to start.</summary>
+/// <summary>The options of <c>dynamo up</c>, and the node names, ports and directories derived from them.</summary>
 internal sealed record UpOptions
 {
     /// <summary>The largest number of nodes on one machine.</summary>
     public const int MaxNodes = 64;
 
-    /// <summary>How far above its HTTP port a node's Akka.Remote port lies.</summary>
+    /// <summary>The amount added to a node's HTTP port to get its Akka.Remote port.</summary>
     public const int RemoteOffset = 10_000;
 
-    /// <summary>How far below its HTTP port a node's port for Riak's protocol buffers lies: Riak's own are 8098 and 8087.</summary>
+    /// <summary>The amount subtracted to get the Protocol Buffers port, matching Riak's 8098 and 8087.</summary>
     public const int RiakOffset = 11;
 
-    /// <summary>How many nodes, 1..64; those of a new cluster are called node1, node2, ...</summary>
+    /// <summary>The number of nodes, 1..64. In a new cluster they are named node1, node2, ...</summary>
     public required int Nodes { get; init; }
 
     /// <summary>The first node's HTTP port; node i serves on Http + i - 1, all of them 1..65535.</summary>
     public required int Http { get; init; }
 
-    /// <summary>The folder that holds one folder per node, as a full path.</summary>
+    /// <summary>The full path of the data directory, which has one subdirectory per node.</summary>
     public required string Data { get; init; }
 
     /// <summary>"sqlite", "buffered" or "memory".</summary>
     public required string Engine { get; init; }
 
-    /// <summary>Whether values are gone with the processes.</summary>
+    /// <summary>Whether data is kept in memory only.</summary>
     public bool InMemory => Engine == "memory";
 
-    /// <summary>Q, fixed when the cluster is created.</summary>
+    /// <summary>The number of partitions (Q in the paper), fixed when the cluster is created.</summary>
     public required int Partitions { get; init; }
 
-    /// <summary>The cluster that the folder holds already; null when it holds none.</summary>
+    /// <summary>The cluster that already exists in the data directory; null if there is none.</summary>
     public KeptCluster? Kept { get; init; }
 
-    /// <summary>The names of all nodes that have a place here, and with it their ports.</summary>
+    /// <summary>The names of all past, current and new nodes. A node's index here determines its ports.</summary>
     public IReadOnlyList<string> Names =>
         Kept is null ? NewNames(Nodes, []) : [.. Kept.Names, .. NewNames(Math.Max(0, Nodes - Kept.Running.Count), Kept.Names)];
 
-    /// <summary>Nodes that run beside the cluster until somebody takes them in.</summary>
+    /// <summary>The nodes that are started in addition to an existing cluster, and have yet to be joined.</summary>
     public IReadOnlyList<string> Newcomers => Kept is null ? [] : [.. Names.Skip(Kept.Names.Count)];
 
-    /// <summary>The places of the nodes to start.</summary>
+    /// <summary>The indexes in <see cref="Names"/> of the nodes to start.</summary>
     public IReadOnlyList<int> Places =>
         [.. Enumerable.Range(0, Names.Count).Where(i => Kept is null || i >= Kept.Names.Count || Kept.Running.Contains(Names[i]))];
 
-    /// <summary>Everything that is wrong, in one line; "" when the options can be used.</summary>
+    /// <summary>Validates the options. Returns all errors in one line, or "" if there are none.</summary>
     public string Check()
     {
-        List<string> wrong = [];
-        if (Nodes is < 1 or > MaxNodes) wrong.Add($"--nodes is {Nodes}; it must be 1 to {MaxNodes}.");
+        List<string> errors = [];
+        if (Nodes is < 1 or > MaxNodes) errors.Add($"--nodes is {Nodes}; it must be 1 to {MaxNodes}.");
         else if (Http < 1 || HttpPort(Names.Count - 1) > 65535)
-            wrong.Add($"--http is {Http}; the ports from it to http + nodes - 1 must be 1 to 65535.");
+            errors.Add($"--http is {Http}; the ports from it to http + nodes - 1 must be 1 to 65535.");
         if (Partitions is < 8 or > 65536 || !int.IsPow2(Partitions))
-            wrong.Add($"--partitions is {Partitions}; it must be a power of two, 8 to 65536.");
-        return string.Join(' ', wrong);
+            errors.Add($"--partitions is {Partitions}; it must be a power of two, 8 to 65536.");
+        return string.Join(' ', errors);
     }
 
     /// <summary>The HTTP port of the node at an index.</summary>
     public int HttpPort(int index) => Http + index;
 
     /// <summary>The Akka.Remote port of the node at an index.</summary>
-    /// <remarks>It must be the same after a restart: the cluster's first members are known by it.</remarks>
+    /// <remarks>It must not change across restarts, because it is part of the initial members' addresses.</remarks>
     public int RemotePort(int index) => Http + RemoteOffset + index;
 
-    /// <summary>Whether nodes speak Riak's protocol buffers as well.</summary>
+    /// <summary>Whether nodes also serve Riak's Protocol Buffers API.</summary>
     public bool HasRiak { get; init; } = true;
 
-    /// <summary>
-    /// The port of the node at an index for Riak's protocol buffers, 8087 for the first one when HTTP has 8098; null for none, where it would be
-    /// another one's for HTTP.
-    /// </summary>
+    /// <summary>The Protocol Buffers port of the node at an index; null if disabled or it is an HTTP port.</summary>
     public int? RiakPort(int index) => HasRiak && Http > RiakOffset && index < RiakOffset ? Http - RiakOffset + index : null;
 
     /// <summary>The address of the node at an index.</summary>
     public Uri Url(int index) => new($"http://127.0.0.1:{HttpPort(index)}");
 
-    /// <summary>The folder of the node at an index.</summary>
+    /// <summary>The data directory of the node at an index.</summary>
     public string Folder(int index) => Path.Combine(Data, Names[index]);
 
     private static IReadOnlyList<string> NewNames(int count, IReadOnlyList<string> taken) =>
         [.. Enumerable.Range(1, MaxNodes + taken.Count).Select(static i => $"node{i}").Except(taken).Take(count)];
 }
 
-/// <summary>What a data folder says of the cluster in it, for whoever starts it again.</summary>
+/// <summary>Saves and restores the options of <c>dynamo up</c> in its data directory.</summary>
 internal static class UpFolder
 {
-    // Beside the nodes' folders: what no node remembers. Text, one name=value a line.
+    // Holds the options that no node stores, as one name=value pair per line.
     private const string FileName = "dynamo.up";
 
-    /// <summary>Takes what was not said from the folder.</summary>
-    /// <param name="options">What was said, and standard values for the rest.</param>
-    /// <param name="said">The names of the options that were said.</param>
-    /// <param name="embedded">Whether all nodes are to live in one process.</param>
-    /// <exception cref="CommandFailure">What was said contradicts it; a sentence or two name the way on.</exception>
-    public static UpOptions Complete(UpOptions options, IReadOnlySet<string> said, bool embedded)
+    /// <summary>Fills in the options that were not specified from an existing data directory.</summary>
+    /// <param name="options">The options, with defaults for those not specified.</param>
+    /// <param name="explicitOptions">The names of the options on the command line.</param>
+    /// <param name="embedded">Whether all nodes run in one process.</param>
+    /// <exception cref="CommandFailure">An option conflicts with the existing cluster.</exception>
+    public static UpOptions Complete(UpOptions options, IReadOnlySet<string> explicitOptions, bool embedded)
     {
         if (options.InMemory) return options;
-        var kept = KeptCluster.Read(options.Data);
-        foreach (var (name, value) in Remembered(options.Data))
+        var existing = KeptCluster.Read(options.Data);
+        foreach (var (name, value) in ReadSaved(options.Data))
         {
-            if (name == "http" && !said.Contains("--http") && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
+            if (name == "http" && !explicitOptions.Contains("--http") && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
                 options = options with { Http = port };
-            if (name == "engine" && !said.Contains("--engine") && value == "buffered") options = options with { Engine = value };
+            if (name == "engine" && !explicitOptions.Contains("--engine") && value == "buffered") options = options with { Engine = value };
         }
 
-        if (kept is null) return options;
-        var (running, partitions) = (kept.Running.Count, kept.Founding.PartitionCount);
-        if (said.Contains("--partitions") && options.Partitions != partitions)
-            throw Contradiction($"--partitions is {options.Partitions}, and the cluster in {options.Data} was made with {partitions}, for good. Leave it out,");
-        if (said.Contains("--nodes") && options.Nodes < running)
-            throw Contradiction(
-                $"--nodes is {options.Nodes}, and the cluster in {options.Data} has {running}: {string.Join(", ", kept.Running)}. Leave it out, and let nodes go "
-                + $"while it runs ('dynamo cluster leave {kept.Running[^1]}', then 'dynamo cluster commit --wait'),");
-        if (said.Contains("--nodes") && options.Nodes > running && embedded)
-            throw Contradiction(
-                $"--nodes is {options.Nodes}, and the cluster in {options.Data} has {running}. Leave it out, and take nodes in "
-                + "while it runs ('dynamo cluster join NAME', then 'dynamo cluster commit'; they start by themselves),");
-        return options with { Kept = kept, Partitions = partitions, Nodes = said.Contains("--nodes") ? options.Nodes : running };
+        if (existing is null) return options;
+        var (running, partitions) = (existing.Running.Count, existing.Founding.PartitionCount);
+        if (explicitOptions.Contains("--partitions") && options.Partitions != partitions)
+            throw Conflict($"--partitions is {options.Partitions}, but the cluster in {options.Data} was created with {partitions}, which cannot be changed. Omit it,");
+        if (explicitOptions.Contains("--nodes") && options.Nodes < running)
+            throw Conflict(
+                $"--nodes is {options.Nodes}, but the cluster in {options.Data} has {running}: {string.Join(", ", existing.Running)}. Omit it and decommission nodes "
+                + $"while the cluster runs ('dynamo cluster leave {existing.Running[^1]}', then 'dynamo cluster commit --wait'),");
+        if (explicitOptions.Contains("--nodes") && options.Nodes > running && embedded)
+            throw Conflict(
+                $"--nodes is {options.Nodes}, but the cluster in {options.Data} has {running}. Omit it and add nodes "
+                + "while the cluster runs ('dynamo cluster join NAME', then 'dynamo cluster commit'; they start automatically),");
+        return options with { Kept = existing, Partitions = partitions, Nodes = explicitOptions.Contains("--nodes") ? options.Nodes : running };
     }
 
-    /// <summary>Remembers what the nodes do not.</summary>
-    /// <exception cref="CommandFailure">The folder cannot be written; one sentence says why.</exception>
+    /// <summary>Creates the data directory and saves the HTTP port and engine in it.</summary>
+    /// <exception cref="CommandFailure">The directory cannot be written.</exception>
     public static void Keep(UpOptions options)
     {
         try
@@ -137,13 +134,13 @@ internal static class UpFolder
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The data folder {options.Data} cannot be written: {fault.Message} Choose another with --data.");
+            throw new CommandFailure(ExitCode.Failure, $"The data directory {options.Data} cannot be written: {fault.Message} Choose another with --data.");
         }
     }
 
-    private static CommandFailure Contradiction(string sentence) => new(ExitCode.Failure, $"{sentence} or choose another folder with --data.");
+    private static CommandFailure Conflict(string message) => new(ExitCode.Failure, $"{message} or choose another directory with --data.");
 
-    private static IEnumerable<(string Name, string Value)> Remembered(string data)
+    private static IEnumerable<(string Name, string Value)> ReadSaved(string data)
     {
         try
         {
@@ -157,31 +154,31 @@ internal static class UpFolder
     }
 }
 
-/// <summary>What <c>dynamo up</c> tells the user; lines of several nodes never mix.</summary>
+/// <summary>The output of <c>dynamo up</c>. Thread-safe, so lines from different nodes never interleave.</summary>
 internal sealed class UpOutput(Terminal terminal, bool json)
 {
     private readonly Lock _lock = new();
 
-    /// <summary>Something is worth knowing.</summary>
-    public void Print(string sentence)
+    /// <summary>Prints an informational message.</summary>
+    public void Print(string message)
     {
-        // With --json, standard output is for the one document.
-        lock (_lock) (json ? terminal.Error : terminal.Text).WriteLine(sentence);
+        // With --json, standard output carries only the JSON document.
+        lock (_lock) (json ? terminal.Error : terminal.Text).WriteLine(message);
     }
 
-    /// <summary>Something is being done, for whoever watches; never among what scripts read.</summary>
-    public void Progress(string sentence) => Complain(sentence);
+    /// <summary>Prints a progress message to standard error, where scripts do not parse it.</summary>
+    public void Progress(string message) => Complain(message);
 
-    /// <summary>Something went wrong.</summary>
-    public void Complain(string sentence)
+    /// <summary>Prints a message to standard error.</summary>
+    public void Complain(string message)
     {
-        lock (_lock) terminal.Error.WriteLine(sentence);
+        lock (_lock) terminal.Error.WriteLine(message);
     }
 
-    /// <summary>The cluster can be used: names and addresses, then the line that scripts wait for.</summary>
+    /// <summary>Prints the nodes' names and addresses, then the "ready:" line that scripts wait for.</summary>
     /// <param name="runtime">"akka" or "embedded".</param>
-    /// <param name="options">What was started.</param>
-    /// <param name="running">Each node that runs, its address and its process.</param>
+    /// <param name="options">The options that the cluster was started with.</param>
+    /// <param name="running">The name, address and process id of each node.</param>
     public void Ready(string runtime, UpOptions options, IReadOnlyList<(string Name, Uri Url, int Process)> running)
     {
         var nodes = running.Select(static node => new { node.Name, Url = $"{node.Url}".TrimEnd('/'), Pid = node.Process }).ToList();
@@ -201,18 +198,18 @@ internal sealed class UpOutput(Terminal terminal, bool json)
     }
 }
 
-/// <summary>Finds out before anything starts whether its ports are free.</summary>
+/// <summary>Checks that ports are free before any node is started.</summary>
 internal static class Ports
 {
-    /// <summary>One sentence that names the ports in use; null when every one is free on 127.0.0.1.</summary>
+    /// <summary>Returns an error that names the ports in use on 127.0.0.1; null if all are free.</summary>
     public static string? InUse(IEnumerable<int> ports)
     {
         List<int> taken = [.. ports.Where(port => !IsFree(port))];
         return taken.Count switch
         {
             0 => null,
-            1 => $"Port {taken[0]} is in use: stop what listens there, or choose others with --http.",
-            _ => $"Ports {string.Join(", ", taken)} are in use: stop what listens there, or choose others with --http.",
+            1 => $"Port {taken[0]} is in use: stop the process that uses it, or choose other ports with --http.",
+            _ => $"Ports {string.Join(", ", taken)} are in use: stop the processes that use them, or choose other ports with --http.",
         };
     }
 
