@@ -3,69 +3,61 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>One call of an application, which is made of several requests; <see cref="CallPlan"/> decides.</summary>
-/// <param name="limit">What all of it may take.</param>
+/// <summary>One API call, which may make several requests: retries, and a fallback to a single replica.</summary>
+/// <param name="limit">The timeout of the whole call, which <see cref="CallPlan"/> divides.</param>
 internal sealed class Call(TimeSpan limit)
 {
     private readonly CallPlan _plan = new(limit);
-    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly long _started = Stopwatch.GetTimestamp();
 
-    /// <summary>Whether a refusal is answered with another try; not for who does that himself.</summary>
+    /// <summary>Whether to retry after an overload rejection. False for callers that retry on their own.</summary>
     public bool TriesAgain { get; init; } = true;
 
-    /// <summary>What the last request may take.</summary>
+    /// <summary>The remaining time.</summary>
     public TimeSpan Left => _plan.Left(Elapsed);
 
     /// <summary>Whether there is time for another request.</summary>
     public bool HasTime => _plan.HasTime(Elapsed);
 
-    private TimeSpan Elapsed => Stopwatch.GetElapsedTime(_began);
+    private TimeSpan Elapsed => Stopwatch.GetElapsedTime(_started);
 
-    /// <summary>Makes a request, and makes it again while a node or the client is overloaded, which means that nothing was done.</summary>
-    /// <param name="usual">Makes it, given its time-out.</param>
-    /// <param name="less">Makes one that is content with a single replica; null where the caller has said how many it takes.</param>
-    /// <param name="isShort">Whether an outcome is a reason for that.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <param name="isRepeatable">Whether it may be sent twice; one that may not be has all the time for its first try.</param>
+    /// <summary>Sends a request, and retries it after <see cref="Overloaded"/>, which means it had no effect.</summary>
+    /// <param name="send">Sends the request with a given timeout.</param>
+    /// <param name="sendToOne">Sends it with a quorum of one, or null if the caller specified a quorum.</param>
+    /// <param name="shouldFallBack">Returns whether an outcome justifies that fallback.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <param name="isRepeatable">Whether the request is idempotent. If not, the first attempt gets all the time.</param>
     public async Task<Outcome> Make(
-        Func<TimeSpan, Task<Outcome>> usual, Func<TimeSpan, Task<Outcome>>? less, Func<Outcome, bool> isShort,
+        Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Task<Outcome>>? sendToOne, Func<Outcome, bool> shouldFallBack,
         CancellationToken cancellationToken, bool isRepeatable = true)
     {
         while (true)
         {
             var elapsed = Elapsed;
-            var share = less is null || !isRepeatable ? _plan.Left(elapsed) : _plan.Share(elapsed);
-            var outcome = await usual(share).ConfigureAwait(false);
-            // No node was known all that time: it was not sent.
-            var isUnsent = outcome is NotReady && Elapsed - elapsed >= share;
-            if (less is not null && HasTime && (isUnsent || isShort(outcome))) outcome = await less(Left).ConfigureAwait(false);
+            var timeout = sendToOne is null || !isRepeatable ? _plan.Left(elapsed) : _plan.Share(elapsed);
+            var outcome = await send(timeout).ConfigureAwait(false);
+            // The whole timeout passed without a known node, so the request was never sent.
+            var isUnsent = outcome is NotReady && Elapsed - elapsed >= timeout;
+            if (sendToOne is not null && HasTime && (isUnsent || shouldFallBack(outcome))) outcome = await sendToOne(Left).ConfigureAwait(false);
             if (outcome is not Overloaded || !TriesAgain || !await Pause(cancellationToken).ConfigureAwait(false)) return outcome;
         }
     }
 
-    /// <summary>Reads: from as many replicas as the bucket says, or from one where more do not answer and the caller has not said how many it takes.</summary>
-    /// <param name="options">What the caller has said.</param>
-    /// <param name="ask">Makes the request.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    public Task<Outcome> Read(GetOptions options, Func<GetOptions, Task<Outcome>> ask, CancellationToken cancellationToken) => Make(
-        time => ask(options with { Timeout = time }),
-        options.R.IsDefault ? time => ask(options with { R = QuorumSize.One, Timeout = time }) : null,
+    /// <summary>Reads with the bucket's R, falling back to one replica unless the caller specified R.</summary>
+    public Task<Outcome> Read(GetOptions options, Func<GetOptions, Task<Outcome>> execute, CancellationToken cancellationToken) => Make(
+        time => execute(options with { Timeout = time }),
+        options.R.IsDefault ? time => execute(options with { R = QuorumSize.One, Timeout = time }) : null,
         static outcome => outcome is Unavailable { Kind: QuorumKind.R } or TimedOut { Kind: QuorumKind.R }, cancellationToken);
 
-    /// <summary>Writes: to as many replicas as the bucket says, or to one where more do not answer and the caller has not said how many it takes.</summary>
-    /// <param name="options">What the caller has said.</param>
-    /// <param name="ask">Makes the request.</param>
-    /// <param name="isShort">Whether an outcome is a reason to be content with one.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <param name="isRepeatable">Whether it may be sent twice.</param>
+    /// <summary>Writes with the bucket's W, falling back to one replica unless the caller specified W.</summary>
     public Task<Outcome> Write(
-        PutOptions options, Func<PutOptions, Task<Outcome>> ask, Func<Outcome, bool> isShort, CancellationToken cancellationToken,
+        PutOptions options, Func<PutOptions, Task<Outcome>> execute, Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken,
         bool isRepeatable = true) => Make(
-        time => ask(options with { Timeout = options.Timeout < time ? options.Timeout : time }),
-        options.W.IsDefault ? time => ask(options with { W = QuorumSize.One, Timeout = options.Timeout < time ? options.Timeout : time }) : null,
-        isShort, cancellationToken, isRepeatable);
+        time => execute(options with { Timeout = options.Timeout < time ? options.Timeout : time }),
+        options.W.IsDefault ? time => execute(options with { W = QuorumSize.One, Timeout = options.Timeout < time ? options.Timeout : time }) : null,
+        shouldFallBack, cancellationToken, isRepeatable);
 
-    /// <summary>Waits before another try; false when there is no time for one.</summary>
+    /// <summary>Waits before a retry. Returns false if no time is left for one.</summary>
     public async Task<bool> Pause(CancellationToken cancellationToken)
     {
         if (_plan.Pause(Elapsed, Random.Shared.NextDouble()) is not { } pause) return false;
@@ -74,45 +66,41 @@ internal sealed class Call(TimeSpan limit)
     }
 }
 
-/// <summary>Decides what the requests of one call may take of its time, and when one that was refused is made again.</summary>
+/// <summary>The timing of one call: the timeout of each request and the backoff between retries.</summary>
 /// <remarks>
 /// <code>
-///   |-- as many replicas as usual --|-- one is enough --|-- pause --|-- as many as usual … --|
-///   0                               3 s, or half of the time that is left               the call's time-out
+///   |-- normal quorum --|-- quorum of one --|-- backoff --|-- normal quorum ... --|
+///   0                   3 s, or half of the remaining time                        the call's timeout
 /// </code>
-/// Pauses grow, so that whoever is overloaded gets time, and are drawn, so that a thousand who were refused together do not come back together.
-/// Deterministic: it is told the time and the draw.
+/// The backoff is exponential, with full jitter so that clients rejected together do not retry together. The caller
+/// supplies the elapsed time and the random number, which keeps this class deterministic.
 /// </remarks>
-/// <param name="limit">What the whole call may take.</param>
+/// <param name="limit">The timeout of the whole call.</param>
 internal sealed class CallPlan(TimeSpan limit)
 {
-    /// <summary>The shortest time that a request can be given.</summary>
+    /// <summary>The shortest valid request timeout.</summary>
     public static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
 
-    // Somebody who has put something into a cart is not kept waiting for nodes that have just fallen silent.
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(40), LongestPause = TimeSpan.FromSeconds(1);
-    private TimeSpan _pause = FirstPause;
+    // Bounds how long a user waits for nodes that have failed but are not yet detected as down.
+    private static readonly TimeSpan MaxQuorumWait = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(40), MaxBackoff = TimeSpan.FromSeconds(1);
+    private TimeSpan _backoff = InitialBackoff;
 
-    /// <summary>What a request may take after which there is none.</summary>
-    /// <param name="elapsed">Since the call began.</param>
+    /// <summary>Returns the timeout for a request that has no fallback: all the remaining time.</summary>
     public TimeSpan Left(TimeSpan elapsed) => limit < Least || limit - elapsed > Least ? limit - elapsed : Least;
 
-    /// <summary>What a request may take that another one follows which is content with less.</summary>
-    /// <param name="elapsed">Since the call began.</param>
-    public TimeSpan Share(TimeSpan elapsed) => Left(elapsed) / 2 is var half && half < Least ? Left(elapsed) : half < MaxWait ? half : MaxWait;
+    /// <summary>Returns the timeout for a request that may be followed by one with a quorum of one.</summary>
+    public TimeSpan Share(TimeSpan elapsed) => Left(elapsed) / 2 is var half && half < Least ? Left(elapsed) : half < MaxQuorumWait ? half : MaxQuorumWait;
 
-    /// <summary>Whether there is time for another request.</summary>
-    /// <param name="elapsed">Since the call began.</param>
+    /// <summary>Returns whether there is time for another request.</summary>
     public bool HasTime(TimeSpan elapsed) => limit - elapsed > Least;
 
-    /// <summary>How long to wait before a refused request is made again; null when that would be too late.</summary>
-    /// <param name="elapsed">Since the call began.</param>
-    /// <param name="draw">Drawn anew each time, 0..1.</param>
-    public TimeSpan? Pause(TimeSpan elapsed, double draw)
+    /// <summary>Returns the delay before a retry, or null if the retry would be too late.</summary>
+    /// <remarks><paramref name="jitter"/> is a fresh random number from 0 to 1.</remarks>
+    public TimeSpan? Pause(TimeSpan elapsed, double jitter)
     {
-        var pause = _pause * draw;
-        _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
+        var pause = _backoff * jitter;
+        _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
         return HasTime(elapsed + pause) ? pause : null;
     }
 }

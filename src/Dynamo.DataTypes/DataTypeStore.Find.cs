@@ -4,43 +4,37 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <content>Keys found by what their values say in index fields.</content>
+/// <content>Secondary index queries.</content>
 public abstract partial class DataTypeStore
 {
-    /// <summary>
-    /// The keys whose values have a term in an index field, in the order of their names; got as they are read.
-    /// </summary>
+    /// <summary>Queries a secondary index for an exact term, and streams the matching keys in name order.</summary>
     /// <remarks>
-    /// It has every key of which a get would show a value with that term, and no other, or ends with an exception: then
-    /// what came before is not all. What is written meanwhile may be among it or not.
+    /// The results are exactly the keys for which a get would return a value with the term. If enumeration throws, the
+    /// results so far are incomplete. They are not a snapshot: concurrent writes may or may not appear.
     /// <code>
     /// await client.Put(Key.Of("people", "ann"), new Value().WithIndex("city_bin", "Oslo").WithIndex("age_int", 41));
     /// await foreach (var (age, key) in client.Find("people", "age_int", "18", "65")) Console.WriteLine(key.NameText);
     /// </code>
     /// </remarks>
-    /// <param name="bucket">The bucket, 1..255 bytes; one of a type is named by <see cref="TypedBucket.Name"/>.</param>
+    /// <param name="bucket">The bucket, 1 to 255 bytes. For a typed bucket, use <see cref="TypedBucket.Name"/>.</param>
     /// <param name="field">
-    /// The field, as <see cref="Value.WithIndex(string,IEnumerable{string})"/> has it: <c>_bin</c> at its end for
-    /// texts, <c>_int</c> for whole numbers. Each value has <c>$key</c>, its own key.
+    /// The index field, as given to <see cref="Value.WithIndex(string,IEnumerable{string})"/>. It ends in <c>_bin</c>
+    /// for strings or <c>_int</c> for integers. The built-in field <c>$key</c> indexes every value by its key.
     /// </param>
-    /// <param name="term">The text, or the digits of the number.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
-    /// <exception cref="DynamoException">
-    /// They cannot be told whole, or not any further; or the field or the term is none.
-    /// </exception>
+    /// <param name="term">The string, or the integer in decimal.</param>
+    /// <param name="cancellationToken">Cancels the query.</param>
+    /// <exception cref="DynamoException">The field or term is invalid, or the query cannot be completed.</exception>
     public IAsyncEnumerable<FoundKey> Find(
         string bucket, string field, string term, CancellationToken cancellationToken = default) =>
         Find(bucket, field, term, term, cancellationToken);
 
-    /// <summary>
-    /// The keys whose values have a term of a range, in the order of the terms; each once for each of its terms.
-    /// </summary>
+    /// <summary>Queries a secondary index for a range, in term order. A key appears once per matching term.</summary>
     /// <inheritdoc cref="Find(string,string,string,CancellationToken)"/>
-    /// <param name="bucket">The bucket, 1..255 bytes; one of a type is named by <see cref="TypedBucket.Name"/>.</param>
-    /// <param name="field">The field.</param>
-    /// <param name="from">The lowest term. Texts have the order of their bytes in UTF-8.</param>
-    /// <param name="to">The highest term, which is looked for too.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
+    /// <param name="bucket">The bucket, 1 to 255 bytes. For a typed bucket, use <see cref="TypedBucket.Name"/>.</param>
+    /// <param name="field">The index field, ending in <c>_bin</c> or <c>_int</c>, or <c>$key</c>.</param>
+    /// <param name="from">The inclusive lower bound. Strings are compared by their UTF-8 bytes.</param>
+    /// <param name="to">The inclusive upper bound.</param>
+    /// <param name="cancellationToken">Cancels the query.</param>
     public async IAsyncEnumerable<FoundKey> Find(
         string bucket, string field, string from, string to,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -59,7 +53,7 @@ public abstract partial class DataTypeStore
                 AnyKeyOf(bucket), new BadRequest($"'{written}' is no whole number, and {field} has nothing else."));
     }
 
-    /// <summary>The places of an index in a range, a page at a time and no faster than they are read.</summary>
+    /// <summary>Streams the index entries in a range, requesting each page only when it is needed.</summary>
     private protected async IAsyncEnumerable<IndexPlace> Places(
         IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -77,12 +71,12 @@ public abstract partial class DataTypeStore
         }
     }
 
-    /// <summary>What a request is named by that is about a whole bucket.</summary>
+    /// <summary>Returns the placeholder key for errors that concern a whole bucket.</summary>
     internal static Key AnyKeyOf(string? bucket) =>
         bucket is not null && Key.TryIn(bucket, "*"u8, out var key) ? key : Key.Of("*", "*");
 }
 
-/// <summary>A key that was found by an index field.</summary>
-/// <param name="Term">The term by which it was found: the text, or the digits of the number.</param>
+/// <summary>One match of a secondary index query.</summary>
+/// <param name="Term">The matching term: a string, or an integer in decimal.</param>
 /// <param name="Key">The key.</param>
 public readonly record struct FoundKey(string Term, Key Key);

@@ -4,14 +4,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>Objects as JSON, texts as text and bytes as they are, so that whoever reads the same key over HTTP sees what he expects.</summary>
+/// <summary>The default serializer: objects are stored as JSON, strings as UTF-8 and byte arrays unchanged.</summary>
 /// <remarks>
-/// An object is written as the type that the call names: a <c>Dog</c> that is written as an <c>Animal</c> loses what only dogs have, unless
-/// <c>[JsonDerivedType]</c> on <c>Animal</c> names it.
+/// Values are therefore readable over HTTP too. An object is serialized as its declared type: a <c>Dog</c> written as
+/// an <c>Animal</c> loses its own members unless <c>Animal</c> lists it with <c>[JsonDerivedType]</c>.
 /// </remarks>
 /// <param name="options">
-/// How JSON is written and read; that of the web by default: names in camel case when written, in any case when read, and public fields as
-/// properties, so that tuples are stored.
+/// The serializer options. The default is <see cref="JsonSerializerOptions.Web"/> (camel case, case-insensitive reads)
+/// with public fields included, so that tuples can be stored.
 /// </param>
 public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFormat
 {
@@ -19,7 +19,7 @@ public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFo
     private static readonly JsonSerializerOptions WithFields = new(JsonSerializerOptions.Web) { IncludeFields = true };
     private readonly JsonSerializerOptions _options = options ?? WithFields;
 
-    /// <summary>The one with JSON as of the web.</summary>
+    /// <summary>The shared instance with the default options.</summary>
     public static JsonFormat Web { get; } = new();
 
     /// <inheritdoc/>
@@ -36,27 +36,27 @@ public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFo
         ArgumentNullException.ThrowIfNull(value);
         if (typeof(T) == typeof(byte[])) return (T)(object)value.Body.ToArray();
         var body = value.Body.Span;
-        // Editors put a mark before text in UTF-8, which is no part of it.
+        // Skip the byte order mark that some editors write.
         if (body.StartsWith(Encoding.UTF8.Preamble)) body = body[Encoding.UTF8.Preamble.Length..];
         if (typeof(T) == typeof(string) && !IsJson(value)) return (T)(object)Encoding.UTF8.GetString(body);
         try
         {
             return Deserialize<T>(body);
         }
-        catch (Exception fault) when (fault is JsonException or NotSupportedException)
+        catch (Exception error) when (error is JsonException or NotSupportedException)
         {
-            throw new FormatException($"The value, {value}, cannot be read as {typeof(T).Name}: {fault.Message}", fault);
+            throw new FormatException($"The value, {value}, cannot be read as {typeof(T).Name}: {error.Message}", error);
         }
     }
 
-    // Some classes can be written without their fields alone: one is named as a property is, or holds a delegate.
+    // Some types can be serialized only without their fields: a field clashes with a property, or holds a delegate.
     private byte[] Serialize<T>(T item)
     {
         try
         {
             return JsonSerializer.SerializeToUtf8Bytes(item, _options);
         }
-        catch (Exception fault) when (_options == WithFields && fault is InvalidOperationException or NotSupportedException or JsonException)
+        catch (Exception error) when (_options == WithFields && error is InvalidOperationException or NotSupportedException or JsonException)
         {
             return JsonSerializer.SerializeToUtf8Bytes(item, JsonSerializerOptions.Web);
         }
@@ -68,7 +68,7 @@ public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFo
         {
             return JsonSerializer.Deserialize<T>(body, _options);
         }
-        catch (Exception fault) when (_options == WithFields && fault is InvalidOperationException or NotSupportedException)
+        catch (Exception error) when (_options == WithFields && error is InvalidOperationException or NotSupportedException)
         {
             return JsonSerializer.Deserialize<T>(body, JsonSerializerOptions.Web);
         }
@@ -81,14 +81,14 @@ public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFo
     }
 }
 
-/// <summary>How objects of an application become stored values and come back; <see cref="JsonFormat"/> unless options say otherwise.</summary>
-/// <remarks>Thread-safe.</remarks>
+/// <summary>A serializer between application objects and stored values; <see cref="JsonFormat"/> by default.</summary>
+/// <remarks>Implementations must be thread-safe.</remarks>
 public interface IValueFormat
 {
-    /// <summary>The value that is stored for an object.</summary>
+    /// <summary>Serializes an object into the value to store, including its content type.</summary>
     Value Write<T>(T item);
 
-    /// <summary>The object that a stored value stands for.</summary>
-    /// <exception cref="FormatException">The value cannot be read as such an object; one sentence says why.</exception>
+    /// <summary>Deserializes a stored value.</summary>
+    /// <exception cref="FormatException">The value cannot be read as a <typeparamref name="T"/>.</exception>
     T? Read<T>(Value value);
 }

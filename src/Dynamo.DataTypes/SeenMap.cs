@@ -7,7 +7,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>A map as a read has shown it. A field that is not there is empty, 0, false or null.</summary>
+/// <summary>An immutable snapshot of a map. A missing field reads as empty, 0, false or null.</summary>
 [JsonConverter(typeof(MapJson))]
 public sealed class SeenMap
 {
@@ -16,30 +16,27 @@ public sealed class SeenMap
     internal SeenMap(DataValue? value, string version, IValueFormat format) =>
         (Value, Version, _format) = (value, version, format);
 
-    /// <summary>All that it holds; null when there is no such map.</summary>
+    /// <summary>The contents, or null if the map does not exist.</summary>
     internal DataValue? Value { get; }
 
-    /// <summary>Whether there is such a map.</summary>
+    /// <summary>Whether the map exists.</summary>
     public bool Exists => Value is not null;
 
-    /// <summary>All fields, by name and then by kind; two of one name and different kinds are two.</summary>
+    /// <summary>The fields, sorted by name and then by kind. Fields of different kinds may share a name.</summary>
     public ImmutableArray<DataField> Fields => Value?.Fields ?? [];
 
-    /// <summary>The names of all fields of a kind, in order.</summary>
+    /// <summary>Returns the sorted names of the fields of one kind.</summary>
     public IEnumerable<string> Names(DataKind kind) =>
         Fields.Where(field => field.Kind == kind).Select(static field => Encoding.UTF8.GetString(field.Name.Span));
 
-    /// <summary>
-    /// Names what was seen, for <see cref="StoredMap.AsOf(string)"/> in a later request; letters, digits, - and _
-    /// alone.
-    /// </summary>
+    /// <summary>The causal context as an opaque, URL-safe string for <see cref="StoredMap.AsOf(string)"/>.</summary>
     public string Version { get; }
 
-    /// <summary>A register as text; null when there is none.</summary>
+    /// <summary>Returns a register's value as a string, or null if the register is missing.</summary>
     public string? Register(string name) => Register<string>(name);
 
-    /// <summary>A register as it was assigned: text, bytes or an object; <c>default</c> when there is none.</summary>
-    /// <exception cref="FormatException">It holds no such object.</exception>
+    /// <summary>Returns a register's value as a string, byte array or object, or <c>default</c> if missing.</summary>
+    /// <exception cref="FormatException">The value cannot be read as a <typeparamref name="T"/>.</exception>
     public T? Register<T>(string name)
     {
         if (Field(DataKind.Register, name) is not { } found) return default;
@@ -48,55 +45,50 @@ public sealed class SeenMap
             : _format.Read<T>(new Value { Body = found.Bytes });
     }
 
-    /// <summary>Whether a flag is on.</summary>
+    /// <summary>Returns whether a flag is enabled.</summary>
     public bool Flag(string name) => Field(DataKind.Flag, name)?.IsOn == true;
 
-    /// <summary>What a counter stands at.</summary>
-    /// <exception cref="OverflowException">The number does not fit.</exception>
+    /// <summary>Returns a counter's value.</summary>
+    /// <exception cref="OverflowException">The value does not fit in a <see cref="long"/>.</exception>
     public long Counter(string name) => checked((long)(Field(DataKind.Counter, name)?.Number ?? 0));
 
-    /// <summary>The elements of a set.</summary>
+    /// <summary>Returns the elements of a set.</summary>
     public SeenSet Set(string name) => new(Field(DataKind.Set, name), Version);
 
-    /// <summary>The elements of a set whose elements stay.</summary>
+    /// <summary>Returns the elements of a grow-only set.</summary>
     public SeenSet GrowOnlySet(string name) => new(Field(DataKind.GrowOnlySet, name), Version);
 
-    /// <summary>About how many different things were added.</summary>
+    /// <summary>Returns a HyperLogLog's estimate of the number of distinct items.</summary>
     public long DistinctCount(string name) => (long)(Field(DataKind.HyperLogLog, name)?.Number ?? 0);
 
-    /// <summary>A map in this one.</summary>
+    /// <summary>Returns a nested map.</summary>
     public SeenMap Map(string name) => new(Field(DataKind.Map, name), Version, _format);
 
     private DataValue? Field(DataKind kind, string name) => Value?[kind, Encoding.UTF8.GetBytes(name)];
 }
 
-/// <summary>The elements of a set, as a read has shown them.</summary>
+/// <summary>An immutable snapshot of a set, which enumerates its elements as UTF-8 strings in byte order.</summary>
 public sealed class SeenSet : IReadOnlyCollection<string>
 {
     internal SeenSet(DataValue? value, string version) =>
         (Exists, Bytes, Version) = (value is not null, value?.Elements ?? [], version);
 
-    /// <summary>
-    /// Whether there is such a set; one out of which the last element was removed is there, and empty.
-    /// </summary>
+    /// <summary>Whether the set exists. A set whose last element was removed still exists, and is empty.</summary>
     public bool Exists { get; }
 
     /// <inheritdoc/>
     public int Count => Bytes.Length;
 
-    /// <summary>The elements as bytes, in their order.</summary>
+    /// <summary>The elements as raw bytes, sorted.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Bytes { get; }
 
-    /// <summary>
-    /// Names what was seen, for <see cref="StoredSet.AsOf(string)"/> in a later request; letters, digits, - and _
-    /// alone.
-    /// </summary>
+    /// <summary>The causal context as an opaque, URL-safe string for <see cref="StoredSet.AsOf(string)"/>.</summary>
     public string Version { get; }
 
-    /// <summary>Whether an element is among them.</summary>
+    /// <summary>Returns whether the snapshot contains a string.</summary>
     public bool Contains(string element) => Contains(Encoding.UTF8.GetBytes(element));
 
-    /// <summary>Whether bytes are among them.</summary>
+    /// <summary>Returns whether the snapshot contains a binary element.</summary>
     public bool Contains(ReadOnlySpan<byte> element)
     {
         var (low, high) = (0, Bytes.Length - 1);
@@ -119,9 +111,7 @@ public sealed class SeenSet : IReadOnlyCollection<string>
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }
 
-/// <summary>
-/// What somebody has seen of a data type, as a text that goes through pages and addresses: the context of his read.
-/// </summary>
+/// <summary>Converts a CRDT's causal context to and from the Base64url string that applications see.</summary>
 internal static class SeenVersion
 {
     public static string Write(ReadOnlyMemory<byte> context) => Base64Url.EncodeToString(context.Span);
@@ -129,12 +119,12 @@ internal static class SeenVersion
     public static ReadOnlyMemory<byte> Read(string? version) =>
         string.IsNullOrEmpty(version) ? default : Base64Url.DecodeFromChars(version);
 
-    /// <summary>Checks what comes back from outside.</summary>
-    /// <exception cref="ArgumentException">It is no version.</exception>
+    /// <summary>Validates a version from the application and normalizes it to Base64url.</summary>
+    /// <exception cref="ArgumentException">The version is not valid Base64.</exception>
     public static string Checked(string version)
     {
         ArgumentNullException.ThrowIfNull(version);
-        // The context in JSON is the same in the other alphabet.
+        // Also accept the context from a JSON response, which uses standard Base64.
         version = version.Replace('+', '-').Replace('/', '_').TrimEnd('=');
         return Base64Url.IsValid(version) ? version
             : throw new ArgumentException("It is no version that a read of a data type has told.", nameof(version));

@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>The name of a data type in a cluster, and what can be done with each.</summary>
+/// <summary>The base class of handles to sets, maps and HyperLogLogs. Handles are thread-safe.</summary>
 public abstract class StoredData
 {
     private readonly DataTypeStore _store;
@@ -15,8 +15,8 @@ public abstract class StoredData
         ArgumentNullException.ThrowIfNull(key);
         Key = key.ToPlain();
         if (!Key.TryCreateData(
-            TypedBucket.TypeOf(Key.Bucket), TypedBucket.BucketOf(Key.Bucket), Key.Name, out _key, out var wrong))
-            throw new ArgumentException(wrong, nameof(key));
+            TypedBucket.TypeOf(Key.Bucket), TypedBucket.BucketOf(Key.Bucket), Key.Name, out _key, out var error))
+            throw new ArgumentException(error, nameof(key));
         (_store, Root, _version) = (store, DataPath.Root(kind), version);
     }
 
@@ -27,15 +27,15 @@ public abstract class StoredData
 
     private protected DataTypeStore Store => _store;
 
-    /// <summary>Whether removes take what somebody has seen who saw that there was nothing.</summary>
-    private protected bool HasSeenNothing => _version is "";
+    /// <summary>Whether the context is from a read that found nothing, so that removes have no effect.</summary>
+    private protected bool HasEmptyContext => _version is "";
 
-    /// <summary>Deletes it with all that is in it. What somebody else adds at the same moment stays.</summary>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may take effect.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Deletes the CRDT and its contents. Concurrent additions survive.</summary>
+    /// <param name="options">The write quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
+    /// <exception cref="DynamoException">The request failed. It may still take effect.</exception>
     public Task Delete(PutOptions? options = null, CancellationToken cancellationToken = default) =>
-        HasSeenNothing ? Task.CompletedTask
+        HasEmptyContext ? Task.CompletedTask
             : Change(new DataUpdate(Root.Kind).Remove(Root), options, cancellationToken);
 
     /// <inheritdoc cref="Delete(PutOptions,CancellationToken)"/>
@@ -57,21 +57,21 @@ public abstract class StoredData
         if (update.Count == 0) return Task.CompletedTask;
         var context = SeenVersion.Read(_version);
         return _store.Write(
-            Key, asked => update.ToRequest(_key, context, asked), !update.Counts, options, cancellationToken);
+            Key, effective => update.ToRequest(_key, context, effective), !update.Counts, options, cancellationToken);
     }
 
-    // Many elements go in several updates, each of which is small enough for every node.
+    // Splits the elements into batches that are small enough for any node to accept.
     private protected async Task ChangeAll<T>(
         IEnumerable<T> elements, Func<DataUpdate, T, int> change, PutOptions? options,
         CancellationToken cancellationToken)
     {
-        const int most = 1000, mostBytes = 128 * 1024;
+        const int maxBatchCount = 1000, maxBatchBytes = 128 * 1024;
         ArgumentNullException.ThrowIfNull(elements);
         var (update, bytes) = (new DataUpdate(Root.Kind), 0);
         foreach (var element in elements)
         {
             bytes += change(update, element);
-            if (update.Count < most && bytes < mostBytes) continue;
+            if (update.Count < maxBatchCount && bytes < maxBatchBytes) continue;
             await Change(update, options, cancellationToken).ConfigureAwait(false);
             (update, bytes) = (new DataUpdate(Root.Kind), 0);
         }
@@ -80,7 +80,7 @@ public abstract class StoredData
     }
 }
 
-/// <summary>A set in a cluster, of whichever kind.</summary>
+/// <summary>The base class of handles to sets and grow-only sets.</summary>
 public abstract class StoredElements : StoredData
 {
     private protected StoredElements(DataTypeStore store, Key key, DataKind kind, string? version = null)
@@ -88,36 +88,36 @@ public abstract class StoredElements : StoredData
     {
     }
 
-    /// <summary>Adds an element. It is there once, however often it is added.</summary>
-    /// <param name="element">The element.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may take effect.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Adds an element. Adding it again does not create a duplicate, so retries are safe.</summary>
+    /// <param name="element">The element. A string is stored as UTF-8.</param>
+    /// <param name="options">The write quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
+    /// <exception cref="DynamoException">The request failed. It may still take effect.</exception>
     public Task Add(string element, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Add([element], options, cancellationToken);
 
     /// <inheritdoc cref="Add(string,PutOptions,CancellationToken)"/>
     public Task Add(string element, CancellationToken cancellationToken) => Add(element, null, cancellationToken);
 
-    /// <summary>Adds bytes.</summary>
+    /// <summary>Adds a binary element.</summary>
     /// <inheritdoc cref="Add(string,PutOptions,CancellationToken)"/>
     public Task Add(
         ReadOnlyMemory<byte> element, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Change(new DataUpdate(Root.Kind).Add(Root, element.Span), options, cancellationToken);
 
-    /// <summary>Adds elements, of many a thousand at a time.</summary>
+    /// <summary>Adds elements in batches of up to 1,000. If a batch fails, earlier ones stay applied.</summary>
     /// <inheritdoc cref="Add(string,PutOptions,CancellationToken)"/>
     /// <param name="elements">The elements.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may take effect.</param>
+    /// <param name="options">The write quorum and timeout of each batch, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
     public Task Add(
         IEnumerable<string> elements, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         ChangeAll(elements, AddTo, options, cancellationToken);
 
-    /// <summary>Reads all elements; none when there is no such set.</summary>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Reads all elements. Returns an empty snapshot if the set does not exist.</summary>
+    /// <param name="options">The read quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DynamoException">The request failed.</exception>
     public async Task<SeenSet> Get(GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         var (value, version) = await ReadWithVersion(options, cancellationToken).ConfigureAwait(false);
@@ -127,11 +127,11 @@ public abstract class StoredElements : StoredData
     /// <inheritdoc cref="Get(GetOptions,CancellationToken)"/>
     public Task<SeenSet> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);
 
-    /// <summary>Whether an element is there. It reads that alone, however large the set is.</summary>
+    /// <summary>Returns whether the set contains an element, without reading the rest of the set.</summary>
     /// <param name="element">The element.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <param name="options">The read quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DynamoException">The request failed.</exception>
     public Task<bool> Contains(
         string element, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         Contains(Encoding.UTF8.GetBytes(element), options, cancellationToken);
@@ -153,10 +153,10 @@ public abstract class StoredElements : StoredData
     }
 }
 
-/// <summary>A set in a cluster: elements that are added and removed.</summary>
+/// <summary>A handle to an observed-remove set, in which an add wins over a concurrent remove.</summary>
 /// <remarks>
-/// A remove takes what the cluster shows when it arrives, or with <see cref="AsOf(SeenSet)"/> what somebody has read
-/// before. What is added beside it stays.
+/// A remove applies to the elements that the cluster holds when it arrives. To apply it only to those of an earlier
+/// read, use <see cref="AsOf(SeenSet)"/>.
 /// </remarks>
 public sealed class StoredSet : StoredElements
 {
@@ -165,26 +165,26 @@ public sealed class StoredSet : StoredElements
     {
     }
 
-    /// <summary>The same set, whose removes take what a read has shown, and nothing that came after it.</summary>
+    /// <summary>Returns a handle whose removes affect only the adds that an earlier read observed.</summary>
     /// <remarks>
     /// <code>
     /// var cart = await client.Set("carts", "alice").Get();
-    /// await client.Set("carts", "alice").AsOf(cart).Remove("milk");      // milk that was put in meanwhile stays
+    /// await client.Set("carts", "alice").AsOf(cart).Remove("milk");      // milk added since the read stays
     /// </code>
     /// </remarks>
-    /// <param name="seen">What was read.</param>
+    /// <param name="seen">The result of the earlier read.</param>
     public StoredSet AsOf(SeenSet seen)
     {
         ArgumentNullException.ThrowIfNull(seen);
         return AsOf(seen.Version);
     }
 
-    /// <summary>The same for who has only kept the <see cref="SeenSet.Version"/>, in a page for instance.</summary>
-    /// <param name="version">The version.</param>
-    /// <exception cref="ArgumentException">It is none.</exception>
+    /// <summary>Returns a handle whose removes affect only the adds that an earlier read observed.</summary>
+    /// <param name="version">The read's <see cref="SeenSet.Version"/>, for example from a hidden form field.</param>
+    /// <exception cref="ArgumentException"><paramref name="version"/> is malformed.</exception>
     public StoredSet AsOf(string version) => new(Store, Key, SeenVersion.Checked(version));
 
-    /// <summary>Removes an element; nothing happens when it is not there.</summary>
+    /// <summary>Removes an element. Does nothing if the set does not contain it.</summary>
     /// <inheritdoc cref="StoredElements.Add(string,PutOptions,CancellationToken)"/>
     public Task Remove(string element, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Remove([element], options, cancellationToken);
@@ -192,18 +192,18 @@ public sealed class StoredSet : StoredElements
     /// <inheritdoc cref="Remove(string,PutOptions,CancellationToken)"/>
     public Task Remove(string element, CancellationToken cancellationToken) => Remove(element, null, cancellationToken);
 
-    /// <summary>Removes bytes; nothing happens when they are not there.</summary>
+    /// <summary>Removes a binary element. Does nothing if the set does not contain it.</summary>
     /// <inheritdoc cref="StoredElements.Add(string,PutOptions,CancellationToken)"/>
     public Task Remove(
         ReadOnlyMemory<byte> element, PutOptions? options = null, CancellationToken cancellationToken = default) =>
-        HasSeenNothing ? Task.CompletedTask
+        HasEmptyContext ? Task.CompletedTask
             : Change(new DataUpdate(Root.Kind).Remove(Root, element.Span), options, cancellationToken);
 
-    /// <summary>Removes elements, of many a thousand at a time.</summary>
+    /// <summary>Removes elements in batches of up to 1,000. If a batch fails, earlier ones stay applied.</summary>
     /// <inheritdoc cref="StoredElements.Add(IEnumerable{string},PutOptions,CancellationToken)"/>
     public Task Remove(
         IEnumerable<string> elements, PutOptions? options = null, CancellationToken cancellationToken = default) =>
-        HasSeenNothing ? Task.CompletedTask : ChangeAll(elements, RemoveFrom, options, cancellationToken);
+        HasEmptyContext ? Task.CompletedTask : ChangeAll(elements, RemoveFrom, options, cancellationToken);
 
     private int RemoveFrom(DataUpdate update, string element)
     {
@@ -213,7 +213,7 @@ public sealed class StoredSet : StoredElements
     }
 }
 
-/// <summary>A set in a cluster whose elements stay.</summary>
+/// <summary>A handle to a grow-only set, whose elements cannot be removed individually.</summary>
 public sealed class StoredGrowOnlySet : StoredElements
 {
     internal StoredGrowOnlySet(DataTypeStore store, Key key)
@@ -222,7 +222,7 @@ public sealed class StoredGrowOnlySet : StoredElements
     }
 }
 
-/// <summary>A counter in a cluster.</summary>
+/// <summary>A thread-safe handle to a counter. Concurrent increments and decrements all count.</summary>
 public sealed class StoredCounter
 {
     private readonly DataTypeStore _store;
@@ -236,25 +236,25 @@ public sealed class StoredCounter
     /// <summary>The key.</summary>
     public Key Key { get; }
 
-    /// <summary>Adds to it.</summary>
-    /// <param name="delta">What to add; negative takes away.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may count.</param>
+    /// <summary>Adds to the counter, which starts at 0. An acknowledged increment counts exactly once.</summary>
+    /// <param name="delta">The amount to add. Use a negative amount to decrement.</param>
+    /// <param name="options">The write quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The increment may still take effect.</param>
     /// <exception cref="DynamoException">
-    /// It has failed; whoever tries again when it <see cref="DynamoException.MayTakeEffect"/> may count twice.
+    /// The request failed. If <see cref="DynamoException.MayTakeEffect"/> is true, a retry may count twice.
     /// </exception>
     public Task Increment(long delta = 1, PutOptions? options = null, CancellationToken cancellationToken = default) =>
-        _store.Write(Key, asked => new IncrementRequest(Key, delta, asked), false, options, cancellationToken);
+        _store.Write(Key, effective => new IncrementRequest(Key, delta, effective), false, options, cancellationToken);
 
     /// <inheritdoc cref="Increment(long,PutOptions,CancellationToken)"/>
     public Task Increment(long delta, CancellationToken cancellationToken) => Increment(delta, null, cancellationToken);
 
-    /// <summary>What it stands at; 0 when nobody has counted.</summary>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
-    /// <exception cref="FormatException">There is a value, and no counter.</exception>
-    /// <exception cref="OverflowException">The number does not fit.</exception>
+    /// <summary>Reads the counter's value. Returns 0 if the counter does not exist.</summary>
+    /// <param name="options">The read quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DynamoException">The request failed.</exception>
+    /// <exception cref="FormatException">The key holds a value that is not a counter.</exception>
+    /// <exception cref="OverflowException">The value does not fit in a <see cref="long"/>.</exception>
     public async Task<long> Get(GetOptions? options = null, CancellationToken cancellationToken = default) =>
         await _store.Read(Key, Key, options, cancellationToken).ConfigureAwait(false) is not Found found ? 0
             : Core.Counter.ValueOf(found.Siblings) is { } number ? checked((long)number)
@@ -264,7 +264,7 @@ public sealed class StoredCounter
     public Task<long> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);
 }
 
-/// <summary>Counts in a cluster how many different things were added, without keeping them.</summary>
+/// <summary>A handle to a HyperLogLog, which estimates the number of distinct items without storing them.</summary>
 public sealed class StoredDistinctCount : StoredData
 {
     internal StoredDistinctCount(DataTypeStore store, Key key)
@@ -272,11 +272,11 @@ public sealed class StoredDistinctCount : StoredData
     {
     }
 
-    /// <summary>Adds a thing; added again it counts no more.</summary>
-    /// <param name="thing">The thing.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may take effect.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Adds an item. Adding it again does not change the estimate, so retries are safe.</summary>
+    /// <param name="thing">The item.</param>
+    /// <param name="options">The write quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
+    /// <exception cref="DynamoException">The request failed. It may still take effect.</exception>
     public Task Add(string thing, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Add([thing], options, cancellationToken);
 
@@ -288,26 +288,26 @@ public sealed class StoredDistinctCount : StoredData
         ReadOnlyMemory<byte> thing, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Change(new DataUpdate(Root.Kind).Add(Root, thing.Span), options, cancellationToken);
 
-    /// <summary>Adds things.</summary>
-    /// <param name="things">The things.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may take effect.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Adds several items in one update.</summary>
+    /// <param name="things">The items.</param>
+    /// <param name="options">The write quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
+    /// <exception cref="DynamoException">The request failed. It may still take effect.</exception>
     public Task Add(
         IEnumerable<string> things, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         ChangeAll(things, AddTo, options, cancellationToken);
 
-    /// <summary>About how many different things there were; 0 when there was none.</summary>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Reads the estimated number of distinct items (standard error 0.8%), or 0 if there are none.</summary>
+    /// <param name="options">The read quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DynamoException">The request failed.</exception>
     public async Task<long> Get(GetOptions? options = null, CancellationToken cancellationToken = default) =>
         (long)((await ReadWithVersion(options, cancellationToken).ConfigureAwait(false)).Value?.Number ?? 0);
 
     /// <inheritdoc cref="Get(GetOptions,CancellationToken)"/>
     public Task<long> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);
 
-    // However many there are, they change some of the same few registers.
+    // Items add nothing to the batch size, since any number of them changes the same 64 rows at most.
     private int AddTo(DataUpdate update, string thing)
     {
         update.Add(Root, Encoding.UTF8.GetBytes(thing));

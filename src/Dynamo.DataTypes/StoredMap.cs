@@ -5,10 +5,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>A map in a cluster: registers, flags, counters, sets and further maps by name.</summary>
+/// <summary>A handle to a map of named registers, flags, counters, sets and nested maps.</summary>
 /// <remarks>
-/// Two who change different fields do not meet, nor do two who add to one set or count on one counter. Of two values of
-/// a register the later one stays. What is removed beside a change of the same field leaves what was changed.
+/// Concurrent updates merge: changes to different fields, adds to a set and counter increments are all kept. Of two
+/// concurrent values of a register, the later wins. A change to a field survives a concurrent removal of that field.
 /// </remarks>
 public sealed class StoredMap : StoredData
 {
@@ -17,25 +17,24 @@ public sealed class StoredMap : StoredData
     internal StoredMap(DataTypeStore store, Key key, string? version, IValueFormat format)
         : base(store, key, DataKind.Map, version) => _format = format;
 
-    /// <summary>Changes some fields, all at once.</summary>
+    /// <summary>Changes one or more fields atomically, creating the map and the fields as needed.</summary>
     /// <remarks>
     /// <code>
     /// await client.Map("carts", "alice").Update(cart => cart.Set("items").Add("milk").Counter("visits").Increment());
     /// </code>
     /// </remarks>
-    /// <param name="change">Says what to change; it is called once.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting; it may take effect.</param>
+    /// <param name="change">A callback that specifies the changes. It is called once.</param>
+    /// <param name="options">The write quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait. The update may still take effect.</param>
     /// <exception cref="DynamoException">
-    /// It has failed; an update that counts and <see cref="DynamoException.MayTakeEffect"/> may count twice when it is
-    /// tried again.
+    /// The request failed. If <see cref="DynamoException.MayTakeEffect"/> is true, a retry may apply increments twice.
     /// </exception>
     public Task Update(
         Action<MapUpdate> change, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
         var update = new DataUpdate(DataKind.Map);
-        change(new MapUpdate(update, Root, _format, !HasSeenNothing));
+        change(new MapUpdate(update, Root, _format, !HasEmptyContext));
         return Change(update, options, cancellationToken);
     }
 
@@ -43,10 +42,10 @@ public sealed class StoredMap : StoredData
     public Task Update(Action<MapUpdate> change, CancellationToken cancellationToken) =>
         Update(change, null, cancellationToken);
 
-    /// <summary>Reads it; without any field when there is no such map.</summary>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="DynamoException">It has failed.</exception>
+    /// <summary>Reads the whole map. Returns an empty snapshot if the map does not exist.</summary>
+    /// <param name="options">The read quorum and timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DynamoException">The request failed.</exception>
     public async Task<SeenMap> Get(GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         var (value, version) = await ReadWithVersion(options, cancellationToken).ConfigureAwait(false);
@@ -56,21 +55,21 @@ public sealed class StoredMap : StoredData
     /// <inheritdoc cref="Get(GetOptions,CancellationToken)"/>
     public Task<SeenMap> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);
 
-    /// <summary>The same map, whose removes take what a read has shown, and nothing that came after it.</summary>
-    /// <param name="seen">What was read.</param>
+    /// <summary>Returns a handle whose removes affect only the changes that an earlier read observed.</summary>
+    /// <param name="seen">The result of the earlier read.</param>
     public StoredMap AsOf(SeenMap seen)
     {
         ArgumentNullException.ThrowIfNull(seen);
         return AsOf(seen.Version);
     }
 
-    /// <summary>The same for who has only kept the <see cref="SeenMap.Version"/>, in a page for instance.</summary>
-    /// <param name="version">The version.</param>
-    /// <exception cref="ArgumentException">It is none.</exception>
+    /// <summary>Returns a handle whose removes affect only the changes that an earlier read observed.</summary>
+    /// <param name="version">The read's <see cref="SeenMap.Version"/>, for example from a hidden form field.</param>
+    /// <exception cref="ArgumentException"><paramref name="version"/> is malformed.</exception>
     public StoredMap AsOf(string version) => new(Store, Key, SeenVersion.Checked(version), _format);
 }
 
-/// <summary>A field of a map that is being updated.</summary>
+/// <summary>A field in a map update. Its methods record a change and return the containing map for chaining.</summary>
 public abstract class MapField
 {
     private protected MapField(MapUpdate map, DataPath path) => (Map, Path) = (map, path);
@@ -79,7 +78,7 @@ public abstract class MapField
 
     private protected DataPath Path { get; }
 
-    /// <summary>Removes the field; what somebody else changes in it at the same moment stays.</summary>
+    /// <summary>Removes the field. Concurrent changes to it survive.</summary>
     public MapUpdate Delete()
     {
         if (Map.Removes) Map.Changes.Remove(Path);
@@ -87,7 +86,7 @@ public abstract class MapField
     }
 }
 
-/// <summary>A register: of two values that are assigned at the same time the later one stays.</summary>
+/// <summary>A last-write-wins register in a map update.</summary>
 public sealed class RegisterField : MapField
 {
     internal RegisterField(MapUpdate map, DataPath path)
@@ -95,9 +94,7 @@ public sealed class RegisterField : MapField
     {
     }
 
-    /// <summary>
-    /// Gives it a value: text and bytes are kept as they are, anything else as the client writes objects.
-    /// </summary>
+    /// <summary>Sets the value. Strings and bytes are stored as is; objects use the <see cref="IValueFormat"/>.</summary>
     public MapUpdate Assign<T>(T value)
     {
         ArgumentNullException.ThrowIfNull(value);
@@ -113,7 +110,7 @@ public sealed class RegisterField : MapField
     }
 }
 
-/// <summary>A flag: switched on and off at the same time, it is on.</summary>
+/// <summary>A Boolean flag in a map update. An enable wins over a concurrent disable.</summary>
 public sealed class FlagField : MapField
 {
     internal FlagField(MapUpdate map, DataPath path)
@@ -121,14 +118,14 @@ public sealed class FlagField : MapField
     {
     }
 
-    /// <summary>Switches it on.</summary>
+    /// <summary>Sets the flag to true.</summary>
     public MapUpdate Enable()
     {
         Map.Changes.Switch(Path, true);
         return Map;
     }
 
-    /// <summary>Switches it off.</summary>
+    /// <summary>Sets the flag to false, unless it is enabled concurrently.</summary>
     public MapUpdate Disable()
     {
         if (Map.Removes) Map.Changes.Switch(Path, false);
@@ -136,7 +133,7 @@ public sealed class FlagField : MapField
     }
 }
 
-/// <summary>A counter.</summary>
+/// <summary>A counter in a map update.</summary>
 public sealed class CounterField : MapField
 {
     internal CounterField(MapUpdate map, DataPath path)
@@ -144,7 +141,7 @@ public sealed class CounterField : MapField
     {
     }
 
-    /// <summary>Adds to it; what is negative takes away.</summary>
+    /// <summary>Adds <paramref name="delta"/> to the counter. Use a negative amount to decrement.</summary>
     public MapUpdate Increment(long delta = 1)
     {
         Map.Changes.Increment(Path, delta);
@@ -152,7 +149,7 @@ public sealed class CounterField : MapField
     }
 }
 
-/// <summary>A set whose elements stay, or a count of different things.</summary>
+/// <summary>A grow-only set or a HyperLogLog in a map update.</summary>
 public class AddOnlyField : MapField
 {
     internal AddOnlyField(MapUpdate map, DataPath path)
@@ -171,7 +168,7 @@ public class AddOnlyField : MapField
         return Map;
     }
 
-    /// <summary>Adds bytes.</summary>
+    /// <summary>Adds a binary element.</summary>
     public MapUpdate Add(ReadOnlyMemory<byte> element)
     {
         Map.Changes.Add(Path, element.Span);
@@ -179,7 +176,7 @@ public class AddOnlyField : MapField
     }
 }
 
-/// <summary>A set: an element that is added and removed at the same time is there.</summary>
+/// <summary>A set in a map update. An add wins over a concurrent remove.</summary>
 public sealed class SetField : AddOnlyField
 {
     internal SetField(MapUpdate map, DataPath path)
@@ -198,7 +195,7 @@ public sealed class SetField : AddOnlyField
         return Map;
     }
 
-    /// <summary>Removes bytes.</summary>
+    /// <summary>Removes a binary element.</summary>
     public MapUpdate Remove(ReadOnlyMemory<byte> element)
     {
         if (Map.Removes) Map.Changes.Remove(Path, element.Span);
@@ -206,9 +203,7 @@ public sealed class SetField : AddOnlyField
     }
 }
 
-/// <summary>
-/// Collects changes of a map. Each gives the map back in which its field lies, so that the next one can follow.
-/// </summary>
+/// <summary>A fluent builder for the changes in one map update. It is not thread-safe.</summary>
 public sealed class MapUpdate
 {
     private readonly DataPath _path;
@@ -220,41 +215,39 @@ public sealed class MapUpdate
 
     internal IValueFormat Format { get; }
 
-    /// <summary>Whether there is anything that a remove could take.</summary>
+    /// <summary>Whether removes can have an effect. False if the context is from a read that found nothing.</summary>
     internal bool Removes { get; }
 
-    /// <summary>A register: text, bytes or an object.</summary>
-    /// <param name="name">The field's name, 0..255 bytes; the same name can be that of another kind as well.</param>
+    /// <summary>Selects a register, which holds a string, bytes or an object.</summary>
+    /// <param name="name">The field's name, 0 to 255 bytes. Fields of different kinds may share a name.</param>
     /// <exception cref="ArgumentException">The name is too long.</exception>
     public RegisterField Register(string name) => new(this, Field(DataKind.Register, name));
 
-    /// <summary>A flag.</summary>
+    /// <summary>Selects a flag.</summary>
     /// <inheritdoc cref="Register"/>
     public FlagField Flag(string name) => new(this, Field(DataKind.Flag, name));
 
-    /// <summary>A counter.</summary>
+    /// <summary>Selects a counter.</summary>
     /// <inheritdoc cref="Register"/>
     public CounterField Counter(string name) => new(this, Field(DataKind.Counter, name));
 
-    /// <summary>A set.</summary>
+    /// <summary>Selects a set.</summary>
     /// <inheritdoc cref="Register"/>
     public SetField Set(string name) => new(this, Field(DataKind.Set, name));
 
-    /// <summary>A set whose elements stay.</summary>
+    /// <summary>Selects a grow-only set.</summary>
     /// <inheritdoc cref="Register"/>
     public AddOnlyField GrowOnlySet(string name) => new(this, Field(DataKind.GrowOnlySet, name));
 
-    /// <summary>A count of different things.</summary>
+    /// <summary>Selects a HyperLogLog, which estimates the number of distinct items.</summary>
     /// <inheritdoc cref="Register"/>
     public AddOnlyField DistinctCount(string name) => new(this, Field(DataKind.HyperLogLog, name));
 
-    /// <summary>A map in this one, whose fields are changed in the same way.</summary>
+    /// <summary>Selects a nested map and returns its builder.</summary>
     /// <inheritdoc cref="Register"/>
     public MapUpdate Map(string name) => new(Changes, Field(DataKind.Map, name), Format, Removes);
 
-    /// <summary>
-    /// Removes this map with all that is in it; what somebody else changes in it at the same moment stays.
-    /// </summary>
+    /// <summary>Removes this map and its contents. Concurrent changes to it survive.</summary>
     public void Delete()
     {
         if (Removes) Changes.Remove(_path);
@@ -263,8 +256,8 @@ public sealed class MapUpdate
     private DataPath Field(DataKind kind, string name) => _path.Field(kind, Encoding.UTF8.GetBytes(name));
 }
 
-/// <summary>A map that an application returns, in the JSON that a node gives over HTTP.</summary>
-/// <remarks>Its <c>context</c> is good for <see cref="StoredMap.AsOf(string)"/>.</remarks>
+/// <summary>Serializes a <see cref="SeenMap"/> to the same JSON that the HTTP API returns.</summary>
+/// <remarks>Its <c>context</c> property can be passed to <see cref="StoredMap.AsOf(string)"/>.</remarks>
 internal sealed class MapJson : JsonConverter<SeenMap>
 {
     public override void Write(Utf8JsonWriter writer, SeenMap value, JsonSerializerOptions options) =>

@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace Dynamo.Core;
 
-/// <summary>All requests that one node is coordinating: a table of small machines, one a request, and one deadline for all.</summary>
+/// <summary>The table of requests that one node is coordinating, with a state machine per request.</summary>
 /// <remarks>
-/// Single-threaded. Any number of requests share it; each ends in exactly one <see cref="Effect.Reply"/>. What a request
-/// does is decided by its kind (<see cref="InFlightRequest"/>); here it is let in, found again, and answered.
+/// Single-threaded. Every request ends in exactly one <see cref="Effect.Reply"/>. This class admits requests, routes
+/// messages and timers to them, and sends their responses; the logic of each is in its <see cref="InFlightRequest"/>.
 /// </remarks>
 public sealed class Coordinator : INodeMachine
 {
@@ -16,68 +16,68 @@ public sealed class Coordinator : INodeMachine
     private readonly PriorityQueue<RequestId, Instant> _deadlines = new();
     private readonly RecentForwards _forwards = new();
     private readonly IncrementTickets _tickets;
-    private ContextCodec _own;
-    private ContextCodec? _theirs;
+    private ContextCodec _localCodec;
+    private ContextCodec? _remoteCodec;
     private ulong _nextId;
-    private ulong _awaited;
-    private ulong _endedUpTo;
-    private int _earlier;
+    private ulong _awaitedStamp;
+    private ulong _drainedStamp;
+    private int _earlierRequests;
 
-    /// <summary>A coordinator that knows no cluster yet; give it a view before the first request.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="settings">Times and limits.</param>
-    /// <param name="contexts">Reads and makes context tokens.</param>
-    /// <param name="entropy">Random, so that answers meant for an earlier run of this node fit no request of this one.</param>
+    /// <summary>Creates a coordinator. Call <see cref="OnView"/> before the first request.</summary>
+    /// <param name="self">This node.</param>
+    /// <param name="settings">Timeouts and limits.</param>
+    /// <param name="contexts">The codec for context tokens.</param>
+    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
     public Coordinator(NodeId self, NodeSettings settings, ContextCodec contexts, ulong entropy)
     {
         _self = self;
         _settings = settings;
-        _node = new CoordinatingNode(self, settings, _own = contexts);
+        _node = new CoordinatingNode(self, settings, _localCodec = contexts);
         Admission = new AdmissionControl(settings);
         Background = new BackgroundPace(settings);
         _nextId = entropy >> 16;
         _tickets = new IncrementTickets(new Prng(entropy).Next());
     }
 
-    /// <summary>The cluster as last seen; null before <see cref="OnView"/>.</summary>
+    /// <summary>The latest cluster view, or null before <see cref="OnView"/>.</summary>
     public ClusterView? View => _node.View;
 
-    /// <summary>Requests under way, those included that are answered and still repair or hint.</summary>
+    /// <summary>The number of requests in flight, including those that only have repairs or hints left.</summary>
     public int InFlight => _inFlight.Count;
 
-    /// <summary>Requests that nobody has been answered yet; listings, which may last for minutes, are not among them.</summary>
+    /// <summary>The number of requests awaiting a response, excluding listings, which may last for minutes.</summary>
     public int Open { get; private set; }
 
-    /// <summary>Judges how many may be open.</summary>
+    /// <summary>The adaptive limit on <see cref="Open"/>.</summary>
     public AdmissionControl Admission { get; }
 
-    /// <summary>What the requests here leave to background work.</summary>
+    /// <summary>The throttle for background work, driven by the queueing delay of these requests.</summary>
     public BackgroundPace Background { get; }
 
-    /// <summary>Writes that wait in the node's store.</summary>
+    /// <summary>A function that returns the number of writes queued in the node's store.</summary>
     public Func<int> Backlog { private get; init; } = static () => 0;
 
-    /// <summary>What reads the contexts of a linked cluster that has not been heard yet.</summary>
+    /// <summary>Supplies the context codec of a remote cluster that has not sent its keys yet.</summary>
     internal Func<ClusterLink, ContextCodec> Recall { private get; init; } = static link => ContextCodec.For(link.ClusterId);
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline =>
         Instant.Min(Background.Deadline, _deadlines.TryPeek(out _, out var deadline) ? deadline : Instant.Never);
 
-    /// <summary>From now on context tokens are made and read so: the cluster's keys have changed.</summary>
+    /// <summary>Replaces the context codec after the cluster's keys have changed.</summary>
     public void Take(ContextCodec contexts)
     {
-        _own = contexts;
-        _node.Contexts = _theirs is { } theirs ? contexts.TakingAlso(theirs) : contexts;
+        _localCodec = contexts;
+        _node.Contexts = _remoteCodec is { } remote ? contexts.TakingAlso(remote) : contexts;
     }
 
-    /// <summary>A new view of the cluster.</summary>
+    /// <summary>Handles a new cluster view.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         _node.View = view;
-        // A client that comes from a cluster that is silent brings its contexts along.
-        _theirs = view.Rings?.AnyLink is { } link ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _theirs ?? Recall(link) : null;
-        _node.Contexts = _theirs is { } theirs ? _own.TakingAlso(theirs) : _own;
+        // Clients that fail over from a linked cluster bring its contexts, so those must stay readable while it is down.
+        _remoteCodec = view.Rings?.AnyLink is { } link ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _remoteCodec ?? Recall(link) : null;
+        _node.Contexts = _remoteCodec is { } remote ? _localCodec.TakingAlso(remote) : _localCodec;
         AwaitEarlier(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);
         StartHeld(now, effects);
@@ -88,24 +88,25 @@ public sealed class Coordinator : INodeMachine
         }
     }
 
-    /// <summary>Takes a client's request and returns the number its answer will bear.</summary>
-    /// <param name="request">What the client asks.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives what is to be done.</param>
-    /// <param name="arrival">When it reached the node; null when that is now. Its deadline counts from now in any case.</param>
+    /// <summary>Starts a client's request and returns the id that its response will carry.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="now">The current time, from which the timeout is measured.</param>
+    /// <param name="effects">Receives the effects.</param>
+    /// <param name="arrival">The request's arrival at the node, or null if it has just arrived.</param>
     public RequestId Request(ClientRequest request, Instant now, Effects effects, Arrival? arrival = null)
     {
         var id = NextId();
-        var came = arrival ?? new Arrival(now, IsTraced: false);
-        Begin(request, new RequestOrigin(id, new ReplyAddress(default, id), came.At, came.IsTraced), null, came.HasPassedDoor, now, effects);
+        var arrived = arrival ?? new Arrival(now, IsTraced: false);
+        Begin(request, new RequestOrigin(id, new ReplyAddress(default, id), arrived.At, arrived.IsTraced), null, arrived.HasPassedDoor, now, effects);
         return id;
     }
 
-    /// <summary>Whether a request for a key is under way, so that a record of it may be held in memory here; one for a data type is for all its rows.</summary>
+    /// <summary>Returns whether a request in flight may hold a record of a key in memory.</summary>
+    /// <remarks>A request for a CRDT counts for all of its rows.</remarks>
     public bool IsBusyWith(Key key) => _inFlight.Values.Any(request => request is { Held: null, Key: { } own }
         && (key.Equals(own) || (key.IsData && key.IsRowOf(own))));
 
-    /// <summary>Takes a message of another node's coordinator or of a replica.</summary>
+    /// <summary>Handles a message from a replica or from another node's coordinator.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message)
@@ -129,14 +130,14 @@ public sealed class Coordinator : INodeMachine
             default:
                 if (Find(RequestOf(message)) is not { } request) break;
                 if (request is { IsAnswered: false, Origin.IsTraced: true })
-                    effects.Observe(new Observation.ReplicaAnswered(request.Origin.Id, from, WordOf(message)));
+                    effects.Observe(new Observation.ReplicaAnswered(request.Origin.Id, from, TraceLabelOf(message)));
                 request.OnMessage(from, message, now, effects);
                 Advance(request, now, effects);
                 break;
         }
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Runs the timers that are due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         Background.OnTime(now);
@@ -145,21 +146,21 @@ public sealed class Coordinator : INodeMachine
             _deadlines.Dequeue();
             if (Find(id) is not { } request) continue;
             request.Queued = Instant.Never;
-            if (request.Held is not null && now >= request.Ends) Answer(request, new NotReady(AskingSentence), now, effects);
+            if (request.Held is not null && now >= request.Ends) Respond(request, new NotReady(AskingSentence), now, effects);
             request.OnTime(now, effects);
             Advance(request, now, effects);
         }
     }
 
-    /// <summary>The node stops: whoever waits is answered, and told when a write may still take effect.</summary>
+    /// <summary>Fails all waiting requests at shutdown, reporting which writes may still take effect.</summary>
     public void Stop(Instant now, Effects effects)
     {
         foreach (var request in _inFlight.Values.Where(static r => !r.IsAnswered).OrderBy(static r => r.Origin.Id.Value).ToList())
-            Answer(request, request.Abandon(), now, effects);
+            Respond(request, request.Abandon(), now, effects);
         _inFlight.Clear();
     }
 
-    /// <summary>Throws when a rule of a machine is broken.</summary>
+    /// <summary>Throws if an invariant of a request's state machine is violated.</summary>
     public void CheckInvariants()
     {
         foreach (var request in _inFlight.Values) request.CheckInvariants();
@@ -169,8 +170,7 @@ public sealed class Coordinator : INodeMachine
 
     private InFlightRequest? Find(RequestId id) => _inFlight.GetValueOrDefault(id);
 
-    // Puts a request forward after any input: answers it when its outcome is known, removes it when nothing is waited for, and
-    // queues its next deadline.
+    // Called after every input: responds once the outcome is known, then removes the request or schedules its timer.
     private void Advance(InFlightRequest request, Instant now, Effects effects)
     {
         var outcome = request.IsAnswered ? null : request.Advance(now, effects);
@@ -180,12 +180,12 @@ public sealed class Coordinator : INodeMachine
             Background.OnLag(lag, Backlog(), now);
         }
 
-        if (outcome is not null) Answer(request, outcome, now, effects);
+        if (outcome is not null) Respond(request, outcome, now, effects);
         if (request.IsFinished)
         {
             _inFlight.Remove(request.Origin.Id);
-            ForgetDeadlines();
-            if (request.IsEarlier && --_earlier == 0) ReportEnded(effects);
+            DropFinishedDeadlines();
+            if (request.IsEarlier && --_earlierRequests == 0) ReportEnded(effects);
             return;
         }
 
@@ -195,13 +195,13 @@ public sealed class Coordinator : INodeMachine
         _deadlines.Enqueue(request.Origin.Id, deadline);
     }
 
-    // Nobody need be woken for a request that has ended: almost every one ends long before its deadline.
-    private void ForgetDeadlines()
+    // Almost every request ends long before its deadline. Dropping those timers avoids needless wake-ups.
+    private void DropFinishedDeadlines()
     {
         while (_deadlines.TryPeek(out var first, out _) && !_inFlight.ContainsKey(first)) _deadlines.Dequeue();
     }
 
-    private void Answer(InFlightRequest request, Outcome outcome, Instant now, Effects effects)
+    private void Respond(InFlightRequest request, Outcome outcome, Instant now, Effects effects)
     {
         request.IsAnswered = true;
         if (request.IsOpen) Open--;
@@ -209,7 +209,7 @@ public sealed class Coordinator : INodeMachine
         var replyTo = request.Origin.ReplyTo;
         if (replyTo.IsOwnClient)
         {
-            // What was turned away at the door is counted there, and would only blur what the others took; but a trace must have an end.
+            // Shed requests have their own counter and would skew the latencies. A trace still needs its end event.
             if (!request.IsShed || request.Origin.IsTraced)
                 effects.Observe(new Observation.RequestEnded(request.Operation, outcome, now - request.Origin.At)
                 {
@@ -226,73 +226,71 @@ public sealed class Coordinator : INodeMachine
         }
     }
 
-    // What this node says of itself holds for its requests only when those that began before have ended. A listing holds
-    // nothing that anybody relies on, and a search begins anew with each view.
+    // A ring state takes effect only once the requests that started before it have finished (see RequestsEnded).
+    // Listings are exempt because they hold no records, and index queries because they restart when the ring changes.
     private void AwaitEarlier(ulong stamp)
     {
-        if (stamp <= _awaited) return;
-        _awaited = stamp;
+        if (stamp <= _awaitedStamp) return;
+        _awaitedStamp = stamp;
         foreach (var request in _inFlight.Values)
         {
             if (request.IsEarlier || request is InFlightListing or InFlightFind || request.Held is not null) continue;
             request.IsEarlier = true;
-            _earlier++;
+            _earlierRequests++;
         }
     }
 
     private void ReportEnded(Effects effects)
     {
-        if (_earlier > 0 || _awaited <= _endedUpTo) return;
-        _endedUpTo = _awaited;
-        effects.Send(_self, new RequestsEnded(_awaited));
+        if (_earlierRequests > 0 || _awaitedStamp <= _drainedStamp) return;
+        _drainedStamp = _awaitedStamp;
+        effects.Send(_self, new RequestsEnded(_awaitedStamp));
     }
 
-    // How a request is let in.
 
-    /// <summary>
-    /// How many requests of clients a door may have let in and not seen answered: a runtime in which requests wait before they get
-    /// here has one, and what it lets in is not refused as too much again.
-    /// </summary>
-    public int DoorLimit => HasRoom ? Admission.Limit : 0;
+    /// <summary>The limit for a host that admits client requests before they reach the coordinator's mailbox.</summary>
+    /// <remarks>Requests admitted under this limit are not checked against it again.</remarks>
+    public int DoorLimit => HasCapacity ? Admission.Limit : 0;
 
-    // Those that are answered and still repair or hint take memory too.
-    private bool HasRoom => _inFlight.Count < _settings.MaxRequestsInFlight;
+    // Requests that only have repairs or hints left use memory too.
+    private bool HasCapacity => _inFlight.Count < _settings.MaxRequestsInFlight;
 
     private string AskingSentence => RingState.AskingSentence(_self);
 
     private void Begin(
-        ClientRequest said, RequestOrigin origin, TimeSpan? remaining, bool hasPassedDoor, Instant now, Effects effects)
+        ClientRequest received, RequestOrigin origin, TimeSpan? remaining, bool isPreAdmitted, Instant now, Effects effects)
     {
-        var asked = UpdateRequest.Read(said);
-        var request = KindOf(asked, origin);
-        if (Refuse(asked) is { } refusal)
+        var requested = UpdateRequest.Read(received);
+        var request = CreateInFlight(requested, origin);
+        if (Refuse(requested) is { } rejection)
         {
-            Answer(request, refusal, now, effects);
+            Respond(request, rejection, now, effects);
             return;
         }
 
-        if (!hasPassedDoor && !IsAdmitted(asked, origin.ReplyTo))
+        if (!isPreAdmitted && !IsAdmitted(requested, origin.ReplyTo))
         {
             request.IsShed = true;
             effects.Observe(new Observation.Shed(origin.ReplyTo.IsOwnClient ? ShedPlace.Door : ShedPlace.Forwarded));
-            Answer(request, AdmissionControl.Refusal(_self), now, effects);
+            Respond(request, AdmissionControl.Refusal(_self), now, effects);
             return;
         }
 
         _inFlight.Add(origin.Id, request);
-        if (request.IsOpen = asked is not ListRequest) Open++;
+        if (request.IsOpen = requested is not ListRequest) Open++;
         request.Limit(now, remaining);
-        // By a ring that is no more it would find nothing, and write where nobody looks. Another node's it hands back at once.
+        // With an outdated ring, reads would miss data and writes would go to former owners. Until the ring is
+        // confirmed, client requests are held and forwarded ones are returned to their sender.
         if (View!.Rings is not { IsAsking: true }) request.Start(now, effects);
-        else if (origin.ReplyTo.IsOwnClient) request.Hold(asked);
-        else Answer(request, new NotReady(AskingSentence), now, effects);
+        else if (origin.ReplyTo.IsOwnClient) request.Hold(requested);
+        else Respond(request, new NotReady(AskingSentence), now, effects);
         Advance(request, now, effects);
     }
 
-    private bool IsAdmitted(ClientRequest asked, ReplyAddress from) =>
-        HasRoom && (asked is ListRequest || Open < (from.IsOwnClient ? Admission.Limit : Admission.ForwardedLimit));
+    private bool IsAdmitted(ClientRequest requested, ReplyAddress from) =>
+        HasCapacity && (requested is ListRequest || Open < (from.IsOwnClient ? Admission.Limit : Admission.ForwardedLimit));
 
-    private InFlightRequest KindOf(ClientRequest request, RequestOrigin origin) => request switch
+    private InFlightRequest CreateInFlight(ClientRequest request, RequestOrigin origin) => request switch
     {
         GetRequest get => new InFlightGet(_node, origin, get),
         OwnerReadRequest read => new InFlightOwnerRead(_node, origin, read),
@@ -305,26 +303,26 @@ public sealed class Coordinator : INodeMachine
             new InFlightPut(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
         MergeRequest merge => new InFlightMerge(_node, origin, merge),
         ListRequest list => new InFlightListing(_node, origin, list),
-        // Its pages are told one by one before it gets here.
+        // The host handles the paging steps; only the first reaches the coordinator.
         ReadListing read => new InFlightListing(_node, origin, new ListRequest(read.Bucket)),
         FindRequest find => new InFlightFind(_node, origin, find),
         _ => throw new UnreachableException(),
     };
 
-    // The ring to work by is known now.
+    // Starts the requests that were held until the current ring was confirmed.
     private void StartHeld(Instant now, Effects effects)
     {
         if (View!.Rings is { IsAsking: true }) return;
         foreach (var request in _inFlight.Values.Where(static r => r.Held is not null).OrderBy(static r => r.Origin.Id.Value).ToList())
         {
-            var asked = request.Release(now);
-            if (Refuse(asked) is { } refusal)
+            var requested = request.Release(now);
+            if (Refuse(requested) is { } rejection)
             {
-                Answer(request, refusal, now, effects);
+                Respond(request, rejection, now, effects);
             }
             else
             {
-                request.Limit(now, AtLeastAMoment(request.Ends - now));
+                request.Limit(now, EnsurePositive(request.Ends - now));
                 request.Start(now, effects);
             }
 
@@ -332,15 +330,15 @@ public sealed class Coordinator : INodeMachine
         }
     }
 
-    // What can be refused before anything is looked up or sent.
+    // Returns the error for a request that can be rejected without reading or sending anything.
     private Outcome? Refuse(ClientRequest request)
     {
         if (View is null) return new NotReady("The node does not know its cluster yet.");
         if (View.Rings is { Absence: { Length: > 0 } absence }) return new NotReady(absence);
         if (View.SelfIndex < 0) return new NotReady($"{_self} is no member of the cluster.");
-        if (TimeoutOf(request) is { } asked && (asked < TimeSpan.FromMilliseconds(1) || asked > TimeSpan.FromHours(1)))
+        if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
-        if ((BucketTypes.Refuse(request, View) ?? FindRequest.Refuse(request, View.Rings) ?? Expiry.Refuse(request, View.Rings) ?? DataTypes.Refuse(request, View, _settings)) is { } refusal) return refusal;
+        if ((BucketTypes.Refuse(request, View) ?? FindRequest.Refuse(request, View.Rings) ?? Expiry.Refuse(request, View.Rings) ?? DataTypes.Refuse(request, View, _settings)) is { } rejection) return rejection;
         if (request is MergeRequest merge) return MergeRequest.Refuse(merge, View, _settings);
         if (request is not PutRequest { Value: { } value }) return null;
         if (value.Body.Length > _settings.MaxValueBytes)
@@ -378,8 +376,8 @@ public sealed class Coordinator : INodeMachine
         BeginForwarded(replyTo, forward.Request, forward.Remaining, now, effects);
     }
 
-    // Taken once, by the run that gave the ticket, however often it arrives. What comes with another ticket may have been
-    // taken by an earlier run of this node, so nothing is said about it: the sender waits, and then says that it cannot know.
+    // A ticket is valid once, and only in the process that issued it. An increment with an unknown ticket may have been
+    // applied before a restart, so it gets no response: the sender times out and reports that it may have taken effect.
     private void OnForward(NodeId from, ForwardIncrement forward, Instant now, Effects effects)
     {
         if (forward.Ticket == 0)
@@ -389,14 +387,13 @@ public sealed class Coordinator : INodeMachine
     }
 
     private void BeginForwarded(ReplyAddress replyTo, ClientRequest request, TimeSpan remaining, Instant now, Effects effects) => Begin(
-        request, new RequestOrigin(NextId(), replyTo, now, IsTraced: false), AtLeastAMoment(remaining), hasPassedDoor: false, now, effects);
+        request, new RequestOrigin(NextId(), replyTo, now, IsTraced: false), EnsurePositive(remaining), isPreAdmitted: false, now, effects);
 
-    private static TimeSpan AtLeastAMoment(TimeSpan remaining) =>
+    private static TimeSpan EnsurePositive(TimeSpan remaining) =>
         remaining > TimeSpan.Zero ? remaining : TimeSpan.FromMilliseconds(1);
 
-    // What whoever reads a listing says to it.
 
-    /// <summary>A listing's last page was read, and the next is wanted; nothing when it has ended.</summary>
+    /// <summary>Requests the next page of a listing. Does nothing if the listing has ended.</summary>
     public void ReadOn(RequestId listing, Instant now, Effects effects)
     {
         if (Find(listing) is not InFlightListing list) return;
@@ -404,18 +401,17 @@ public sealed class Coordinator : INodeMachine
         Advance(list, now, effects);
     }
 
-    /// <summary>Nobody reads a listing any more; nothing when it has ended.</summary>
+    /// <summary>Cancels a listing whose reader has gone. Does nothing if the listing has ended.</summary>
     public void Leave(RequestId listing, Instant now, Effects effects)
     {
         if (Find(listing) is not InFlightListing { IsAnswered: false } list) return;
-        // All that was asked for was given.
-        Answer(list, new Listing(null, [], Last: true), now, effects);
+        // This counts as a success: the reader received every page that it requested.
+        Respond(list, new Listing(null, [], Last: true), now, effects);
         Advance(list, now, effects);
     }
 
-    // Which request an answer belongs to, and what is told of it to whoever follows it.
 
-    /// <summary>A line for each request under way.</summary>
+    /// <summary>Returns a one-line description of each request in flight.</summary>
     public IEnumerable<string> Describe() =>
         _inFlight.OrderBy(static r => r.Key.Value).Select(static r => $"{r.Key} {r.Value.Describe()}");
 
@@ -435,20 +431,20 @@ public sealed class Coordinator : INodeMachine
         _ => RequestId.None,
     };
 
-    private static string WordOf(Message message) => message switch
+    private static string TraceLabelOf(Message message) => message switch
     {
-        ReplicaGetReply reply => WordOf(reply.Status),
-        ReplicaDigestReply reply => WordOf(reply.Status),
-        CoordinateWriteReply reply => WordOf(reply.Refusal, reply.Copy),
-        ReplicaPutReply reply => WordOf(reply.Refusal, reply.Durable ? CopyState.Durable : CopyState.Applied),
+        ReplicaGetReply reply => TraceLabelOf(reply.Status),
+        ReplicaDigestReply reply => TraceLabelOf(reply.Status),
+        CoordinateWriteReply reply => TraceLabelOf(reply.Refusal, reply.Copy),
+        ReplicaPutReply reply => TraceLabelOf(reply.Refusal, reply.Durable ? CopyState.Durable : CopyState.Applied),
         ForwardReply reply => OutcomeNames.Of(reply.Outcome),
-        VersionReply reply => reply.Refusal == WriteRefusal.None ? "named" : WordOf(reply.Refusal, CopyState.Durable),
+        VersionReply reply => reply.Refusal == WriteRefusal.None ? "named" : TraceLabelOf(reply.Refusal, CopyState.Durable),
         ListPageReply or IndexPageReply => "page",
         OutlineGetReply => "outlines",
         _ => "accepted",
     };
 
-    private static string WordOf(StoreReadStatus status) => status switch
+    private static string TraceLabelOf(StoreReadStatus status) => status switch
     {
         StoreReadStatus.Found => "found",
         StoreReadStatus.Missing => "missing",
@@ -456,7 +452,7 @@ public sealed class Coordinator : INodeMachine
         _ => "store_failed",
     };
 
-    private static string WordOf(WriteRefusal refusal, CopyState copy) => refusal switch
+    private static string TraceLabelOf(WriteRefusal rejection, CopyState copy) => rejection switch
     {
         WriteRefusal.None => copy switch { CopyState.Issued => "issued", CopyState.Applied => "applied", _ => "stored" },
         WriteRefusal.StoreFailed => "store_failed",

@@ -1,9 +1,9 @@
 namespace Dynamo.Core;
 
-/// <summary>What is decided about values that expire before they are written; see docs/design/expiry.md for the rest.</summary>
+/// <summary>The limits and validation of a time to live (TTL). See docs/design/expiry.md.</summary>
 public static class Expiry
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on values may expire.</summary>
+    /// <summary>The protocol level (<see cref="FormatLevel"/>) that expiry requires.</summary>
     internal const int Level = 1;
 
     /// <summary>The shortest time to live.</summary>
@@ -12,32 +12,28 @@ public static class Expiry
     /// <summary>The longest time to live: 100 years of 365 days.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromDays(36_500);
 
-    /// <summary>One sentence when a time to live cannot be; else "".</summary>
+    /// <summary>Returns an error message if a TTL is out of range, otherwise an empty string.</summary>
     internal static string Check(TimeSpan ttl) =>
         ttl < Shortest || ttl > Longest ? "The time to live must be 1 millisecond to 36500 days." : "";
 
-    /// <summary>Why a request that names a time to live is refused; null when it is not, or names none.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="rings">What the node knows of the members; null where membership never changes.</param>
+    /// <summary>Returns the rejection for a request whose TTL is invalid or unsupported, otherwise null.</summary>
     internal static Outcome? Refuse(ClientRequest request, RingState? rings) => request switch
     {
         PutRequest { Options.Ttl: { } ttl, Value: not null } =>
-            Check(ttl) is { Length: > 0 } wrong ? new BadRequest(wrong) : NotYet(rings) is { } why ? new NotReady(why) : null,
+            Check(ttl) is { Length: > 0 } error ? new BadRequest(error) : NotYet(rings) is { } reason ? new NotReady(reason) : null,
         PutRequest { Options.Ttl: not null } or DeleteRequest { Options.Ttl: not null } =>
             new BadRequest("A delete has no time to live."),
         IncrementRequest { Options.Ttl: not null } => new BadRequest("A counter has no time to live."),
         _ => null,
     };
 
-    /// <summary>Why a bucket's properties cannot be set yet; null when they can.</summary>
-    /// <param name="properties">The properties; null for a reset.</param>
-    /// <param name="rings">What the node knows of the members.</param>
+    /// <summary>Returns an error message if the properties set a TTL that the cluster cannot support yet.</summary>
     internal static string? Refuse(BucketProperties? properties, RingState? rings) => properties?.Ttl is null ? null : NotYet(rings);
 
-    /// <summary>How long a put's value lives; null for ever.</summary>
+    /// <summary>Returns the effective TTL of a put, or null if the value does not expire.</summary>
     internal static TimeSpan? TtlOf(PutRequest put, BucketProperties bucket) => put.Value is null ? null : put.Options.Ttl ?? bucket.Ttl;
 
-    // An older program could not read what would be written.
+    // An older node could not read expiring values. Rings is null if the membership is static.
     internal static string? NotYet(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
         : $"Values can expire when every member runs a version that knows of it{rings.UnsaidSuffix}";
 }

@@ -2,85 +2,78 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Finds one page of keys by an index field: asks owners of each partition for rows of their index, and merges them.</summary>
+/// <summary>The state machine for one page of a secondary index query, which merges the owners' index rows.</summary>
 /// <remarks>
 /// <code>
-///   survey: whom do you keep hints for?  ->  plan  ->  a page of its index from each owner asked, merged in order
-///      '--- an owner lacks something: again -'            owners agree on a row        it counts
-///                                                         they differ, or siblings     what they know of the key, merged, decides
+///   hint survey -> plan (ListPlan) -> merge the owners' index pages in order
+///     the owners agree on a row       it is a match
+///     they differ, or have siblings   fetch and merge their version metadata for the key, which decides
 /// </code>
-/// It finds every key of which a get would show a value with that term, and no other, or ends with a failure. Rows agree when they come from the same
-/// versions: then the merge of the owners' records is what each of them has. An owner that is silent, or whose store fails, is replaced by another, and
-/// when the ring changes the page begins anew. A set or a map has no one record: its name counts when any owner asked
-/// has something in it, as in a list of keys.
+/// The result is exactly the keys for which a get would return a value with the term, or an error. Rows agree if they
+/// come from the same versions. An owner that times out or whose store fails is replaced, and a ring change restarts
+/// the page. A set or map has no single record: as in a key listing, it matches if any queried owner has a live row.
 /// </remarks>
 internal sealed class IndexCoordinator
 {
-    // A page of long terms ends early.
-    private const int MostBytes = 256 << 10;
+    // A page of long terms ends before it reaches the requested limit.
+    private const int MaxPageBytes = 256 << 10;
 
-    // How many keys one question about them names.
-    private const int MostKeysAsked = 256;
+    // The maximum number of keys in one request for version metadata.
+    private const int MaxKeysPerRequest = 256;
 
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SurveyRetryDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly RequestId _id;
     private readonly FindRequest _request;
     private readonly IndexRange _range;
-    private readonly TimeSpan _silence;
+    private readonly TimeSpan _pageTimeout;
     private readonly Instant _deadline;
-    private readonly SortedDictionary<NodeId, Question> _asked = [];
+    private readonly SortedDictionary<NodeId, PendingQuery> _pending = [];
     private readonly List<Source> _sources = [];
-    private readonly List<Candidate> _found = [];
-    private readonly SortedDictionary<NodeId, List<KeyIn>> _doubted = [];
+    private readonly List<Candidate> _candidates = [];
+    private readonly SortedDictionary<NodeId, List<KeyIn>> _suspectedMismatches = [];
     private ClusterView _view;
     private ListPlan _plan;
     private ImmutableArray<ImmutableArray<NodeId>> _owners = [];
-    private Instant _surveyAgain = Instant.Never;
-    private Outcome? _lacks;
-    private ulong _questions;
+    private Instant _nextSurvey = Instant.Never;
+    private Outcome? _planError;
+    private ulong _queryCount;
     private int _bytes;
-    private bool _isPlanned, _isThrough;
+    private bool _isPlanned, _isExhausted;
 
-    /// <summary>A search that has not asked anybody yet.</summary>
-    /// <param name="id">This coordinator's number for it.</param>
-    /// <param name="request">What is asked.</param>
-    /// <param name="view">The cluster.</param>
-    /// <param name="replicaTimeout">How long a replica may usually stay silent.</param>
-    /// <param name="deadline">When it must have ended.</param>
     public IndexCoordinator(RequestId id, FindRequest request, ClusterView view, TimeSpan replicaTimeout, Instant deadline)
     {
         (_id, _request, _view, _deadline) = (id, request, view, deadline);
         _range = request.Range.Field == IndexField.Bucket
-            ? request.Range with { Field = IndexField.Keys, From = default, To = Highest } : request.Range;
+            ? request.Range with { Field = IndexField.Keys, From = default, To = MaxKeyName } : request.Range;
         _plan = new ListPlan(view, request.Range.Bucket);
-        _silence = replicaTimeout * 4;
+        _pageTimeout = replicaTimeout * 4;
     }
 
-    /// <summary>The page, or why there is none; null while it is under way.</summary>
+    /// <summary>The page or the error, or null while the query is in flight.</summary>
     public Outcome? Outcome { get; private set; }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline
     {
         get
         {
             if (Outcome is not null) return Instant.Never;
-            var due = Instant.Min(_deadline, _surveyAgain);
-            foreach (var question in _asked.Values) due = Instant.Min(due, question.Until);
+            var due = Instant.Min(_deadline, _nextSurvey);
+            foreach (var query in _pending.Values) due = Instant.Min(due, query.ExpiresAt);
             return due;
         }
     }
 
-    // No name is above it.
-    private static ReadOnlyMemory<byte> Highest { get; } = Enumerable.Repeat(byte.MaxValue, Key.MaxNameBytes).ToArray();
+    // An upper bound for all key names.
+    private static ReadOnlyMemory<byte> MaxKeyName { get; } = Enumerable.Repeat(byte.MaxValue, Key.MaxNameBytes).ToArray();
 
-    /// <summary>Asks all nodes whom they keep hints for.</summary>
+    /// <summary>Starts the hint survey, which asks every node which owners it holds hints for.</summary>
     public void Start(Instant now, Effects effects)
     {
-        _surveyAgain = Instant.Never;
+        _nextSurvey = Instant.Never;
         _isPlanned = false;
-        _asked.Clear();
+        _pending.Clear();
         _plan.Lacking.Clear();
         _plan.Unfilled.Clear();
         _plan.IsSurveyed = true;
@@ -91,11 +84,11 @@ internal sealed class IndexCoordinator
         }
     }
 
-    /// <summary>Takes a node's answer; one to a question that is not open any more does nothing.</summary>
+    /// <summary>Handles a node's response. Late and duplicate responses are ignored.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        if (Outcome is not null || !_asked.TryGetValue(from, out var question) || IdOf(question.Message) != IdOf(message)) return;
-        _asked.Remove(from);
+        if (Outcome is not null || !_pending.TryGetValue(from, out var query) || IdOf(query.Message) != IdOf(message)) return;
+        _pending.Remove(from);
         switch (message)
         {
             case ListPageReply { Failed: false } reply:
@@ -106,29 +99,29 @@ internal sealed class IndexCoordinator
                 Outcome = new NotReady($"{from} still looks for the index fields of what an earlier version has stored: about {reply.KeysLeft} keys are left.");
                 return;
             case IndexPageReply { Failed: true, After: not null }:
-                // It would take every owner as long.
+                // The regular expression timed out, and would on any other owner too.
                 Outcome = new BadRequest("The regular expression takes too long for these terms: count less, or ask for fewer terms.");
                 return;
             case IndexPageReply { Failed: false, IsUnfilled: true } when _plan.Unfilled.Add(from):
-                // It has lost its disk since it was asked.
+                // The owner has lost its disk since the survey, so the plan must be redone.
                 _isPlanned = false;
-                _asked.Clear();
+                _pending.Clear();
                 break;
             case IndexPageReply { Failed: false } reply:
                 _sources.Find(source => source.Node == from)!.Take(reply);
                 break;
             case OutlineGetReply { Failed: false } reply:
-                TakeOutlines(from, (OutlineGet)question.Message, reply);
+                OnVersionMetadata(from, (OutlineGet)query.Message, reply);
                 break;
             default:
                 Replace(from);
                 break;
         }
 
-        GoOn(now, effects);
+        Advance(now, effects);
     }
 
-    /// <summary>The cluster has changed: an owner that has given a partition up may have dropped what was to be found.</summary>
+    /// <summary>Restarts the query if the ring has changed, since a former owner may have dropped its rows.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         var isSame = view.Ring.Nodes.SequenceEqual(_view.Ring.Nodes) && view.Ring.OwnerIndexes.SequenceEqual(_view.Ring.OwnerIndexes);
@@ -138,20 +131,20 @@ internal sealed class IndexCoordinator
         Start(now, effects);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Replaces nodes that have timed out, and ends the query at its deadline.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (Outcome is not null) return;
         if (now >= _deadline)
         {
-            Outcome = _lacks ?? new TimedOut(QuorumKind.R, _asked.Count + 1, 0);
+            Outcome = _planError ?? new TimedOut(QuorumKind.R, _pending.Count + 1, 0);
             return;
         }
 
-        if (now >= _surveyAgain) Start(now, effects);
-        foreach (var (node, _) in _asked.Where(asked => asked.Value.Until <= now).ToList())
-            if (_asked.Remove(node)) Replace(node);
-        GoOn(now, effects);
+        if (now >= _nextSurvey) Start(now, effects);
+        foreach (var (node, _) in _pending.Where(sent => sent.Value.ExpiresAt <= now).ToList())
+            if (_pending.Remove(node)) Replace(node);
+        Advance(now, effects);
     }
 
     private static RequestId IdOf(Message message) => message switch
@@ -165,61 +158,61 @@ internal sealed class IndexCoordinator
         _ => default,
     };
 
-    private RequestId NextId() => ListCoordinator.QuestionOf(_id, ++_questions);
+    private RequestId NextId() => ListCoordinator.QuestionOf(_id, ++_queryCount);
 
     private void Ask(NodeId node, Message message, Instant now, Effects effects)
     {
-        _asked.Add(node, new Question(message, now + _silence));
+        _pending.Add(node, new PendingQuery(message, now + _pageTimeout));
         effects.Send(node, message);
     }
 
-    // Others are asked in its place, and nobody knows any more what it keeps for them.
+    // Excludes a node and forces a new plan. The hints that it holds now count as unknown.
     private void Replace(NodeId node)
     {
         _plan.Silent.Add(node);
         _plan.IsSurveyed = false;
         if (!_isPlanned) return;
         _isPlanned = false;
-        _asked.Clear();
+        _pending.Clear();
     }
 
-    private void GoOn(Instant now, Effects effects)
+    private void Advance(Instant now, Effects effects)
     {
-        if (Outcome is not null || _asked.Count > 0 || _surveyAgain != Instant.Never || (!_isPlanned && !Plan(now))) return;
+        if (Outcome is not null || _pending.Count > 0 || _nextSurvey != Instant.Never || (!_isPlanned && !Plan(now))) return;
         while (Outcome is null)
         {
-            if (!_isThrough && _found.Count < _request.Limit && _bytes < MostBytes)
+            if (!_isExhausted && _candidates.Count < _request.Limit && _bytes < MaxPageBytes)
             {
                 Merge(now);
-                if (AskForRows(now, effects)) return;
+                if (RequestRows(now, effects)) return;
                 continue;
             }
 
-            if (AskForOutlines(now, effects)) return;
-            _found.RemoveAll(one => one.IsOpen && !IsShown(one, now));
+            if (RequestVersionMetadata(now, effects)) return;
+            _candidates.RemoveAll(candidate => candidate.IsUnverified && !IsMatch(candidate, now));
             _bytes = 0;
-            for (var i = 0; i < _found.Count; i++)
+            for (var i = 0; i < _candidates.Count; i++)
             {
-                _found[i] = _found[i] with { IsOpen = false };
-                _bytes += _found[i].Bytes;
+                _candidates[i] = _candidates[i] with { IsUnverified = false };
+                _bytes += _candidates[i].Bytes;
             }
 
-            if (!_isThrough && _found.Count < _request.Limit && _bytes < MostBytes) continue;
-            foreach (var (node, keys) in _doubted) effects.Send(node, new IndexDoubt([.. keys]));
-            Outcome = new Matches([.. _found.Select(static one => one.Place)], Last: _isThrough);
+            if (!_isExhausted && _candidates.Count < _request.Limit && _bytes < MaxPageBytes) continue;
+            foreach (var (node, keys) in _suspectedMismatches) effects.Send(node, new IndexDoubt([.. keys]));
+            Outcome = new Matches([.. _candidates.Select(static candidate => candidate.Place)], Last: _isExhausted);
         }
     }
 
-    // False when nobody could tell a complete page.
+    // Chooses the owners to query. Returns false if the available ones cannot give a complete result.
     private bool Plan(Instant now)
     {
-        _isPlanned = _plan.OwnersOfAll(out _lacks) is { } owners && (_owners = owners).Length > 0;
-        // Hints are on their way while their owner can be reached: seldom for long.
-        if (_lacks is NotReady) _surveyAgain = now + AskAgainAfter;
-        else Outcome = _lacks;
-        (_isThrough, _bytes) = (false, 0);
-        _found.Clear();
-        _doubted.Clear();
+        _isPlanned = _plan.OwnersOfAll(out _planError) is { } owners && (_owners = owners).Length > 0;
+        // Hints for a reachable owner are usually delivered soon, so repeat the survey instead of failing.
+        if (_planError is NotReady) _nextSurvey = now + SurveyRetryDelay;
+        else Outcome = _planError;
+        (_isExhausted, _bytes) = (false, 0);
+        _candidates.Clear();
+        _suspectedMismatches.Clear();
         _sources.Clear();
         if (!_isPlanned) return false;
         var partitions = new SortedDictionary<NodeId, ImmutableArray<PartitionId>.Builder>();
@@ -234,67 +227,67 @@ internal sealed class IndexCoordinator
         return true;
     }
 
-    // A row may be taken only when no owner can come with one before it.
+    // A k-way merge: it pauses as soon as an unfinished source runs out of rows, since its next may be the lowest.
     private void Merge(Instant now)
     {
-        while (_found.Count < _request.Limit && _bytes < MostBytes && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
+        while (_candidates.Count < _request.Limit && _bytes < MaxPageBytes && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
         {
             IndexRow? lowest = null;
             foreach (var source in _sources)
                 if (!source.IsEmpty && (lowest is null || source.Head.Place.CompareTo(lowest.Value.Place) < 0)) lowest = source.Head;
             if (lowest is not { } first)
             {
-                _isThrough = true;
+                _isExhausted = true;
                 return;
             }
 
-            var claims = new List<NodeId>();
+            var reportedBy = new List<NodeId>();
             var (isAgreed, isListed) = (first.Versions != 0, false);
             foreach (var source in _sources)
             {
                 if (source.IsEmpty || !source.Head.Place.Equals(first.Place)) continue;
                 isAgreed &= source.Head.Versions == first.Versions;
                 isListed |= source.Head.Versions == IndexRow.IsListed;
-                claims.Add(source.Node);
+                reportedBy.Add(source.Node);
                 source.Skip();
             }
 
             var owners = _owners[first.Partition.Index];
-            isAgreed &= claims.Count == owners.Length;
+            isAgreed &= reportedBy.Count == owners.Length;
             if (isAgreed && !isListed && first.Ends <= now.Microseconds) continue;
             if (!Key.TryIn(_range.Bucket, first.Place.Name.Span, out var key)) continue;
-            _found.Add(new Candidate(first.Place, new KeyIn(first.Partition, key), claims, IsOpen: !isAgreed && !isListed));
-            _bytes += _found[^1].Bytes;
+            _candidates.Add(new Candidate(first.Place, new KeyIn(first.Partition, key), reportedBy, IsUnverified: !isAgreed && !isListed));
+            _bytes += _candidates[^1].Bytes;
         }
     }
 
-    private bool AskForRows(Instant now, Effects effects)
+    private bool RequestRows(Instant now, Effects effects)
     {
-        if (_isThrough || _found.Count >= _request.Limit || _bytes >= MostBytes) return false;
-        var left = _request.Limit - _found.Count;
+        if (_isExhausted || _candidates.Count >= _request.Limit || _bytes >= MaxPageBytes) return false;
+        var left = _request.Limit - _candidates.Count;
         foreach (var source in _sources.Where(static source => source.IsEmpty && !source.IsDone))
         {
-            // Its share of what is wanted, and a little more: what is not needed is sent for nothing.
+            // Request the source's share of the remaining matches plus a small margin; surplus rows are wasted.
             var share = (int)Math.Min(left, (left * 5L * source.Partitions.Length / _owners.Length / 4) + 16);
             Ask(source.Node, new IndexPage(NextId(), source.Partitions, source.Range, _request.Pattern, share), now, effects);
         }
 
-        return _asked.Count > 0;
+        return _pending.Count > 0;
     }
 
-    // Asks the owners of keys on which rows do not agree what they know of them; false when all is known.
-    private bool AskForOutlines(Instant now, Effects effects)
+    // Requests version metadata for unverified candidates. Returns false if none is missing.
+    private bool RequestVersionMetadata(Instant now, Effects effects)
     {
         var open = new SortedDictionary<NodeId, List<KeyIn>>();
-        foreach (var one in _found)
+        foreach (var candidate in _candidates)
         {
-            if (!one.IsOpen) continue;
-            foreach (var owner in _owners[one.Key.Partition.Index])
+            if (!candidate.IsUnverified) continue;
+            foreach (var owner in _owners[candidate.Key.Partition.Index])
             {
-                if (one.Known.ContainsKey(owner)) continue;
+                if (candidate.OwnerRecords.ContainsKey(owner)) continue;
                 if (!open.TryGetValue(owner, out var keys)) open.Add(owner, keys = []);
-                // A key may be found by many of its terms.
-                if (keys.Count < MostKeysAsked && !keys.Contains(one.Key)) keys.Add(one.Key);
+                // A key may match with several terms.
+                if (keys.Count < MaxKeysPerRequest && !keys.Contains(candidate.Key)) keys.Add(candidate.Key);
             }
         }
 
@@ -302,48 +295,48 @@ internal sealed class IndexCoordinator
         return open.Count > 0;
     }
 
-    private void TakeOutlines(NodeId from, OutlineGet asked, OutlineGetReply reply)
+    private void OnVersionMetadata(NodeId from, OutlineGet sent, OutlineGetReply reply)
     {
-        for (var i = 0; i < Math.Min(reply.Outlines.Length, asked.Keys.Length); i++)
-            foreach (var one in _found)
-                if (one.IsOpen && one.Key.Key.Equals(asked.Keys[i].Key)) one.Known[from] = reply.Outlines[i];
+        for (var i = 0; i < Math.Min(reply.Outlines.Length, sent.Keys.Length); i++)
+            foreach (var candidate in _candidates)
+                if (candidate.IsUnverified && candidate.Key.Key.Equals(sent.Keys[i].Key)) candidate.OwnerRecords[from] = reply.Outlines[i];
     }
 
-    // Whether a get would show a value with the term.
-    private bool IsShown(Candidate one, Instant now)
+    // Returns whether a get would return a value with the candidate's term.
+    private bool IsMatch(Candidate candidate, Instant now)
     {
         var merged = Record.Empty;
-        foreach (var (owner, record) in one.Known)
+        foreach (var (owner, record) in candidate.OwnerRecords)
         {
             merged = merged.Merge(record);
-            if (IndexField.IsOfAll(_range.Field) || Has(record.Siblings, one.Place.Term.Span) == one.Claims.Contains(owner)) continue;
-            // It may have changed since; the owner will see.
-            if (!_doubted.TryGetValue(owner, out var keys)) _doubted.Add(owner, keys = []);
-            keys.Add(one.Key);
+            if (IndexField.IsOfAll(_range.Field) || HasTerm(record.Siblings, candidate.Place.Term.Span) == candidate.ReportedBy.Contains(owner)) continue;
+            // The owner's index contradicts its record. That may be a concurrent write, so the owner rechecks it.
+            if (!_suspectedMismatches.TryGetValue(owner, out var keys)) _suspectedMismatches.Add(owner, keys = []);
+            keys.Add(candidate.Key);
         }
 
-        var shown = merged.Visible(_view.PropertiesOf(_range.Bucket).IsLastWriteWins, now);
-        return IndexField.IsOfAll(_range.Field) ? shown.Length > 0 : Has(shown, one.Place.Term.Span);
+        var visible = merged.Visible(_view.PropertiesOf(_range.Bucket).IsLastWriteWins, now);
+        return IndexField.IsOfAll(_range.Field) ? visible.Length > 0 : HasTerm(visible, candidate.Place.Term.Span);
     }
 
-    private bool Has(ImmutableArray<Sibling> siblings, ReadOnlySpan<byte> term)
+    private bool HasTerm(ImmutableArray<Sibling> siblings, ReadOnlySpan<byte> term)
     {
         foreach (var sibling in siblings)
             if (sibling.Value is { } value && IndexRows.Has(value, _range.Field, term)) return true;
         return false;
     }
 
-    private readonly record struct Question(Message Message, Instant Until);
+    private readonly record struct PendingQuery(Message Message, Instant ExpiresAt);
 
-    // A match, or what may be one as long as it is open.
-    private sealed record Candidate(IndexPlace Place, KeyIn Key, List<NodeId> Claims, bool IsOpen)
+    // A possible match. ReportedBy lists the owners whose index has the row.
+    private sealed record Candidate(IndexPlace Place, KeyIn Key, List<NodeId> ReportedBy, bool IsUnverified)
     {
-        public SortedDictionary<NodeId, Record> Known { get; } = [];
+        public SortedDictionary<NodeId, Record> OwnerRecords { get; } = [];
 
         public int Bytes => Place.Term.Length + Place.Name.Length;
     }
 
-    // The rows of one node.
+    // A cursor over one node's index rows.
     private sealed class Source(NodeId node, ImmutableArray<PartitionId> partitions, IndexRange range)
     {
         private ImmutableArray<IndexRow> _rows = [];

@@ -2,46 +2,38 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>One listing of keys or buckets: asks owners of each partition, page by page, as fast as somebody reads.</summary>
+/// <summary>The state machine of a key or bucket listing, which pages through the owners at the reader's pace.</summary>
 /// <remarks>
-/// <code>
-///   survey: whom do you keep hints for?  ->  plan  ->  shares: a page from each owner asked, merged  ->  the reader
-///      '--- an owner lacks something: once more -'       '- an owner is silent: the rest goes to another one
-/// </code>
-/// It is complete, as far as a get would find the keys, or ends with a failure. It holds a page of each owner asked at a time,
-/// whatever the length of the list. It reads every partition of the ring: a tool for people, not for applications.
+/// It surveys pending hints (<see cref="HintSurvey"/>), chooses owners (<see cref="ListPlan"/>), then merges their
+/// pages (<see cref="ListShare"/>). If an owner times out, other owners continue from the last merged key.
+/// The listing either has every key that a get would find, or ends with an error. It holds one page per queried owner
+/// in memory. It scans every partition of the ring, so it is meant for administration, not for application queries.
 /// </remarks>
 public sealed class ListCoordinator
 {
-    /// <summary>The longest that a page waits for whoever reads the listing.</summary>
+    /// <summary>The reader timeout: the listing fails if a page stays unread for this long.</summary>
     public static readonly TimeSpan ReaderPatience = TimeSpan.FromMinutes(10);
 
-    // The coordinator's numbers leave these bits free: they tell a listing's questions apart, since an answer may come late or twice.
-    private const int QuestionShift = 48, QuestionMask = 0x1FFF;
+    // Request ids leave these high bits free. They number a listing's queries, to detect late or duplicate responses.
+    private const int QueryShift = 48, QueryMask = 0x1FFF;
 
-    // Each has a page of every owner it asks in memory.
-    private const int MostSharesAtOnce = 4;
-    private static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(60), AskAgainAfter = TimeSpan.FromMilliseconds(500);
+    // Bounds memory: each active partition group buffers one page per owner.
+    private const int MaxActiveGroups = 4;
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(60), SurveyRetryDelay = TimeSpan.FromMilliseconds(500);
     private readonly RequestId _id;
     private readonly ListRequest _request;
     private readonly ClusterView _view;
     private readonly ListPlan _plan;
-    private readonly TimeSpan _silence;
-    private readonly SortedDictionary<NodeId, Question> _asked = [];
+    private readonly TimeSpan _pageTimeout;
+    private readonly SortedDictionary<NodeId, PendingQuery> _pending = [];
     private readonly SortedSet<string> _buckets = new(StringComparer.Ordinal);
-    private readonly List<ListShare> _shares = [];
+    private readonly List<ListShare> _groups = [];
     private readonly List<Listing> _pages = [];
-    private Instant _deadline, _surveyAgain = Instant.Never, _unreadSince = Instant.Never;
-    private Outcome? _lacks;
-    private ulong _questions;
-    private bool _isPlanned, _isWanted = true;
+    private Instant _deadline, _nextSurvey = Instant.Never, _unreadSince = Instant.Never;
+    private Outcome? _planError;
+    private ulong _queryCount;
+    private bool _isPlanned, _hasDemand = true;
 
-    /// <summary>A listing that has not asked anybody yet.</summary>
-    /// <param name="id">This coordinator's number for it.</param>
-    /// <param name="request">What is asked.</param>
-    /// <param name="view">The cluster; the listing keeps to it.</param>
-    /// <param name="replicaTimeout">How long a replica may usually stay silent.</param>
-    /// <param name="now">The time.</param>
     internal ListCoordinator(RequestId id, ListRequest request, ClusterView view, TimeSpan replicaTimeout, Instant now)
     {
         _id = id;
@@ -49,38 +41,36 @@ public sealed class ListCoordinator
         _view = view;
         _plan = new ListPlan(view, request.Bucket);
         // A page takes longer than a get, and waits for those of other listings.
-        _silence = replicaTimeout * 4;
-        _deadline = now + (request.Timeout ?? UsualTimeout);
+        _pageTimeout = replicaTimeout * 4;
+        _deadline = now + (request.Timeout ?? DefaultTimeout);
     }
 
-    /// <summary>How the listing ended: its last page, or why it is incomplete; null while under way.</summary>
+    /// <summary>The final page or the error, or null while the listing is in flight.</summary>
     public Outcome? Outcome { get; private set; }
 
-    /// <summary>When to call <see cref="OnTime(Instant, Effects)"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime(Instant, Effects)"/>. An earlier call does nothing.</summary>
     public Instant Deadline
     {
         get
         {
             if (Outcome is not null) return Instant.Never;
             if (_unreadSince != Instant.Never) return _unreadSince + ReaderPatience;
-            var due = Instant.Min(_deadline, _surveyAgain);
-            foreach (var question in _asked.Values) due = Instant.Min(due, question.Until);
+            var due = Instant.Min(_deadline, _nextSurvey);
+            foreach (var query in _pending.Values) due = Instant.Min(due, query.ExpiresAt);
             return due;
         }
     }
 
-    /// <summary>The number of the listing, or of another request with several questions, that a question belongs to.</summary>
-    internal static RequestId ListingOf(RequestId question) => new(question.Value & ((1UL << QuestionShift) - 1));
+    /// <summary>Returns the id of the listing or index query that a subquery belongs to.</summary>
+    internal static RequestId ListingOf(RequestId query) => new(query.Value & ((1UL << QueryShift) - 1));
 
-    /// <summary>The number of a request's question.</summary>
-    /// <param name="listing">The request.</param>
-    /// <param name="question">Which of its questions it is, counted from 1.</param>
-    internal static RequestId QuestionOf(RequestId listing, ulong question) => new(listing.Value | ((question & QuestionMask) << QuestionShift));
+    /// <summary>Returns the id of a request's subquery with a given sequence number, counted from 1.</summary>
+    internal static RequestId QuestionOf(RequestId listing, ulong query) => new(listing.Value | ((query & QueryMask) << QueryShift));
 
-    /// <summary>Asks all nodes whom they keep hints for.</summary>
+    /// <summary>Starts the hint survey, which asks every node which owners it holds hints for.</summary>
     public void Start(Instant now, Effects effects)
     {
-        _surveyAgain = Instant.Never;
+        _nextSurvey = Instant.Never;
         _plan.Lacking.Clear();
         _plan.Unfilled.Clear();
         _plan.IsSurveyed = true;
@@ -91,44 +81,44 @@ public sealed class ListCoordinator
         }
     }
 
-    /// <summary>Takes a node's answer.</summary>
+    /// <summary>Handles a node's response. Late and duplicate responses are ignored.</summary>
     public void OnReply(NodeId from, ListPageReply reply, Instant now, Effects effects)
     {
-        if (Outcome is not null || !_asked.TryGetValue(from, out var question) || question.Page.Id != reply.Id) return;
+        if (Outcome is not null || !_pending.TryGetValue(from, out var query) || query.Page.Id != reply.Id) return;
         if (reply.Failed)
         {
-            if (TryReplace(from)) GoOn(now, effects);
+            if (TryReplace(from)) Advance(now, effects);
             else Outcome = new NotReady($"The store of {from} could not be read and too few other owners are "
                 + "available, so the listing would be incomplete.");
             return;
         }
 
-        _asked.Remove(from);
-        if (reply.IsUnfilled && _plan.Unfilled.Add(from) && question.Share is not null)
+        _pending.Remove(from);
+        if (reply.IsUnfilled && _plan.Unfilled.Add(from) && query.Share is not null)
         {
             Outcome = new NotReady($"{from} has begun anew with an empty store meanwhile, so the listing would be incomplete; it can be asked for again.");
             return;
         }
 
-        if (question.Share is { } share) share.Add(from, reply, _view.Ring.PartitionOf);
+        if (query.Share is { } partitionGroup) partitionGroup.Add(from, reply, _view.Ring.PartitionOf);
         else if (!_isPlanned) _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.Lacking);
-        // Who says how long the whole may take has it end then; else it may go on as long as it comes forward.
-        if (_request.Timeout is null) _deadline = now + UsualTimeout;
-        GoOn(now, effects);
+        // An explicit timeout covers the whole listing. The default one restarts whenever there is progress.
+        if (_request.Timeout is null) _deadline = now + DefaultTimeout;
+        Advance(now, effects);
     }
 
-    /// <summary>Whoever reads has read the last page, and wants the next.</summary>
+    /// <summary>Continues the listing after the reader has consumed the previous page.</summary>
     public void OnRead(Instant now, Effects effects)
     {
         if (Outcome is not null) return;
-        // What a reader takes is not the nodes' time.
+        // Time spent waiting for the reader does not count towards the timeout.
         if (_unreadSince != Instant.Never) _deadline += now - _unreadSince;
         _unreadSince = Instant.Never;
-        _isWanted = true;
-        GoOn(now, effects);
+        _hasDemand = true;
+        Advance(now, effects);
     }
 
-    /// <summary>The cluster has changed: an owner that has given a partition up may have dropped what was to be listed.</summary>
+    /// <summary>Fails the listing if the ring has changed, since a former owner may have dropped its rows.</summary>
     public void OnView(ClusterView view)
     {
         if (Outcome is not null || ReferenceEquals(view.Ring, _view.Ring)) return;
@@ -136,7 +126,7 @@ public sealed class ListCoordinator
         Outcome = new NotReady("The ring has changed meanwhile, so the listing would be incomplete; it can be asked for again.");
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Replaces nodes that have timed out, and ends the listing at its deadline.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (Outcome is not null) return;
@@ -149,16 +139,16 @@ public sealed class ListCoordinator
 
         if (now >= _deadline)
         {
-            Outcome = _lacks ?? new TimedOut(QuorumKind.R, _asked.Count + 1, 0);
+            Outcome = _planError ?? new TimedOut(QuorumKind.R, _pending.Count + 1, 0);
             return;
         }
 
-        if (now >= _surveyAgain) Start(now, effects);
-        foreach (var (node, question) in _asked.Where(a => a.Value.Until <= now).ToList()) OnSilence(node, question, now, effects);
-        GoOn(now, effects);
+        if (now >= _nextSurvey) Start(now, effects);
+        foreach (var (node, query) in _pending.Where(a => a.Value.ExpiresAt <= now).ToList()) OnNodeTimeout(node, query, now, effects);
+        Advance(now, effects);
     }
 
-    /// <summary>The pages that came in since the last call.</summary>
+    /// <summary>Returns the pages produced since the last call.</summary>
     public IReadOnlyList<Listing> TakePages()
     {
         if (_pages.Count == 0) return [];
@@ -167,19 +157,19 @@ public sealed class ListCoordinator
         return taken;
     }
 
-    private void Ask(NodeId node, ListShare? share, ListPage page, Instant now, Effects effects)
+    private void Ask(NodeId node, ListShare? partitionGroup, ListPage page, Instant now, Effects effects)
     {
-        page = page with { Id = QuestionOf(_id, ++_questions) };
-        _asked.Add(node, new Question(share, page, now + _silence));
+        page = page with { Id = QuestionOf(_id, ++_queryCount) };
+        _pending.Add(node, new PendingQuery(partitionGroup, page, now + _pageTimeout));
         effects.Send(node, page);
     }
 
-    // What a silent node was to tell others are asked for, where there are any; else the same question is put to it once more.
-    private void OnSilence(NodeId node, Question question, Instant now, Effects effects)
+    // Replaces an unresponsive node if other owners are available, and otherwise resends its query.
+    private void OnNodeTimeout(NodeId node, PendingQuery query, Instant now, Effects effects)
     {
-        if (!_asked.ContainsKey(node) || TryReplace(node)) return;
-        _asked[node] = question with { Until = now + _silence };
-        effects.Send(node, question.Page);
+        if (!_pending.ContainsKey(node) || TryReplace(node)) return;
+        _pending[node] = query with { ExpiresAt = now + _pageTimeout };
+        effects.Send(node, query.Page);
     }
 
     // Reassigns the rest of a node's partitions to other owners. Returns false if too few of them are available.
@@ -189,55 +179,55 @@ public sealed class ListCoordinator
         _plan.IsSurveyed = false;
         if (!_isPlanned)
         {
-            _asked.Remove(node);
+            _pending.Remove(node);
             return true;
         }
 
         var others = new List<ListShare>();
-        var abandoned = _shares.Where(share => share.Asks(node)).ToList();
-        foreach (var share in abandoned)
+        var abandoned = _groups.Where(partitionGroup => partitionGroup.Asks(node)).ToList();
+        foreach (var partitionGroup in abandoned)
         {
-            var left = share.Left(_view.Ring.PartitionOf, out var after);
-            others.AddRange(_plan.Divide(left, after, out var refusal));
-            if (refusal is not null) return false;
+            var left = partitionGroup.Left(_view.Ring.PartitionOf, out var after);
+            others.AddRange(_plan.Divide(left, after, out var rejection));
+            if (rejection is not null) return false;
         }
 
-        foreach (var share in abandoned) share.Abandon();
-        foreach (var (other, _) in _asked.Where(static a => a.Value.Share is { IsOver: true }).ToList()) _asked.Remove(other);
-        _shares.AddRange(others);
+        foreach (var partitionGroup in abandoned) partitionGroup.Abandon();
+        foreach (var (other, _) in _pending.Where(static a => a.Value.Share is { IsOver: true }).ToList()) _pending.Remove(other);
+        _groups.AddRange(others);
         return true;
     }
 
-    private void GoOn(Instant now, Effects effects)
+    private void Advance(Instant now, Effects effects)
     {
         if (!_isPlanned && !Plan(now)) return;
-        while (_isWanted && _shares.Find(static share => share.HasKeys) is { } ready) Show(ready.Take());
-        _shares.RemoveAll(static share => share.IsOver && !share.HasKeys);
-        if (_shares.Count == 0)
+        while (_hasDemand && _groups.Find(static partitionGroup => partitionGroup.HasKeys) is { } ready) EmitPage(ready.Take());
+        _groups.RemoveAll(static partitionGroup => partitionGroup.IsOver && !partitionGroup.HasKeys);
+        if (_groups.Count == 0)
         {
             Outcome = new Listing(_request.Bucket, [], Last: true);
             return;
         }
 
-        foreach (var share in _shares.Take(MostSharesAtOnce).Where(static share => !share.HasKeys))
-        foreach (var node in share.Missing.Where(node => !_asked.ContainsKey(node)))
-            Ask(node, share, share.PageOf(node, _id, _request.Bucket), now, effects);
-        if (!_isWanted && _asked.Count == 0 && _unreadSince == Instant.Never) _unreadSince = now;
+        foreach (var partitionGroup in _groups.Take(MaxActiveGroups).Where(static partitionGroup => !partitionGroup.HasKeys))
+        foreach (var node in partitionGroup.Missing.Where(node => !_pending.ContainsKey(node)))
+            Ask(node, partitionGroup, partitionGroup.PageOf(node, _id, _request.Bucket), now, effects);
+        if (!_hasDemand && _pending.Count == 0 && _unreadSince == Instant.Never) _unreadSince = now;
     }
 
-    // False while nodes are still to say whom they keep hints for, and when nobody could tell a complete list.
+    // Returns false while the survey is incomplete, or if the available owners cannot give a complete listing.
     private bool Plan(Instant now)
     {
-        if (_asked.Count > 0 || _surveyAgain != Instant.Never) return false;
-        _shares.AddRange(_plan.Divide(Enumerable.Range(0, _view.Ring.PartitionCount).Select(static p => new PartitionId(p)), null, out _lacks));
-        _isPlanned = _lacks is null;
-        // Hints are on their way while their owner can be reached: seldom for long.
-        if (_lacks is NotReady) _surveyAgain = now + AskAgainAfter;
-        else Outcome = _lacks;
+        if (_pending.Count > 0 || _nextSurvey != Instant.Never) return false;
+        _groups.AddRange(_plan.Divide(Enumerable.Range(0, _view.Ring.PartitionCount).Select(static p => new PartitionId(p)), null, out _planError));
+        _isPlanned = _planError is null;
+        // Hints for a reachable owner are usually delivered soon, so repeat the survey instead of failing.
+        if (_planError is NotReady) _nextSurvey = now + SurveyRetryDelay;
+        else Outcome = _planError;
         return _isPlanned;
     }
 
-    private void Show(ImmutableArray<Key> keys)
+    private void EmitPage(ImmutableArray<Key> keys)
     {
         var names = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(keys.Length);
         foreach (var key in keys)
@@ -248,70 +238,64 @@ public sealed class ListCoordinator
 
         if (names.Count == 0) return;
         _pages.Add(new Listing(_request.Bucket, names.DrainToImmutable(), Last: false));
-        _isWanted = !_request.WaitsForReader;
+        _hasDemand = !_request.WaitsForReader;
     }
 
-    // What a node was asked, and for which share; for none when it was asked whom it keeps hints for.
-    private readonly record struct Question(ListShare? Share, ListPage Page, Instant Until);
+    // A query awaiting its response. Share is null for the hint survey.
+    private readonly record struct PendingQuery(ListShare? Share, ListPage Page, Instant ExpiresAt);
 
-    // For whoever tells the time only to end it: then silent nodes are waited for until the deadline.
+    // The overloads below serve callers that track only the final deadline, so they never replace unresponsive nodes.
+    private static readonly TimeSpan NoTimeout = TimeSpan.FromDays(36_500);
 
-    private static readonly TimeSpan Ever = TimeSpan.FromDays(36_500);
-
-    /// <summary>A listing that has not asked anybody yet.</summary>
-    /// <param name="id">This coordinator's number for it.</param>
-    /// <param name="bucket">Whose keys are listed; null lists buckets.</param>
-    /// <param name="view">The cluster; the listing keeps to it.</param>
-    /// <param name="deadline">When it must be complete.</param>
+    /// <summary>Creates a listing that waits for unresponsive nodes until its deadline.</summary>
+    /// <param name="id">The request's id at this coordinator.</param>
+    /// <param name="bucket">The bucket whose keys to list, or null to list buckets.</param>
+    /// <param name="view">The cluster view to use for the whole listing.</param>
+    /// <param name="deadline">The time at which the listing times out.</param>
     public ListCoordinator(RequestId id, string? bucket, ClusterView view, Instant deadline)
-        : this(id, new ListRequest(bucket, Ever), view, Ever / 4, default) => _deadline = deadline;
+        : this(id, new ListRequest(bucket, NoTimeout), view, NoTimeout / 4, default) => _deadline = deadline;
 
-    /// <summary>Asks owners of all partitions.</summary>
+    /// <summary>Starts the listing.</summary>
     public void Start(Effects effects) => Start(default, effects);
 
-    /// <summary>Takes a node's answer.</summary>
+    /// <summary>Handles a node's response.</summary>
     public void OnReply(NodeId from, ListPageReply reply, Effects effects) => OnReply(from, reply, default, effects);
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Ends the listing if its deadline has passed.</summary>
     public void OnTime(Instant now)
     {
         if (now >= _deadline) OnTime(now, new Effects());
     }
 }
 
-/// <summary>Some partitions of a listing, and the pages that their owners have sent: merged, in key order, each key once.</summary>
-/// <param name="owners">Who is asked for all of them.</param>
+/// <summary>A group of partitions with the same queried owners, whose pages are merged in key order.</summary>
+/// <param name="owners">The nodes that are queried for all of these partitions.</param>
 /// <param name="partitions">The partitions, in order.</param>
-/// <param name="after">Where the first one goes on; null at its beginning.</param>
+/// <param name="after">The key after which the first partition resumes, or null to start at its beginning.</param>
 internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<PartitionId> partitions, Key? after)
 {
     private readonly Source[] _sources = [.. owners.Select(owner => new Source(owner, partitions, after))];
     private ImmutableArray<Key>.Builder _merged = ImmutableArray.CreateBuilder<Key>();
     private Key? _last = after;
 
-    /// <summary>Whether there are keys to be taken.</summary>
     public bool HasKeys => _merged.Count > 0;
 
-    /// <summary>Whether nothing more will come, once <see cref="Take"/> has taken what is there.</summary>
+    /// <summary>Whether no more keys will be merged. <see cref="Take"/> may still return some.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>Whether a node is among those asked.</summary>
     public bool Asks(NodeId node) => !IsOver && owners.Contains(node);
 
-    /// <summary>The nodes whose next page is needed to go on.</summary>
+    /// <summary>The nodes whose next page is needed before the merge can continue.</summary>
     public IEnumerable<NodeId> Missing => _sources.Where(static s => s.IsEmpty && !s.IsDone).Select(static s => s.Node);
 
-    /// <summary>The question for a node's next page.</summary>
+    /// <summary>Returns the request for a node's next page.</summary>
     public ListPage PageOf(NodeId node, RequestId id, string? bucket)
     {
         var source = SourceOf(node);
         return new ListPage(id, source.Rest, bucket, source.After);
     }
 
-    /// <summary>Takes a node's page.</summary>
-    /// <param name="node">Who sent it.</param>
-    /// <param name="reply">The page.</param>
-    /// <param name="partitionOf">Which partition a key is in.</param>
+    /// <summary>Merges a node's page.</summary>
     public void Add(NodeId node, ListPageReply reply, Func<Key, PartitionId> partitionOf)
     {
         SourceOf(node).Take(reply);
@@ -321,7 +305,7 @@ internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<Pa
         if (_merged.Count > 0) _last = _merged[^1];
     }
 
-    /// <summary>The keys merged since the last call.</summary>
+    /// <summary>Returns the keys merged since the last call.</summary>
     public ImmutableArray<Key> Take()
     {
         var taken = _merged;
@@ -329,19 +313,17 @@ internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<Pa
         return taken.DrainToImmutable();
     }
 
-    /// <summary>What is left of it beyond the keys that were merged, in order.</summary>
-    /// <param name="partitionOf">Which partition a key is in.</param>
-    /// <param name="goOnAfter">Where the first of these partitions goes on.</param>
-    public ImmutableArray<PartitionId> Left(Func<Key, PartitionId> partitionOf, out Key? goOnAfter)
+    /// <summary>Returns the unfinished partitions, and the key after which the first of them resumes.</summary>
+    public ImmutableArray<PartitionId> Left(Func<Key, PartitionId> partitionOf, out Key? resumeAfter)
     {
-        goOnAfter = _last;
+        resumeAfter = _last;
         return _last is null ? partitions : partitions[Math.Max(0, partitions.IndexOf(partitionOf(_last)))..];
     }
 
-    /// <summary>Ends it before its time; what was merged can still be taken.</summary>
+    /// <summary>Stops merging. Keys that are already merged can still be taken.</summary>
     public void Abandon() => IsOver = true;
 
-    // A key may be shown only when no owner can come with one before it.
+    // A k-way merge: it pauses as soon as an unfinished source runs out of keys, since its next may be the lowest.
     private void Merge(Func<Key, PartitionId> partitionOf)
     {
         while (Array.TrueForAll(_sources, static s => !s.IsEmpty || s.IsDone))

@@ -2,20 +2,19 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Which owners a listing asks for which partitions, so that it lacks nothing that a get would find.</summary>
+/// <summary>The choice of owners to query per partition, so that a listing has every key that a get would find.</summary>
 /// <remarks>
-/// As many owners are asked as a get reads (R), and what they hold is merged: a put is acknowledged while its record is
-/// on the way to an owner. One of them must lack nothing. While every node answers, that is an owner that no node keeps
-/// a hint for; while one is away nobody knows what it keeps for others. An owner that hints wait for, or whose store
-/// began empty and is being filled, is asked only beside one that lacks nothing. Where all owners are as empty, as in a
-/// new cluster, all of them together lack nothing.
+/// R owners are queried and their keys merged, because an acknowledged write may still be in flight to some owner. At
+/// least one of them must be complete: no node holds hints for it, and it is not refilling an empty store. If any node
+/// misses the hint survey, its hints are unknown, and fewer than R owners are not enough. If all owners started empty,
+/// as in a new cluster, they are complete together and are all queried.
 /// </remarks>
 internal sealed class ListPlan
 {
     private readonly ClusterView _view;
-    private readonly ImmutableArray<(int N, int R)> _counts;
+    private readonly ImmutableArray<(int N, int R)> _quorums;
 
-    /// <summary>A plan for the keys of a bucket, or for all buckets of a type: of the default one when that is null.</summary>
+    /// <summary>Creates a plan for a bucket's keys, or for the buckets of a type (null for the default type).</summary>
     public ListPlan(ClusterView view, string? bucket)
     {
         _view = view;
@@ -23,51 +22,49 @@ internal sealed class ListPlan
             ? [view.PropertiesOf(bucket)]
             : view.Properties.Keys.Where(name => TypedBucket.IsOf(name, bucket)).Select(view.PropertiesOf)
                 .Append(view.PropertiesOf(bucket ?? TypedBucket.OfType(TypedBucket.Default)));
-        _counts = [.. listed.Select(Counts).Distinct().Order()];
+        _quorums = [.. listed.Select(QuorumOf).Distinct().Order()];
     }
 
-    /// <summary>Owners that lack something, as nodes that keep hints for them have said.</summary>
+    /// <summary>The owners for which some node holds undelivered hints.</summary>
     public SortedSet<NodeId> Lacking { get; } = [];
 
-    /// <summary>Owners whose stores began empty and are being filled, as they have said (<see cref="RingState.IsUnfilled"/>).</summary>
+    /// <summary>The owners that are refilling an empty store; see <see cref="RingState.IsUnfilled"/>.</summary>
     public SortedSet<NodeId> Unfilled { get; } = [];
 
-    /// <summary>Nodes that have not answered this listing in time.</summary>
+    /// <summary>The nodes that have timed out or failed during this listing.</summary>
     public SortedSet<NodeId> Silent { get; } = [];
 
-    /// <summary>Whether every node has said whom it keeps hints for.</summary>
+    /// <summary>Whether every node has responded to the <see cref="HintSurvey"/>.</summary>
     public bool IsSurveyed { get; set; }
 
-    /// <summary>Whether a node may be asked.</summary>
     public bool Answers(NodeId node) => _view.IsReachable(node) && !Silent.Contains(node);
 
-    /// <summary>The owners of each partition that are asked for it, the first partition's first; null when it would be incomplete.</summary>
-    /// <inheritdoc cref="Divide" path="/param"/>
-    public ImmutableArray<ImmutableArray<NodeId>>? OwnersOfAll(out Outcome? refusal)
+    /// <summary>Returns the owners to query, indexed by partition, or null if the result would be incomplete.</summary>
+    public ImmutableArray<ImmutableArray<NodeId>>? OwnersOfAll(out Outcome? rejection)
     {
-        refusal = null;
+        rejection = null;
         var all = ImmutableArray.CreateBuilder<ImmutableArray<NodeId>>(_view.Ring.PartitionCount);
         for (var i = 0; i < _view.Ring.PartitionCount; i++)
         {
-            if (OwnersOf(new PartitionId(i), out refusal) is not { } owners) return null;
+            if (OwnersOf(new PartitionId(i), out rejection) is not { } owners) return null;
             all.Add(owners);
         }
 
         return all.MoveToImmutable();
     }
 
-    /// <summary>Shares that partitions out.</summary>
-    /// <param name="partitions">What is still to be listed, in order.</param>
-    /// <param name="after">Where the first of them goes on; null at its beginning.</param>
-    /// <param name="refusal">Why it would be incomplete; null when it would not.</param>
-    public IReadOnlyList<ListShare> Divide(IEnumerable<PartitionId> partitions, Key? after, out Outcome? refusal)
+    /// <summary>Groups partitions by the set of owners to query for them.</summary>
+    /// <param name="partitions">The partitions still to list, in order.</param>
+    /// <param name="after">The key after which the first partition resumes, or null to start at its beginning.</param>
+    /// <param name="rejection">The error if the listing would be incomplete, otherwise null.</param>
+    public IReadOnlyList<ListShare> Divide(IEnumerable<PartitionId> partitions, Key? after, out Outcome? rejection)
     {
-        refusal = null;
+        rejection = null;
         var shares = new List<(ImmutableArray<NodeId> Owners, ImmutableArray<PartitionId>.Builder Partitions, Key? After)>();
         var known = new Dictionary<string, int>(StringComparer.Ordinal);
         foreach (var partition in partitions)
         {
-            if (OwnersOf(partition, out refusal) is not { } owners) return [];
+            if (OwnersOf(partition, out rejection) is not { } owners) return [];
             var name = string.Join('\n', owners);
             if (!known.TryGetValue(name, out var i))
             {
@@ -82,76 +79,73 @@ internal sealed class ListPlan
         return [.. shares.Select(static s => new ListShare(s.Owners, s.Partitions.ToImmutable(), s.After))];
     }
 
-    private ImmutableArray<NodeId>? OwnersOf(PartitionId partition, out Outcome? refusal)
+    private ImmutableArray<NodeId>? OwnersOf(PartitionId partition, out Outcome? rejection)
     {
-        refusal = null;
-        var asked = new List<NodeId>();
-        var list = _view.Ring.PreferenceList(partition, _counts[^1].N);
-        // Buckets with few copies first: the owners of their keys are among those of all others.
-        foreach (var (n, r) in _counts)
+        rejection = null;
+        var chosen = new List<NodeId>();
+        var list = _view.Ring.PreferenceList(partition, _quorums[^1].N);
+        // Lowest N first: its owners are a prefix of the owners for every higher N.
+        foreach (var (n, r) in _quorums)
         {
-            var owners = list.Take(n).Where(Answers).OrderBy(MayLack).ToList();
+            var owners = list.Take(n).Where(Answers).OrderBy(MayBeIncomplete).ToList();
             if (owners.Count == 0 || (!IsSurveyed && owners.Count < r))
             {
-                refusal = new Unavailable(QuorumKind.R, IsSurveyed ? 1 : r, owners.Count);
+                rejection = new Unavailable(QuorumKind.R, IsSurveyed ? 1 : r, owners.Count);
                 return null;
             }
 
             if (owners.Count == n && owners.TrueForAll(owner => Unfilled.Contains(owner) && !Lacking.Contains(owner)))
             {
-                asked.AddRange(owners.Except(asked).ToList());
+                chosen.AddRange(owners.Except(chosen).ToList());
                 continue;
             }
 
-            if (MayLack(owners[0]))
+            if (MayBeIncomplete(owners[0]))
             {
-                refusal = new NotReady(owners.Find(Lacking.Contains) is { IsNone: false } lacking
+                rejection = new NotReady(owners.Find(Lacking.Contains) is { IsNone: false } lacking
                     ? $"{lacking} was away, and what was written meanwhile is still on its way to it: the list would be incomplete."
                     : $"{owners[0]} began with an empty store, and no owner that could fill it can be reached: the list would be incomplete.");
                 return null;
             }
 
-            if (!asked.Exists(node => owners.Contains(node) && !MayLack(node))) asked.Add(owners[0]);
-            var more = r - asked.Count(owners.Contains);
-            asked.AddRange(owners.Except(asked).Take(more).ToList());
+            if (!chosen.Exists(node => owners.Contains(node) && !MayBeIncomplete(node))) chosen.Add(owners[0]);
+            var more = r - chosen.Count(owners.Contains);
+            chosen.AddRange(owners.Except(chosen).Take(more).ToList());
         }
 
-        return [.. asked.Order()];
+        return [.. chosen.Order()];
     }
 
-    private bool MayLack(NodeId owner) => Lacking.Contains(owner) || Unfilled.Contains(owner);
+    private bool MayBeIncomplete(NodeId owner) => Lacking.Contains(owner) || Unfilled.Contains(owner);
 
-    private (int N, int R) Counts(BucketProperties properties)
+    private (int N, int R) QuorumOf(BucketProperties properties)
     {
         var quorum = ReadQuorum.Resolve(properties, GetOptions.None, _view.Ring.Nodes.Length, out _);
         return (quorum.N, quorum.R);
     }
 }
 
-/// <summary>The question whom a node keeps hints for, so which owners lack something that was acknowledged.</summary>
+/// <summary>The query that asks a node which owners it holds hints for, and so which are missing writes.</summary>
 /// <remarks>
-/// It travels as a <see cref="ListPage"/> of no partitions, and its answer as the keys of that page: an older node takes
-/// it for a page with nothing on it, and says so, which is told apart by the first key.
+/// It is encoded as a <see cref="ListPage"/> without partitions, and the owners as the keys of the response. An older
+/// node returns an empty page, so a marker in the first key shows that the query was understood.
 /// </remarks>
 internal static class HintSurvey
 {
     private const string Owners = "hints";
-    private static readonly Key Understood = Key.Of("answers", "hints");
+    private static readonly Key SupportMarker = Key.Of("answers", "hints");
 
-    /// <summary>The question.</summary>
     public static ListPage Ask(RequestId id) => new(id, [], Bucket: null, After: null);
 
-    /// <summary>Whether a page is the question.</summary>
     public static bool IsAsked(ListPage page) => page.Partitions.IsEmpty;
 
-    /// <summary>The answer of a node's store.</summary>
     public static ListPageReply Answer(INodeStore store, ListPage page) => new(
-        page.Id, [Understood, .. store.HintOwners().Select(static owner => Key.Of(Owners, owner.Name))], [], null, Failed: false);
+        page.Id, [SupportMarker, .. store.HintOwners().Select(static owner => Key.Of(Owners, owner.Name))], [], null, Failed: false);
 
-    /// <summary>Adds the owners that hints wait for; false when the node does not know the question.</summary>
+    /// <summary>Adds the owners that have pending hints. Returns false if the node is too old for the survey.</summary>
     public static bool TryRead(ListPageReply reply, ISet<NodeId> owners)
     {
-        if (reply.Keys.IsEmpty || !reply.Keys[0].Equals(Understood)) return false;
+        if (reply.Keys.IsEmpty || !reply.Keys[0].Equals(SupportMarker)) return false;
         foreach (var key in reply.Keys)
             if (key.Bucket == Owners) owners.Add(new NodeId(key.NameText));
         return true;

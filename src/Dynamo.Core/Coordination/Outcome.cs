@@ -2,32 +2,30 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>How a request ended: always one of these values, never a bare time-out.</summary>
+/// <summary>The result of a request. Failures, including timeouts, are reported as subtypes of it.</summary>
 public abstract record Outcome
 {
     private protected Outcome()
     {
     }
 
-    /// <summary>Whether the request did what it was asked, "there is nothing" included.</summary>
+    /// <summary>Whether the request succeeded. <see cref="NotFound"/> counts as a success.</summary>
     public virtual bool IsSuccess => false;
 
-    /// <summary>One sentence for a person.</summary>
+    /// <summary>A human-readable message that describes the outcome. Branch on the type, not on this text.</summary>
     public abstract string Sentence { get; }
 }
 
-/// <summary>A get found at least one live value.</summary>
-/// <param name="Siblings">The live versions in the order of their dots: one, or several that the application resolves.</param>
-/// <param name="Context">The token to give back with a put.</param>
+/// <summary>The result of a get that found at least one value.</summary>
+/// <param name="Siblings">The live versions, sorted by dot. More than one is a conflict for you to resolve.</param>
+/// <param name="Context">The causal context. Pass it to the next put or delete to replace these versions.</param>
 public sealed record Found(ImmutableArray<Sibling> Siblings, ReadOnlyMemory<byte> Context) : Outcome
 {
-    /// <summary>
-    /// Whether none of the key's owners could be asked: other nodes, which stand in for them, have answered, and the owners may hold
-    /// other versions. An owner that has lost its disk counts only when it has been filled again, or when all owners have answered.
-    /// </summary>
+    /// <summary>Whether only fallback nodes responded, so that the key's owners may hold other versions.</summary>
+    /// <remarks>An owner that lost its disk counts only once it is refilled, or if all owners responded.</remarks>
     public bool IsWithoutOwners { get; init; }
 
-    /// <summary>All that is known of the key, when <see cref="GetOptions.ShowsRecord"/> asks for it; else null.</summary>
+    /// <summary>The key's full record if <see cref="GetOptions.ShowsRecord"/> is set, otherwise null.</summary>
     internal Record? Record { get; init; }
 
     public override bool IsSuccess => true;
@@ -35,18 +33,16 @@ public sealed record Found(ImmutableArray<Sibling> Siblings, ReadOnlyMemory<byte
     public override string Sentence => Siblings.Length == 1 ? "One value." : $"{Siblings.Length} siblings.";
 }
 
-/// <summary>There is no live value.</summary>
-/// <param name="Context">The token of the tombstone when the key was deleted; empty when nothing is known of it.</param>
-/// <param name="DeletedAt">When it was deleted, microseconds since the epoch; null when nothing is known of it.</param>
+/// <summary>The result of a get for a key that was never written, was deleted or has expired.</summary>
+/// <param name="Context">The tombstone's causal context, or empty if no record of the key exists.</param>
+/// <param name="DeletedAt">The deletion time in microseconds since the Unix epoch, or null without a record.</param>
 public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : Outcome
 {
-    /// <summary>Nothing is known of the key.</summary>
+    /// <summary>The result for a key with no record, not even a tombstone.</summary>
     public static readonly NotFound Nothing = new(ReadOnlyMemory<byte>.Empty, null);
 
-    /// <summary>
-    /// Whether none of the key's owners could be asked, as in <see cref="Found.IsWithoutOwners"/>: they may hold a value, so whoever would
-    /// make one because there is none should wait.
-    /// </summary>
+    /// <summary>Whether only fallback nodes responded; see <see cref="Found.IsWithoutOwners"/>.</summary>
+    /// <remarks>If true, the key may exist. Retry later before creating a value because it seems absent.</remarks>
     public bool IsWithoutOwners { get; init; }
 
     /// <summary>The tombstones and expired values, if <see cref="GetOptions.ShowsRecord"/> is set; else null.</summary>
@@ -58,14 +54,12 @@ public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : O
         + (IsWithoutOwners ? " None of the key's owners could be asked." : "");
 }
 
-/// <summary>What one owner holds, told to a client that coordinates its get itself.</summary>
-/// <param name="Quorum">The get's counts by the bucket's properties as this owner knows them, and by the client's overrides.</param>
-/// <param name="Versions">
-/// The <see cref="VersionsHash"/> of the owner's record: owners that say the same one would give the same answer. 0 when it knows nothing.
-/// </param>
+/// <summary>One owner's response to a client-coordinated get.</summary>
+/// <param name="Quorum">The quorum, resolved from the owner's bucket properties and the client's options.</param>
+/// <param name="Versions">The <see cref="VersionsHash"/> of the record, or 0 for none. Equal hashes mean agreement.</param>
 /// <param name="Shown">
-/// What a get would be answered with if all owners held the same: <see cref="Found"/> or <see cref="NotFound"/>, with a context. Null when the
-/// values are larger than asked for.
+/// The <see cref="Found"/> or <see cref="NotFound"/> to return if the owners agree, or null if the values exceed the
+/// requested size.
 /// </param>
 public sealed record OwnerRead(ReadQuorum Quorum, ulong Versions, Outcome? Shown) : Outcome
 {
@@ -74,9 +68,9 @@ public sealed record OwnerRead(ReadQuorum Quorum, ulong Versions, Outcome? Shown
     public override string Sentence => Versions == 0 ? "The owner knows nothing of the key." : "The owner knows the key.";
 }
 
-/// <summary>A put or delete was acknowledged by as many replicas as it asked for.</summary>
-/// <param name="Context">Covers the context given and this write, and nothing else; all of <paramref name="Siblings"/> when they are shown.</param>
-/// <param name="Siblings">The live versions after the write when the body was asked for, else empty.</param>
+/// <summary>The result of a write that met its quorum.</summary>
+/// <param name="Context">The causal context of this write, the versions it replaced and any siblings returned.</param>
+/// <param name="Siblings">The live versions if <see cref="PutOptions.ReturnBody"/> was set, otherwise empty.</param>
 public sealed record Stored(ReadOnlyMemory<byte> Context, ImmutableArray<Sibling> Siblings) : Outcome
 {
     public override bool IsSuccess => true;
@@ -84,10 +78,10 @@ public sealed record Stored(ReadOnlyMemory<byte> Context, ImmutableArray<Sibling
     public override string Sentence => "Stored.";
 }
 
-/// <summary>One page of a listing; more may follow until <see cref="Last"/>.</summary>
-/// <param name="Bucket">The bucket whose keys these are; null for a page of buckets.</param>
-/// <param name="Names">Key or bucket names, each once in the whole listing, as bytes.</param>
-/// <param name="Last">Whether the listing is complete with this page.</param>
+/// <summary>One page of a key or bucket listing.</summary>
+/// <param name="Bucket">The bucket whose keys are listed, or null for a listing of buckets.</param>
+/// <param name="Names">The key or bucket names. Each appears once in the whole listing.</param>
+/// <param name="Last">Whether this is the final page.</param>
 public sealed record Listing(string? Bucket, ImmutableArray<ReadOnlyMemory<byte>> Names, bool Last) : Outcome
 {
     public override bool IsSuccess => true;
@@ -95,30 +89,30 @@ public sealed record Listing(string? Bucket, ImmutableArray<ReadOnlyMemory<byte>
     public override string Sentence => $"{Names.Length} names.";
 }
 
-/// <summary>Which count a quorum failure speaks of.</summary>
+/// <summary>The quorum that a request failed to meet.</summary>
 public enum QuorumKind
 {
-    /// <summary>Replicas answering a get.</summary>
+    /// <summary>The read quorum: replicas, including fallbacks, that respond to a get.</summary>
     R,
 
-    /// <summary>Replicas acknowledging a put.</summary>
+    /// <summary>The write quorum: replicas, including fallbacks, that acknowledge a write.</summary>
     W,
 
-    /// <summary>Owners answering a get.</summary>
+    /// <summary>The primary read quorum: owners that respond to a get.</summary>
     PR,
 
-    /// <summary>Owners acknowledging a put.</summary>
+    /// <summary>The primary write quorum: owners that acknowledge a write.</summary>
     PW,
 
-    /// <summary>Replicas holding a put durably.</summary>
+    /// <summary>The durable write quorum: replicas that have synced a write to disk.</summary>
     DW,
 }
 
-/// <summary>Not enough replicas could be asked, or too many refused.</summary>
-/// <param name="Kind">Which count was short.</param>
-/// <param name="Needed">How many were asked for.</param>
-/// <param name="Got">How many there were.</param>
-/// <param name="MayTakeEffect">Whether a write reached some replica and so may still appear.</param>
+/// <summary>A failure to meet a quorum because too many replicas were unreachable or rejected the request.</summary>
+/// <param name="Kind">The quorum that was not met.</param>
+/// <param name="Needed">The number of replicas required.</param>
+/// <param name="Got">The number of replicas that counted towards the quorum.</param>
+/// <param name="MayTakeEffect">Whether the write may have reached a replica. It is not rolled back.</param>
 public sealed record Unavailable(QuorumKind Kind, int Needed, int Got, bool MayTakeEffect = false) : Outcome
 {
     public override string Sentence =>
@@ -126,7 +120,7 @@ public sealed record Unavailable(QuorumKind Kind, int Needed, int Got, bool MayT
         + (MayTakeEffect ? " The write may still take effect." : "");
 }
 
-/// <summary>Time ran out before enough replicas answered.</summary>
+/// <summary>A failure to meet a quorum before the request's timeout.</summary>
 /// <inheritdoc cref="Unavailable" path="/param"/>
 public sealed record TimedOut(QuorumKind Kind, int Needed, int Got, bool MayTakeEffect = false) : Outcome
 {
@@ -135,31 +129,31 @@ public sealed record TimedOut(QuorumKind Kind, int Needed, int Got, bool MayTake
         + (MayTakeEffect ? " The write may still take effect." : "");
 }
 
-/// <summary>The value, or the pile of siblings, is larger than the limit.</summary>
+/// <summary>A rejection because the value, or the number or total size of the siblings, exceeds a limit.</summary>
 public sealed record TooLarge(string Reason) : Outcome
 {
     public override string Sentence => Reason;
 }
 
-/// <summary>The context is damaged, or was not made by this cluster for this key.</summary>
+/// <summary>A rejection because the context is corrupt or belongs to another key or cluster.</summary>
 public sealed record BadContext(string Reason) : Outcome
 {
     public override string Sentence => Reason;
 }
 
-/// <summary>The request asks for something that cannot be.</summary>
+/// <summary>A rejection because the request is invalid. Retrying it unchanged will not help.</summary>
 public sealed record BadRequest(string Reason) : Outcome
 {
     public override string Sentence => Reason;
 }
 
-/// <summary>The node has more requests under way than its limit; try again later or elsewhere.</summary>
+/// <summary>A rejection by load shedding. The request had no effect; retry later or on another node.</summary>
 public sealed record Overloaded(string Reason) : Outcome
 {
     public override string Sentence => Reason;
 }
 
-/// <summary>The node cannot serve yet, or its store does not work; another node may.</summary>
+/// <summary>A rejection because the node cannot serve yet or its store has failed. Try another node.</summary>
 public sealed record NotReady(string Reason) : Outcome
 {
     public override string Sentence => Reason;

@@ -1,11 +1,10 @@
 namespace Dynamo.Core;
 
-/// <summary>One owner's part of a get that a client coordinates: reads this node's own replica and says what it holds.</summary>
+/// <summary>One owner's part of a client-coordinated get: a read of this node's own replica.</summary>
 /// <remarks>
-/// The client counts what owners say as <see cref="GetCoordinator"/> counts it, so an owner may speak only where that one would have
-/// asked it: as one of the first N of the preference list, by the ring that everybody reads by. While a ring is coming the old
-/// one would do (no node writes by a ring that this one does not read by), but those gets are the nodes' own business. The context is made
-/// here, because its checksum is the cluster's.
+/// The client counts responses as <see cref="GetCoordinator"/> does, so a node responds only if it is one of the key's
+/// N owners on the settled ring. During a membership change it rejects the read, and the client uses a coordinator,
+/// although the old ring would still be safe. The owner encodes the context, since the checksum needs the cluster key.
 /// </remarks>
 public sealed class OwnerReader
 {
@@ -27,19 +26,19 @@ public sealed class OwnerReader
     /// <summary>The key's partition.</summary>
     public PartitionId Partition { get; }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline { get; }
 
-    /// <summary>What the client is told; null while the replica has not answered.</summary>
+    /// <summary>The client's outcome, or null until the replica has responded or timed out.</summary>
     public Outcome? Outcome { get; private set; }
 
-    /// <summary>Looks whether this node may speak for the key; null, and <paramref name="refusal"/> says why, when it may not.</summary>
-    /// <param name="request">What the client asks.</param>
-    /// <param name="view">The cluster as this node sees it; this node is a member.</param>
-    /// <param name="deadline">When to give up.</param>
+    /// <summary>Creates a reader, or returns null if this node may not serve the read.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="view">The cluster view, in which this node must be a member.</param>
+    /// <param name="deadline">The time at which the read times out.</param>
     /// <param name="refusal">
-    /// <see cref="NotReady"/> when the rings differ, <see cref="Unavailable"/> when it is no owner, <see cref="BadRequest"/> for counts
-    /// that cannot be.
+    /// The rejection: <see cref="NotReady"/> if the rings differ, <see cref="Unavailable"/> if this node is not an
+    /// owner, or <see cref="BadRequest"/> for an invalid quorum.
     /// </param>
     public static OwnerReader? Begin(OwnerReadRequest request, ClusterView view, Instant deadline, out Outcome? refusal)
     {
@@ -61,13 +60,13 @@ public sealed class OwnerReader
         return refusal is null ? new OwnerReader(request, quorum, bucket.IsLastWriteWins, view.Self, partition, deadline) : null;
     }
 
-    /// <summary>The replica has answered, before any value expires.</summary>
+    /// <summary>Handles the replica's response without applying expiry.</summary>
     public void OnReply(ReplicaGetReply reply, ContextCodec contexts) => OnReply(reply, contexts, default);
 
-    /// <summary>The replica has answered.</summary>
+    /// <summary>Handles the replica's response, hiding values that have expired.</summary>
     public void OnReply(ReplicaGetReply reply, ContextCodec contexts, Instant now)
     {
-        // A damaged row says nothing, and the read has begun its repair; nor does a store that is being filled.
+        // Neither a corrupt row (whose repair this read has triggered) nor a refilling store is authoritative.
         if (reply.IsUnfilled || reply.Status is StoreReadStatus.Corrupt or StoreReadStatus.Failed)
         {
             Outcome ??= new Unavailable(QuorumKind.R, _quorum.R, 0);
@@ -80,7 +79,7 @@ public sealed class OwnerReader
         Outcome ??= new OwnerRead(_quorum, VersionsHash.Of(reply.Record), shown);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Ends the read if its deadline has passed.</summary>
     public void OnTime(Instant now)
     {
         if (now >= Deadline) Outcome ??= new TimedOut(QuorumKind.R, _quorum.R, 0);

@@ -42,7 +42,7 @@ public sealed class PutCoordinator
     private readonly ReplicaTargets _targets;
     private readonly WriteAcknowledgements _acks;
     private readonly NodeId _self;
-    private readonly NodeId _selfFor;
+    private readonly NodeId _localOwner;
     private readonly Instant _deadline;
     private readonly TimeSpan _replicaTimeout;
     private readonly long? _increment;
@@ -80,7 +80,7 @@ public sealed class PutCoordinator
         _lastWriteWins = lastWriteWins;
         _targets = targets;
         _self = self;
-        _selfFor = StandsInFor(targets, self);
+        _localOwner = StandsInFor(targets, self);
         _deadline = now + timeout;
         _replicaTimeout = replicaTimeout;
         _increment = increment;
@@ -127,7 +127,7 @@ public sealed class PutCoordinator
 
         effects.Send(_self, new CoordinateWrite(
             _id, _targets.Partition, _request.Key, _context.Vector, _request.Value, _lastWriteWins,
-            _selfFor == _self ? default : _selfFor, _context.Timestamp, _increment)
+            _localOwner == _self ? default : _localOwner, _context.Timestamp, _increment)
         {
             Ttl = Ttl, Update = Update,
         });
@@ -161,7 +161,7 @@ public sealed class PutCoordinator
                 break;
             case PutState.WritingLocally:
                 Result = (reply.Record, reply.Written);
-                _acks.AddLocal(_self, _selfFor, reply.Copy);
+                _acks.AddLocal(_self, _localOwner, reply.Copy);
                 Replicate(reply.Record, now, effects);
                 break;
             case PutState.AwaitingQuorum or PutState.AwaitingOwners:
@@ -327,14 +327,14 @@ public sealed class PutCoordinator
         FailIfIsolated();
     }
 
-    private void OnFinalResponse(WriteSlot slot, WriteRefusal refusal, Effects effects)
+    private void OnFinalResponse(WriteSlot slot, WriteRefusal rejection, Effects effects)
     {
-        slot.State = refusal == WriteRefusal.None ? SlotState.Acknowledged : SlotState.Rejected;
+        slot.State = rejection == WriteRefusal.None ? SlotState.Acknowledged : SlotState.Rejected;
         if (slot.State == SlotState.Rejected)
         {
             // A buffered write that failed is gone. It stops counting, unless the client was already acknowledged.
             if (State == PutState.AwaitingQuorum) slot.IsApplied = false;
-            RequestFallback(slot, effects, refusal == WriteRefusal.Overloaded);
+            RequestFallback(slot, effects, rejection == WriteRefusal.Overloaded);
         }
 
         Advance();

@@ -22,17 +22,17 @@ public sealed class PutForwarder
     private NodeId _current;
     private ForwardState _state = ForwardState.Offered;
     private Overloaded? _overload;
-    private int _answered;
+    private int _declined;
 
-    /// <summary>A put that has not been handed to anybody yet.</summary>
-    /// <param name="id">This node's number for it.</param>
+    /// <summary>Creates a forwarder that has not sent anything yet.</summary>
+    /// <param name="id">The request's id at this node.</param>
     /// <param name="request">The request.</param>
-    /// <param name="needed">W, for the outcome when nobody answers.</param>
-    /// <param name="candidates">Who may coordinate, best first; this node not among them.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="timeout">How long the request may take.</param>
-    /// <param name="acceptTimeout">How long a candidate may take to say that it accepts.</param>
-    /// <param name="increment">What is to be added to a counter, when it is that rather than a put.</param>
+    /// <param name="needed">W, which is reported if the request times out.</param>
+    /// <param name="candidates">The other nodes that may coordinate, in order of preference.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="timeout">The timeout of the request.</param>
+    /// <param name="acceptTimeout">The time that a candidate has to accept the write.</param>
+    /// <param name="increment">The amount to add to a counter, or null for an ordinary put.</param>
     public PutForwarder(
         RequestId id, PutRequest request, int needed, IEnumerable<NodeId> candidates,
         Instant now, TimeSpan timeout, TimeSpan acceptTimeout, long? increment = null)
@@ -71,16 +71,16 @@ public sealed class PutForwarder
     /// <summary>Whether every candidate has timed out or declined, so that this node may coordinate as a fallback.</summary>
     public bool IsExhausted => _state == ForwardState.Exhausted || (_state == ForwardState.Finished && _current.IsNone);
 
-    /// <summary>Those asked so far.</summary>
+    /// <summary>The candidates tried so far.</summary>
     public List<NodeId> Asked { get; } = [];
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline => _state == ForwardState.Finished ? Instant.Never : Instant.Min(_acceptDeadline, _deadline);
 
-    /// <summary>Hands the put to the best candidate.</summary>
+    /// <summary>Forwards the write to the first candidate.</summary>
     public void Start(Instant now, Effects effects) => TryNext(now, effects);
 
-    /// <summary>A node says that it coordinates the put.</summary>
+    /// <summary>Handles a node's confirmation that it is coordinating the put.</summary>
     public void OnAccepted(NodeId from)
     {
         if (_state != ForwardState.Offered || from != _current) return;
@@ -88,7 +88,7 @@ public sealed class PutForwarder
         _acceptDeadline = Instant.Never;
     }
 
-    /// <summary>A node lets the increment be handed to it; only the one asked last gets it, and only once.</summary>
+    /// <summary>Sends the increment, at most once, if the ticket comes from the current candidate.</summary>
     public void OnTicket(NodeId from, ulong ticket, Instant now, Effects effects)
     {
         if (_state != ForwardState.Offered || _increment is null || from != _current || now >= _deadline) return;
@@ -97,36 +97,36 @@ public sealed class PutForwarder
         effects.Send(from, Increment(ticket, now));
     }
 
-    /// <summary>A node says how the put ended; the first to say so, whoever it is, is believed.</summary>
+    /// <summary>Handles a candidate's outcome. The first final one is used, even from an earlier candidate.</summary>
     public void OnReply(NodeId from, Outcome outcome, Instant now, Effects effects)
     {
         if (_state == ForwardState.Finished) return;
-        // A node that could not begin says so with nothing written, so the next one may be tried without harm. Said twice,
-        // it is not the word of the one that is being tried now.
+        // NotReady and Overloaded mean that nothing was written, so trying the next candidate is safe. A late or
+        // duplicate rejection from an earlier candidate must not skip the current one.
         if (outcome is not (NotReady or Overloaded))
         {
             Finish(outcome);
         }
         else if (from == _current)
         {
-            _answered++;
+            _declined++;
             if (outcome is Overloaded overload) _overload = overload;
             TryNext(now, effects);
         }
     }
 
-    /// <summary>The view changed: an accepting node that has become unreachable is given up.</summary>
+    /// <summary>Tries the next candidate if the one that accepted the put has become unreachable.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         if (_state == ForwardState.Accepted && !view.IsReachable(_current)) TryNext(now, effects);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Skips a candidate that has not accepted in time, and ends the request at its deadline.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (_state == ForwardState.Finished) return;
-        var may = _increment is null ? Asked.Count > 0 : _state == ForwardState.IncrementSent;
-        if (now >= _deadline) Finish(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: may));
+        var mayTakeEffect = _increment is null ? Asked.Count > 0 : _state == ForwardState.IncrementSent;
+        if (now >= _deadline) Finish(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: mayTakeEffect));
         else if (now >= _acceptDeadline) TryNext(now, effects);
     }
 
@@ -137,7 +137,7 @@ public sealed class PutForwarder
             _acceptDeadline = Instant.Never;
             _state = ForwardState.Exhausted;
             // Writing a hint for an overloaded owner would add work for both nodes.
-            if (_overload is not null && _answered == Asked.Count) Finish(_overload);
+            if (_overload is not null && _declined == Asked.Count) Finish(_overload);
             return;
         }
 
@@ -155,23 +155,22 @@ public sealed class PutForwarder
         new(_id, ticket, new IncrementRequest(_request.Key, _increment!.Value, _request.Options) { Update = _request.Value }, _deadline - now);
 }
 
-/// <summary>The permissions to hand an increment to this node, each good for one handing over in this run of the node.</summary>
+/// <summary>The single-use tickets that other nodes need in order to forward an increment to this process.</summary>
 /// <remarks>
-/// A put that arrives twice makes two siblings of one value, an increment counts twice, and <see cref="RecentForwards"/>
-/// is not enough to prevent that: it forgets what is long ago, and all of it when the node restarts. A ticket is
-/// used up when the increment is taken and dies with the process; what comes with a ticket that is not known is not taken.
-/// Losing one only costs an answer.
+/// A duplicate increment would count twice. <see cref="RecentForwards"/> cannot prevent that, because it forgets old
+/// entries and does not survive a restart. An increment with an unknown ticket is ignored, so losing a ticket only
+/// causes a timeout.
 /// </remarks>
 internal sealed class IncrementTickets(ulong entropy)
 {
-    /// <summary>How many may be out; an older one is no longer good.</summary>
+    // Beyond this many, the oldest ticket is revoked.
     private const int Limit = 8192;
 
     private readonly SortedSet<ulong> _open = [];
     private readonly Queue<ulong> _order = new();
     private ulong _last = entropy;
 
-    /// <summary>A new ticket, never 0.</summary>
+    /// <summary>Returns a new, nonzero ticket.</summary>
     public ulong Issue()
     {
         if (++_last == 0) _last = 1;
@@ -181,21 +180,19 @@ internal sealed class IncrementTickets(ulong entropy)
         return _last;
     }
 
-    /// <summary>Uses a ticket up; false when it is not, or no longer, good.</summary>
+    /// <summary>Consumes a ticket. Returns false if it is unknown, revoked or already used.</summary>
     public bool TryUse(ulong ticket) => _open.Remove(ticket);
 }
 
-/// <summary>Forwarded puts seen lately, so that a message delivered twice is not written twice.</summary>
-/// <remarks>They are forgotten by number, not by time: a clock that jumps must not make an old message a new one.</remarks>
+/// <summary>The recently forwarded puts, remembered so that a duplicate message is not written twice.</summary>
+/// <remarks>Entries are evicted by count, not by age, so a clock jump cannot make a duplicate look new.</remarks>
 internal sealed class RecentForwards
 {
-    /// <summary>How many are remembered.</summary>
     private const int Limit = 8192;
 
     private readonly Dictionary<ReplyAddress, Outcome?> _seen = [];
     private readonly Queue<ReplyAddress> _order = new();
 
-    /// <summary>What is known of a forwarded put.</summary>
     public enum State
     {
         New,
@@ -203,7 +200,7 @@ internal sealed class RecentForwards
         Ended,
     }
 
-    /// <summary>Notes a forwarded put and says whether it was noted before.</summary>
+    /// <summary>Records a forwarded put and returns its previous state.</summary>
     public State Seen(ReplyAddress address, out Outcome? outcome)
     {
         if (_seen.TryGetValue(address, out outcome)) return outcome is null ? State.InFlight : State.Ended;
@@ -213,7 +210,7 @@ internal sealed class RecentForwards
         return State.New;
     }
 
-    /// <summary>Notes how it ended, for whoever asks again.</summary>
+    /// <summary>Records the outcome, which is returned for later duplicates.</summary>
     public void Ended(ReplyAddress address, Outcome outcome)
     {
         if (_seen.ContainsKey(address)) _seen[address] = outcome;

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace Dynamo.Core;
 
-/// <summary>The counts of one get, resolved for its bucket: N, R and PR.</summary>
-/// <param name="N">Replicas of the key: the bucket's n_val, or all nodes when the ring has fewer.</param>
-/// <param name="R">Replicas that must answer.</param>
-/// <param name="PR">Owners that must answer.</param>
-/// <param name="NotFoundOk">Whether an owner without the key counts.</param>
-/// <param name="BasicQuorum">Whether a quorum of "nothing" ends a get for which it does not.</param>
+/// <summary>The quorum of one get, resolved from its options and its bucket's properties.</summary>
+/// <param name="N">The number of replicas: the bucket's n_val, capped at the number of nodes.</param>
+/// <param name="R">The number of replicas that must respond.</param>
+/// <param name="PR">The number of owners that must respond.</param>
+/// <param name="NotFoundOk">Whether an owner's "not found" response counts towards R.</param>
+/// <param name="BasicQuorum">Whether a majority of "not found" responses ends the get even if they do not count.</param>
 public readonly record struct ReadQuorum(int N, int R, int PR, bool NotFoundOk, bool BasicQuorum)
 {
-    /// <summary>Resolves a get's counts; <paramref name="error"/> is one sentence when they cannot be.</summary>
+    /// <summary>Resolves a get's quorum. <paramref name="error"/> is empty unless an option is out of range.</summary>
     public static ReadQuorum Resolve(BucketProperties bucket, GetOptions options, int nodes, out string error)
     {
         error = BucketProperties.CheckSize("r", options.R, 1, bucket.NVal)
@@ -25,14 +25,14 @@ public readonly record struct ReadQuorum(int N, int R, int PR, bool NotFoundOk, 
     }
 }
 
-/// <summary>The counts of one put, resolved for its bucket: N, W, PW and DW.</summary>
-/// <param name="N">Replicas of the key: the bucket's n_val, or all nodes when the ring has fewer.</param>
-/// <param name="W">Replicas, fallbacks included, that must acknowledge.</param>
-/// <param name="PW">Owners that must acknowledge.</param>
-/// <param name="DW">Replicas that must hold it durably; never above <paramref name="W"/>.</param>
+/// <summary>The quorum of one write, resolved from its options and its bucket's properties.</summary>
+/// <param name="N">The number of replicas: the bucket's n_val, capped at the number of nodes.</param>
+/// <param name="W">The number of replicas, including fallbacks, that must acknowledge.</param>
+/// <param name="PW">The number of owners that must acknowledge.</param>
+/// <param name="DW">The number of replicas that must sync the write to disk, at most <paramref name="W"/>.</param>
 public readonly record struct WriteQuorum(int N, int W, int PW, int DW)
 {
-    /// <summary>Resolves a put's counts; <paramref name="error"/> is one sentence when they cannot be.</summary>
+    /// <summary>Resolves a put's quorum. <paramref name="error"/> is empty unless an option is out of range.</summary>
     public static WriteQuorum Resolve(BucketProperties bucket, PutOptions options, int nodes, out string error)
     {
         error = BucketProperties.CheckSize("w", options.W, 1, bucket.NVal)
@@ -45,46 +45,47 @@ public readonly record struct WriteQuorum(int N, int W, int PW, int DW)
     }
 }
 
-/// <summary>How many replicas an operation asks for: a number, or a word that depends on N.</summary>
-/// <remarks><c>default</c> is <see cref="Default"/>: whatever the bucket says.</remarks>
+/// <summary>The number of replicas that a request waits for: a count, or a keyword that depends on N.</summary>
+/// <remarks>The <c>default</c> value is <see cref="Default"/>, which defers to the bucket's properties.</remarks>
 public readonly record struct QuorumSize
 {
-    private const int OneByWord = -3;
+    private const int OneKeywordCode = -3;
     private readonly int _code;
 
     private QuorumSize(int code) => _code = code;
 
-    /// <summary>What the bucket's property says; in a bucket's own properties, a quorum.</summary>
+    /// <summary>No override: a request uses the bucket's property, and a bucket uses the built-in default.</summary>
     public static readonly QuorumSize Default;
 
     /// <summary>A majority of N: N/2 + 1.</summary>
     public static readonly QuorumSize Quorum = new(-1);
 
-    /// <summary>All N.</summary>
+    /// <summary>All N replicas.</summary>
     public static readonly QuorumSize All = new(-2);
 
-    /// <summary>Exactly one.</summary>
+    /// <summary>One replica.</summary>
     public static readonly QuorumSize One = Of(1);
 
-    /// <summary>The same, told as a word by who set it: equal to <see cref="One"/>, and shown as he wrote it.</summary>
-    internal static readonly QuorumSize WordOne = new(OneByWord);
+    /// <summary>The keyword "one". It equals <see cref="One"/>, but is printed as the user wrote it.</summary>
+    internal static readonly QuorumSize WordOne = new(OneKeywordCode);
 
-    /// <summary>None: the condition always holds.</summary>
+    /// <summary>No replicas, which disables the requirement. Valid for PR, PW and DW.</summary>
     public static readonly QuorumSize Zero = Of(0);
 
     /// <summary>Whether this is <see cref="Default"/>.</summary>
     public bool IsDefault => _code == 0;
 
-    /// <summary>The number when this is one, else null.</summary>
+    /// <summary>The fixed number of replicas, or null for the default, a majority or all.</summary>
     public int? Number => _code > 0 ? _code - 1 : IsWordOne ? 1 : null;
 
-    /// <summary>Whether it is one and was told as a word.</summary>
-    internal bool IsWordOne => _code == OneByWord;
+    /// <summary>Whether this is the keyword "one" rather than the number 1.</summary>
+    internal bool IsWordOne => _code == OneKeywordCode;
 
-    /// <summary>The largest number; no bucket has as many replicas.</summary>
+    /// <summary>The largest count that <see cref="Of"/> accepts.</summary>
     public const int MaxNumber = 255;
 
-    /// <summary>A number of replicas, 0..255.</summary>
+    /// <summary>Returns a fixed number of replicas.</summary>
+    /// <exception cref="ArgumentOutOfRangeException"><paramref name="count"/> is not 0 to 255.</exception>
     public static QuorumSize Of(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
@@ -92,19 +93,19 @@ public readonly record struct QuorumSize
         return new QuorumSize(count + 1);
     }
 
-    /// <summary>This size, or <paramref name="other"/> when this is <see cref="Default"/>.</summary>
+    /// <summary>Returns this size, or <paramref name="other"/> if this is <see cref="Default"/>.</summary>
     public QuorumSize Or(QuorumSize other) => IsDefault ? other : this;
 
-    /// <summary>How many replicas that is when <paramref name="n"/> hold the key; <see cref="Default"/> counts as a quorum.</summary>
+    /// <summary>Returns the count for <paramref name="n"/> replicas. <see cref="Default"/> gives a majority.</summary>
     public int Resolve(int n) => _code switch
     {
         0 or -1 => n / 2 + 1,
         -2 => n,
-        OneByWord => 1,
+        OneKeywordCode => 1,
         _ => _code - 1,
     };
 
-    /// <summary>Reads "quorum", "all", "one", "default", in capitals or not, or a number 0..255.</summary>
+    /// <summary>Attempts to parse "quorum", "all", "one" or "default" (ignoring case), or 0 to 255.</summary>
     public static bool TryParse(string? text, out QuorumSize size)
     {
         text = text?.ToLowerInvariant();
@@ -115,44 +116,44 @@ public readonly record struct QuorumSize
         return true;
     }
 
-    /// <summary>Whether both ask for the same.</summary>
+    /// <summary>Returns whether two sizes are equal. The keyword "one" equals the number 1.</summary>
     public bool Equals(QuorumSize other) => _code == other._code || (Number == 1 && other.Number == 1);
 
     /// <inheritdoc/>
     public override int GetHashCode() => IsWordOne ? One._code : _code;
 
-    /// <summary>The word or the number, as <see cref="TryParse"/> reads it.</summary>
+    /// <summary>Returns the keyword or number, in the form that <see cref="TryParse"/> accepts.</summary>
     public override string ToString() => _code switch
     {
         0 => "default",
         -1 => "quorum",
         -2 => "all",
-        OneByWord => "one",
+        OneKeywordCode => "one",
         _ => (_code - 1).ToString(CultureInfo.InvariantCulture),
     };
 }
 
-/// <summary>Whether a count can still be met.</summary>
+/// <summary>The progress of a request towards a quorum.</summary>
 public enum QuorumState
 {
-    /// <summary>It is.</summary>
+    /// <summary>The quorum is met.</summary>
     Met,
 
-    /// <summary>Not yet, but it may be.</summary>
+    /// <summary>Outstanding responses may still meet the quorum.</summary>
     Pending,
 
-    /// <summary>It cannot be any more.</summary>
+    /// <summary>The quorum can no longer be met.</summary>
     Impossible,
 }
 
-/// <summary>One count of a quorum: how many are needed, are there, and may still come.</summary>
-/// <param name="Kind">Which count.</param>
-/// <param name="Needed">How many are asked for, 0 or more.</param>
-/// <param name="Got">How many have answered as wanted.</param>
-/// <param name="Possible">How many more may.</param>
+/// <summary>The responses counted towards one quorum.</summary>
+/// <param name="Kind">The quorum.</param>
+/// <param name="Needed">The number of responses required, 0 or more.</param>
+/// <param name="Got">The number of successful responses so far.</param>
+/// <param name="Possible">The number of responses that may still arrive.</param>
 public readonly record struct Tally(QuorumKind Kind, int Needed, int Got, int Possible)
 {
-    /// <summary>Met, still pending, or impossible.</summary>
+    /// <summary>Whether the quorum is met, pending or impossible.</summary>
     public QuorumState State =>
         Got >= Needed ? QuorumState.Met
         : Got + Possible >= Needed ? QuorumState.Pending

@@ -14,17 +14,17 @@ public sealed record ReadResult(Outcome? Failure, Record Merged, bool LastWriteW
     public Outcome ToOutcome(Key key, ContextCodec contexts) => ToOutcome(key, contexts, default);
 
     /// <summary>Returns the client's outcome, hiding values that have expired.</summary>
-    public Outcome ToOutcome(Key key, ContextCodec contexts, Instant now) => Failure ?? Answer(key, contexts, now) switch
+    public Outcome ToOutcome(Key key, ContextCodec contexts, Instant now) => Failure ?? ToSuccess(key, contexts, now) switch
     {
         Found found when IsWithoutOwners => found with { IsWithoutOwners = true },
-        NotFound nothing when IsWithoutOwners => nothing with { IsWithoutOwners = true },
-        var answer => answer,
+        NotFound notFound when IsWithoutOwners => notFound with { IsWithoutOwners = true },
+        var outcome => outcome,
     };
 
-    private Outcome Answer(Key key, ContextCodec contexts, Instant now)
+    private Outcome ToSuccess(Key key, ContextCodec contexts, Instant now)
     {
         if (Merged.IsEmpty) return NotFound.Nothing;
-        if (Merged.Rows is { } rows) return DataView.Of(rows) is { IsEmpty: false } shown ? new Found(shown, contexts.Encode(key, rows)) : NotFound.Nothing;
+        if (Merged.Rows is { } rows) return DataView.Of(rows) is { IsEmpty: false } siblings ? new Found(siblings, contexts.Encode(key, rows)) : NotFound.Nothing;
         var context = contexts.Encode(key, new CausalContext(Merged.Clock, Fastest, Merged.LatestTimestamp));
         var visible = Merged.Visible(LastWriteWins, now);
         return visible.IsEmpty ? new NotFound(context, Merged.Latest()?.Timestamp) : new Found(visible, context);

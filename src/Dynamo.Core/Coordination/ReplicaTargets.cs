@@ -2,23 +2,23 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>One node that a request is sent to, and on whose behalf.</summary>
+/// <summary>A node that a request is sent to, and the owner that it represents.</summary>
 /// <param name="Node">The node.</param>
-/// <param name="Owner">The owner it answers for: itself for a primary, an owner that cannot be reached for a fallback.</param>
+/// <param name="Owner">The node itself for a primary, or the unreachable owner that a fallback stands in for.</param>
 public readonly record struct ReplicaTarget(NodeId Node, NodeId Owner)
 {
     /// <summary>Whether the node is itself an owner of the key.</summary>
     public bool IsPrimary => Node == Owner;
 }
 
-/// <summary>Whom a request for one key concerns: its owners, and the first N nodes that can be reached.</summary>
+/// <summary>The owners of a key, and the first N reachable nodes that a request for it is sent to.</summary>
 /// <remarks>
 /// <code>
 ///   preference list:  n1  n2  n3 | n4  n5  n6        N = 3, n2 unreachable
 ///                     primaries    fallbacks
 ///   targets:          n1  n3  n4 (for n2)            the sloppy quorum
 /// </code>
-/// Owners that are near come first among the targets, so they coordinate, and are asked for what only some are asked for.
+/// The nearest owners come first among the targets, so they are preferred as coordinators and for full reads.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.6.
 /// </remarks>
 public sealed class ReplicaTargets
@@ -41,25 +41,25 @@ public sealed class ReplicaTargets
             if (target.IsPrimary) ReachablePrimaries++;
     }
 
-    /// <summary>The ring that the owners follow from.</summary>
+    /// <summary>The ring that determines the owners.</summary>
     public Ring Ring => _view.Ring;
 
     /// <summary>The key's partition.</summary>
     public PartitionId Partition { get; }
 
-    /// <summary>How many owners were asked for.</summary>
+    /// <summary>The requested number of replicas.</summary>
     public int N { get; }
 
     /// <summary>The owners, in ring order; fewer than N only when the ring has fewer nodes.</summary>
     public ImmutableArray<NodeId> Primaries { get; }
 
-    /// <summary>The first N reachable nodes of the preference list: primaries first, near ones first among these.</summary>
+    /// <summary>The first N reachable nodes of the preference list: primaries, nearest first, then fallbacks.</summary>
     public ImmutableArray<ReplicaTarget> Targets { get; }
 
-    /// <summary>Unreachable owners that no reachable fallback is left for.</summary>
+    /// <summary>The unreachable owners for which no fallback is available.</summary>
     public ImmutableArray<NodeId> Uncovered { get; }
 
-    /// <summary>How much longer than a near one the farthest target may be silent.</summary>
+    /// <summary>The time to add to the replica timeout to allow for the latency of the farthest target.</summary>
     public TimeSpan MorePatience
     {
         get
@@ -67,12 +67,12 @@ public sealed class ReplicaTargets
             var farthest = TimeSpan.Zero;
             if (_view.Ways.IsEmpty) return farthest;
             foreach (var target in Targets)
-                if (_view.WayTo(target.Node) is var way && way > farthest) farthest = way;
+                if (_view.WayTo(target.Node) is var distance && distance > farthest) farthest = distance;
             return farthest * Way.TimeoutFactor;
         }
     }
 
-    /// <summary>How many of <see cref="Targets"/> are primaries.</summary>
+    /// <summary>The number of primaries among <see cref="Targets"/>.</summary>
     public int ReachablePrimaries { get; }
 
     /// <summary>Chooses the targets of a key in <paramref name="partition"/> with <paramref name="n"/> replicas.</summary>
@@ -83,12 +83,12 @@ public sealed class ReplicaTargets
         var nodes = view.Ring.Nodes;
         var primaries = ImmutableArray.CreateBuilder<NodeId>(count);
         var targets = ImmutableArray.CreateBuilder<ReplicaTarget>(count);
-        List<NodeId>? away = null;
+        List<NodeId>? unreachable = null;
         foreach (var index in list[..count])
         {
             primaries.Add(nodes[index]);
             if (view.IsReachable(index)) targets.Add(new ReplicaTarget(nodes[index], nodes[index]));
-            else (away ??= []).Add(nodes[index]);
+            else (unreachable ??= []).Add(nodes[index]);
         }
 
         if (!view.Ways.IsEmpty)
@@ -101,25 +101,25 @@ public sealed class ReplicaTargets
 
         var used = 0;
         var covered = 0;
-        for (; away is not null && covered < away.Count; covered++)
+        for (; unreachable is not null && covered < unreachable.Count; covered++)
         {
             var fallback = FallbackAt(view, partition, count, ref used);
             if (fallback.IsNone) break;
-            targets.Add(new ReplicaTarget(fallback, away[covered]));
+            targets.Add(new ReplicaTarget(fallback, unreachable[covered]));
         }
 
-        ImmutableArray<NodeId> uncovered = away is null ? [] : [.. away.Skip(covered)];
+        ImmutableArray<NodeId> uncovered = unreachable is null ? [] : [.. unreachable.Skip(covered)];
         return new ReplicaTargets(
             view, partition, n, primaries.DrainToImmutable(), targets.DrainToImmutable(), uncovered, used);
     }
 
-    /// <summary>The next reachable fallback not used yet, to stand in for an owner that stays silent; <c>default</c> when none is left.</summary>
+    /// <summary>Takes the next unused, reachable fallback. Returns <c>default</c> if none is left.</summary>
     public NodeId NextFallback() => FallbackAt(_view, Partition, Primaries.Length, ref _fallbacksUsed);
 
-    /// <summary>The nodes that may coordinate a put: reachable primaries, or fallbacks when there are none.</summary>
+    /// <summary>Returns the nodes that may coordinate a put: reachable primaries, or else the fallbacks.</summary>
     public IEnumerable<NodeId> Coordinators() => Targets.Where(MayCoordinate).Select(static target => target.Node);
 
-    /// <summary>Whether <paramref name="node"/> is one of <see cref="Coordinators"/>.</summary>
+    /// <summary>Returns whether <paramref name="node"/> is one of <see cref="Coordinators"/>.</summary>
     public bool IsCoordinator(NodeId node)
     {
         foreach (var target in Targets)
@@ -127,7 +127,7 @@ public sealed class ReplicaTargets
         return false;
     }
 
-    /// <summary>Whether <paramref name="node"/> is one of <see cref="Targets"/>.</summary>
+    /// <summary>Returns whether <paramref name="node"/> is one of <see cref="Targets"/>.</summary>
     public bool Includes(NodeId node)
     {
         foreach (var target in Targets)
@@ -135,12 +135,12 @@ public sealed class ReplicaTargets
         return false;
     }
 
-    /// <summary>The same choice, of which no fallback has been used.</summary>
+    /// <summary>Returns a copy that takes fallbacks independently of this instance.</summary>
     internal ReplicaTargets Copy() => new(_view, Partition, N, Primaries, Targets, Uncovered, _fallbacksUsed);
 
     private bool MayCoordinate(ReplicaTarget target) => target.IsPrimary || ReachablePrimaries == 0;
 
-    // Fallbacks are counted from the end of the primaries; `skip` is how many positions were looked at so far.
+    // Fallbacks follow the primaries in the preference list. `skip` counts the positions examined so far.
     private static NodeId FallbackAt(ClusterView view, PartitionId partition, int primaries, ref int skip)
     {
         var total = view.Ring.Nodes.Length;

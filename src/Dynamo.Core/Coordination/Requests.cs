@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>What a client asks of a node; any node takes any request.</summary>
+/// <summary>A request from a client. Any node accepts any request.</summary>
 public abstract record ClientRequest
 {
     private protected ClientRequest()
@@ -8,38 +8,38 @@ public abstract record ClientRequest
     }
 }
 
-/// <summary>Reads a key.</summary>
+/// <summary>A request to read a key.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Options">Overrides of the bucket's properties.</param>
 public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest;
 
-/// <summary>Asks one owner what it holds, for a client that coordinates the get itself; answered with <see cref="OwnerRead"/>.</summary>
+/// <summary>A read of one owner's replica in a client-coordinated get; see <see cref="OwnerRead"/>.</summary>
 /// <remarks>
-/// Whoever is no owner of the key by the ring that the client goes by, or works by another ring, or sees one coming, refuses. Source:
-/// DeCandia et al., Dynamo (SOSP 2007), section 6.4.
+/// A node rejects it if it is not an owner of the key, if its ring differs from the client's, or during a membership
+/// change. Source: DeCandia et al., Dynamo (SOSP 2007), section 6.4.
 /// </remarks>
 /// <param name="Key">The key.</param>
-/// <param name="RingVersion">The number of the settled ring that the client goes by; 0 for the founding's.</param>
-/// <param name="ShowUpTo">Values are shown when they have this many bytes together or fewer; else only their versions are named.</param>
-/// <param name="Options">Overrides of the bucket's properties, for the counts that the answer names.</param>
+/// <param name="RingVersion">The version of the client's settled ring; 0 for the bootstrap ring.</param>
+/// <param name="ShowUpTo">The size limit in bytes for all values. Above it, only a version hash is returned.</param>
+/// <param name="Options">Overrides of the bucket's properties, applied to the quorum in the response.</param>
 public sealed record OwnerReadRequest(Key Key, ulong RingVersion, int ShowUpTo, GetOptions Options) : ClientRequest;
 
-/// <summary>Writes a value.</summary>
+/// <summary>A request to write a value.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Context">The token a read of this key returned; empty for a blind write.</param>
+/// <param name="Context">The causal context from a get of this key, or empty for a blind write.</param>
 /// <param name="Value">The value; null writes a tombstone.</param>
 /// <param name="Options">Overrides of the bucket's properties.</param>
 public sealed record PutRequest(Key Key, ReadOnlyMemory<byte> Context, Value? Value, PutOptions Options) : ClientRequest;
 
-/// <summary>Changes a data type. Programs and other nodes say it as a put (<see cref="DataUpdate.ToRequest"/>), which the node reads once.</summary>
-/// <param name="Key">The data type's key.</param>
-/// <param name="Context">The token that a read of it returned; empty to remove what the cluster shows now.</param>
+/// <summary>A CRDT update, decoded from the put that carries it (<see cref="DataUpdate.ToRequest"/>).</summary>
+/// <param name="Key">The CRDT's key.</param>
+/// <param name="Context">The causal context from a read, or empty to apply removes to the current contents.</param>
 /// <param name="Update">The changes.</param>
 /// <param name="Options">Overrides of the bucket's properties.</param>
-/// <param name="Wrong">Why they could not be read, one sentence; "" when they could.</param>
+/// <param name="Wrong">The error message if the update could not be decoded, otherwise empty.</param>
 internal sealed record UpdateRequest(Key Key, ReadOnlyMemory<byte> Context, DataUpdate Update, PutOptions Options, string Wrong) : ClientRequest
 {
-    /// <summary>A request as a node works with it: an update of a data type as what it is, any other one as it came.</summary>
+    /// <summary>Decodes a request that carries a CRDT update, and returns any other request unchanged.</summary>
     public static ClientRequest Read(ClientRequest request) => request switch
     {
         PutRequest { Key.IsData: true } put => Of(put.Key, put.Context, put.Value, put.Options),
@@ -48,80 +48,73 @@ internal sealed record UpdateRequest(Key Key, ReadOnlyMemory<byte> Context, Data
     };
 
     private static UpdateRequest Of(Key key, ReadOnlyMemory<byte> context, Value? value, PutOptions options) =>
-        new(key, context, DataUpdate.Read(value, out var wrong) ?? new DataUpdate(DataKind.Map), options, wrong);
+        new(key, context, DataUpdate.Read(value, out var error) ?? new DataUpdate(DataKind.Map), options, error);
 }
 
-/// <summary>Deletes a key: reads it first when there is no context, then writes a tombstone.</summary>
+/// <summary>A request to delete a key by writing a tombstone.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Context">The token a read of this key returned; empty to cover what the node reads now.</param>
+/// <param name="Context">The causal context from a get, or empty to read the key first and delete what is found.</param>
 /// <param name="Options">Overrides for the write.</param>
-/// <param name="ReadOptions">Overrides for the read that goes before when there is no context.</param>
+/// <param name="ReadOptions">Overrides for the read that precedes a delete without a context.</param>
 public sealed record DeleteRequest(Key Key, ReadOnlyMemory<byte> Context, PutOptions Options, GetOptions ReadOptions)
     : ClientRequest;
 
-/// <summary>Adds to a counter; reading one is a get, of whose siblings <see cref="Counter.ValueOf"/> makes the value.</summary>
+/// <summary>A request to add to a counter. To read one, get the key and call <see cref="Counter.ValueOf"/>.</summary>
 /// <remarks>
-/// An acknowledged increment counts exactly once. One that ended as a time-out, or with MayTakeEffect, counts once or not at
-/// all; whoever sends it again may count twice. Refused in a bucket that keeps no siblings.
+/// An acknowledged increment counts exactly once. After a timeout, or a failure with <c>MayTakeEffect</c>, it counts
+/// once or not at all, so a retry may count twice. Last-write-wins buckets reject increments.
 /// </remarks>
 /// <param name="Key">The key.</param>
-/// <param name="Delta">What to add; negative takes away, and 0 makes a counter where there is none.</param>
-/// <param name="Options">Overrides of the bucket's properties; with ReturnBody the answer shows the entries after the write.</param>
+/// <param name="Delta">The amount to add. A negative one decrements, and 0 creates the counter if it is missing.</param>
+/// <param name="Options">Overrides of the bucket's properties. <c>ReturnBody</c> returns the counter's entries.</param>
 public sealed record IncrementRequest(Key Key, long Delta, PutOptions Options) : ClientRequest
 {
-    /// <summary>Why a bucket that resolves by time refuses it: all entries but one would be thrown away.</summary>
+    /// <summary>The error message for a last-write-wins bucket, which would discard all entries but one.</summary>
     public const string NeedsSiblings =
         "Counters require bucket property 'allow_mult=true' and 'last_write_wins=false'.";
 
-    /// <summary>An update of a data type (<see cref="DataUpdate"/>) that counts something, on its way between nodes; null for an increment.</summary>
+    /// <summary>A forwarded <see cref="DataUpdate"/> that changes a counter, or null for a plain increment.</summary>
     internal Value? Update { get; init; }
 }
 
-/// <summary>Lists the keys of a bucket, or the buckets when <see cref="Bucket"/> is null, page by page.</summary>
-/// <param name="Bucket">The bucket; null lists buckets, and <see cref="TypedBucket.OfType"/> those of a type.</param>
-/// <param name="Timeout">
-/// How long nodes may take for the whole listing, whoever reads it apart; when null, 60 seconds for the next page.
-/// </param>
+/// <summary>A request to list keys or buckets, page by page.</summary>
+/// <param name="Bucket">The bucket. Null lists buckets, and <see cref="TypedBucket.OfType"/> those of a type.</param>
+/// <param name="Timeout">The total timeout, not counting waits for the reader. Null allows 60 seconds per page.</param>
 public sealed record ListRequest(string? Bucket, TimeSpan? Timeout = null) : ClientRequest
 {
-    /// <summary>
-    /// Whether each page but the first comes only when the last was read (<see cref="Coordinator.ReadOn"/>): known to the node that was
-    /// asked, and not said on the wire.
-    /// </summary>
+    /// <summary>Whether each page after the first waits for <see cref="Coordinator.ReadOn"/> (backpressure).</summary>
+    /// <remarks>This is local to the coordinating node and is not serialized.</remarks>
     public bool WaitsForReader { get; init; }
 }
 
-/// <summary>What a reader outside the cluster wants next of a listing; answered with a page, or how it ended.</summary>
-/// <remarks>
-/// One page is under way at a time, because answers to one client may overtake one another, and because nodes read no
-/// faster than he does.
-/// </remarks>
-/// <param name="Listing">The reader's number for the listing, which nobody else uses: drawn at random.</param>
-/// <param name="Step">What is wanted.</param>
-/// <param name="Bucket">The bucket; null lists buckets.</param>
+/// <summary>A remote client's request to start, continue or cancel a listing.</summary>
+/// <remarks>Only one page is in flight at a time, which keeps pages in order and provides backpressure.</remarks>
+/// <param name="Listing">A random id that the client chooses for the listing.</param>
+/// <param name="Step">The action.</param>
+/// <param name="Bucket">The bucket, or null to list buckets.</param>
 internal sealed record ReadListing(ulong Listing, ListingStep Step, string? Bucket) : ClientRequest
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on nodes know it.</summary>
+    /// <summary>The protocol level (<see cref="FormatLevel"/>) that this request requires.</summary>
     public const int Level = 1;
 }
 
 /// <summary>A step of <see cref="ReadListing"/>.</summary>
 internal enum ListingStep
 {
-    /// <summary>The first page, of whatever node.</summary>
+    /// <summary>Requests the first page, from any node.</summary>
     Begin = 0,
 
-    /// <summary>The next page, of the node that had the last.</summary>
+    /// <summary>Requests the next page, from the node that served the previous one.</summary>
     GoOn = 1,
 
-    /// <summary>None any more.</summary>
+    /// <summary>Cancels the listing.</summary>
     Leave = 2,
 }
 
-/// <summary>Overrides of a get.</summary>
+/// <summary>The options of a get. Quorum options that are not set use the bucket's properties.</summary>
 public sealed record GetOptions
 {
-    /// <summary>No overrides.</summary>
+    /// <summary>The default options.</summary>
     public static readonly GetOptions None = new();
 
     /// <inheritdoc cref="BucketProperties.R"/>
@@ -136,25 +129,24 @@ public sealed record GetOptions
     /// <inheritdoc cref="BucketProperties.BasicQuorum"/>
     public bool? BasicQuorum { get; init; }
 
-    /// <summary>When to give up, 1 ms..1 h; the node's setting when null.</summary>
+    /// <summary>The timeout, 1 millisecond to 1 hour, or null for the configured default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>
-    /// Whether equal states have equal contexts, for clients that compare them; false by default: the context then names the replica that
-    /// answered first, which a put with it asks first. It holds where the request is coordinated and never travels.
-    /// </summary>
+    /// <summary>Whether equal versions yield byte-identical contexts, for callers that compare them.</summary>
+    /// <remarks>
+    /// By default a context also names the fastest replica, as a routing hint for the next put. This option is not
+    /// serialized, so it applies only to requests made in the coordinating process.
+    /// </remarks>
     public bool PlainContext { get; init; }
 
-    /// <summary>
-    /// Whether the answer brings all that is known of the key along, for whoever copies it: <see cref="Found.Record"/>. It never travels.
-    /// </summary>
+    /// <summary>Whether to return the full <see cref="Found.Record"/>, for migration. Not serialized.</summary>
     internal bool ShowsRecord { get; init; }
 }
 
-/// <summary>Overrides of a put or delete.</summary>
+/// <summary>The options of a write. Quorum options that are not set use the bucket's properties.</summary>
 public sealed record PutOptions
 {
-    /// <summary>No overrides.</summary>
+    /// <summary>The default options.</summary>
     public static readonly PutOptions None = new();
 
     /// <inheritdoc cref="BucketProperties.W"/>
@@ -166,30 +158,27 @@ public sealed record PutOptions
     /// <inheritdoc cref="BucketProperties.DW"/>
     public QuorumSize DW { get; init; }
 
-    /// <summary>When to give up, 1 ms..1 h; the node's setting when null.</summary>
+    /// <summary>The timeout, 1 millisecond to 1 hour, or null for the configured default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Whether the answer shows all siblings after the write, with a context that covers them.</summary>
+    /// <summary>Whether to return all siblings after the write, with a context that covers them.</summary>
     public bool ReturnBody { get; init; }
 
-    /// <summary>
-    /// How long the value lives, from the write on, <see cref="Expiry.Shortest"/> to <see cref="Expiry.Longest"/>; the bucket's
-    /// <see cref="BucketProperties.Ttl"/> when null. For puts alone: a delete and a counter have none.
-    /// </summary>
+    /// <summary>The value's time to live, or null for the bucket's <see cref="BucketProperties.Ttl"/>.</summary>
+    /// <remarks><see cref="Expiry.Shortest"/> to <see cref="Expiry.Longest"/>. Valid only for puts of a value.</remarks>
     public TimeSpan? Ttl { get; init; }
 
-    /// <summary>These options with a w that is met only when so many nodes have the write: a node has one replica of a key at most.</summary>
-    /// <param name="nodes">How many; <see cref="QuorumSize.Default"/> asks for none.</param>
+    /// <summary>Returns these options with W raised, if necessary, so that enough distinct nodes acknowledge.</summary>
+    /// <param name="nodes">The minimum number of nodes. <see cref="QuorumSize.Default"/> leaves W unchanged.</param>
     /// <param name="bucket">The properties of the key's bucket.</param>
     public PutOptions ConfirmedBy(QuorumSize nodes, BucketProperties bucket) =>
         nodes.IsDefault || nodes.Resolve(bucket.NVal) <= W.Or(bucket.W).Resolve(bucket.NVal) ? this : this with { W = nodes };
 }
 
-/// <summary>Where an answer goes: to a client of this node (no node named), or to the node that forwarded the request.</summary>
-/// <param name="Node">The node that forwarded it; <c>default</c> for a client of this one.</param>
-/// <param name="Request">The number that whoever asked knows it by.</param>
+/// <summary>The destination of a response: a client of this node, or the node that forwarded the request.</summary>
+/// <param name="Node">The forwarding node, or <c>default</c> for a client of this node.</param>
+/// <param name="Request">The id by which the sender knows the request.</param>
 internal readonly record struct ReplyAddress(NodeId Node, RequestId Request)
 {
-    /// <summary>Whether a client of this node waits for the answer.</summary>
     public bool IsOwnClient => Node.IsNone;
 }

@@ -7,30 +7,30 @@ namespace Dynamo.Core;
 /// </remarks>
 public sealed class VersionAsking
 {
-    private readonly VersionAsk _ask;
+    private readonly VersionAsk _request;
     private readonly int _needed;
     private readonly Queue<NodeId> _candidates;
     private readonly Instant _deadline;
-    private readonly TimeSpan _patience;
-    private Instant _nextAt = Instant.Never;
+    private readonly TimeSpan _candidateTimeout;
+    private Instant _candidateDeadline = Instant.Never;
     private NodeId _current;
     private Overloaded? _overload;
-    private int _answered;
+    private int _declined;
     private DotRequestState _state = DotRequestState.Requesting;
 
-    /// <summary>A question that nobody has been asked yet.</summary>
-    /// <param name="ask">The question.</param>
-    /// <param name="needed">W, for the outcome when nobody answers.</param>
-    /// <param name="candidates">Whom to ask, best first; this node not among them.</param>
-    /// <param name="deadline">When the request ends.</param>
-    /// <param name="patience">How long one may be silent before the next is asked.</param>
+    /// <summary>Creates a dot request that has not been sent yet.</summary>
+    /// <param name="ask">The message to send.</param>
+    /// <param name="needed">W, which is reported if the request times out.</param>
+    /// <param name="candidates">The other nodes that may issue the dot, in order of preference.</param>
+    /// <param name="deadline">The time at which the request times out.</param>
+    /// <param name="patience">The timeout for each candidate, after which the next is tried.</param>
     public VersionAsking(VersionAsk ask, int needed, IEnumerable<NodeId> candidates, Instant deadline, TimeSpan patience)
     {
-        _ask = ask;
+        _request = ask;
         _needed = needed;
         _candidates = new Queue<NodeId>(candidates);
         _deadline = deadline;
-        _patience = patience;
+        _candidateTimeout = patience;
     }
 
     private enum DotRequestState
@@ -51,27 +51,27 @@ public sealed class VersionAsking
     /// <summary>The response with the dot, or null while there is none.</summary>
     public VersionReply? Version { get; private set; }
 
-    /// <summary>How the put ends where nothing can be written; null otherwise.</summary>
+    /// <summary>The error if the put has failed without writing anything, otherwise null.</summary>
     public Outcome? Outcome { get; private set; }
 
     /// <summary>Whether every candidate has timed out or declined.</summary>
-    public bool IsExhausted => _state == DotRequestState.Exhausted || (IsOver && _current.IsNone);
+    public bool IsExhausted => _state == DotRequestState.Exhausted || (IsFinished && _current.IsNone);
 
-    /// <summary>Those asked so far.</summary>
+    /// <summary>The candidates tried so far.</summary>
     public List<NodeId> Asked { get; } = [];
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline => IsOver ? Instant.Never : Instant.Min(_nextAt, _deadline);
+    /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
+    public Instant Deadline => IsFinished ? Instant.Never : Instant.Min(_candidateDeadline, _deadline);
 
-    private bool IsOver => _state is DotRequestState.Issued or DotRequestState.Failed;
+    private bool IsFinished => _state is DotRequestState.Issued or DotRequestState.Failed;
 
-    /// <summary>Asks the best candidate.</summary>
-    public void Start(Instant now, Effects effects) => AskNext(now, effects);
+    /// <summary>Sends the request to the first candidate.</summary>
+    public void Start(Instant now, Effects effects) => TryNext(now, effects);
 
-    /// <summary>Takes an answer, of whomever was asked.</summary>
+    /// <summary>Handles a response from the current candidate or an earlier one.</summary>
     public void OnReply(NodeId from, VersionReply reply, Instant now, Effects effects)
     {
-        if (IsOver) return;
+        if (IsFinished) return;
         switch (reply.Refusal)
         {
             case WriteRefusal.None:
@@ -86,39 +86,39 @@ public sealed class VersionAsking
         }
 
         if (from != _current) return;
-        _answered++;
-        AskNext(now, effects);
+        _declined++;
+        TryNext(now, effects);
     }
 
-    /// <summary>The view changed: who has become unreachable is not waited for.</summary>
+    /// <summary>Tries the next candidate if the current one has become unreachable.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
-        if (!IsOver && !view.IsReachable(_current)) AskNext(now, effects);
+        if (!IsFinished && !view.IsReachable(_current)) TryNext(now, effects);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Skips a candidate that has timed out, and ends the request at its deadline.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        if (IsOver) return;
+        if (IsFinished) return;
         if (now >= _deadline) Fail(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: false));
-        else if (now >= _nextAt) AskNext(now, effects);
+        else if (now >= _candidateDeadline) TryNext(now, effects);
     }
 
     private void Fail(Outcome outcome) => (_state, Outcome) = (DotRequestState.Failed, outcome);
 
-    private void AskNext(Instant now, Effects effects)
+    private void TryNext(Instant now, Effects effects)
     {
         if (!_candidates.TryDequeue(out _current))
         {
-            (_state, _nextAt) = (DotRequestState.Exhausted, Instant.Never);
+            (_state, _candidateDeadline) = (DotRequestState.Exhausted, Instant.Never);
             // Writing a hint for an overloaded owner would add work for both nodes.
-            if (_overload is not null && _answered == Asked.Count) Fail(_overload);
+            if (_overload is not null && _declined == Asked.Count) Fail(_overload);
             return;
         }
 
         Asked.Add(_current);
-        _nextAt = now + _patience;
-        effects.Observe(new Observation.Forwarded(_ask.Id, _current));
-        effects.Send(_current, _ask);
+        _candidateDeadline = now + _candidateTimeout;
+        effects.Observe(new Observation.Forwarded(_request.Id, _current));
+        effects.Send(_current, _request);
     }
 }

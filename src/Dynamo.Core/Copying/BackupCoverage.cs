@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>One node's backup, as far as <see cref="BackupCoverage"/> needs to know it.</summary>
+/// <summary>The facts about one node's backup that <see cref="BackupCoverage"/> needs.</summary>
 /// <param name="Node">The node.</param>
 /// <param name="TakenAt">When the backup was started, by the node's clock.</param>
 /// <param name="Ring">The ring that the node had settled on; null if the backup does not record it.</param>
 /// <param name="IsRefilling">Whether the node had started empty and was still receiving its data.</param>
-/// <param name="Marks">The reap mark of each partition.</param>
+/// <param name="Marks">Each partition's progress in reaping tombstones.</param>
 internal sealed record NodeBackup(
     NodeId Node, Instant TakenAt, Ring? Ring, bool IsRefilling, ImmutableArray<ReapMark> Marks);
 

@@ -31,19 +31,19 @@ internal static class CopiedVersions
     }
 
     /// <summary>Returns the record to merge into the target; empty if everything has been copied.</summary>
-    /// <param name="before">The noted <see cref="Outline"/> or <see cref="Both"/>; empty for nothing.</param>
-    /// <param name="found">What the source holds now; empty when the key is gone.</param>
-    /// <param name="end">An unused dot for tombstones that delete what the source no longer has.</param>
+    /// <param name="before">The checkpointed result of <see cref="Outline"/> or <see cref="Both"/>, or empty.</param>
+    /// <param name="found">The source's current record, or empty if the key is gone.</param>
+    /// <param name="tombstoneDot">An unused dot for tombstones that delete what the source no longer has.</param>
     /// <param name="resend">Whether <paramref name="before"/> is unconfirmed, so that it may not have arrived.</param>
-    public static Record Changed(Record before, Record found, Dot end, bool resend = false)
+    public static Record Changed(Record before, Record found, Dot tombstoneDot, bool resend = false)
     {
         if (before.Rows is not null || found.Rows is not null)
-            return Each(before, found, (was, now) => Changed(was, now, end, resend));
+            return Each(before, found, (was, now) => Changed(was, now, tombstoneDot, resend));
         if (!Lives(found))
         {
             // For last-write-wins, the tombstone is later than the copied versions but earlier than their successors.
             return before.IsEmpty ? Record.Empty
-                : Of(before.Clock.With(DotRange.Of(end)), [new Sibling(end, before.LatestTimestamp + 1, null)]);
+                : Of(before.Clock.With(DotRange.Of(tombstoneDot)), [new Sibling(tombstoneDot, before.LatestTimestamp + 1, null)]);
         }
 
         var dots = DotsOf(found.Siblings.RemoveAll(static sibling => sibling.IsTombstone));
@@ -53,39 +53,39 @@ internal static class CopiedVersions
 
     /// <summary>Returns whether a change stems from an outdated read of the source.</summary>
     /// <remarks>
-    /// The target has already replaced all of its values, and its clock covers the replacement because the notes do.
-    /// Merging it would remove both.
+    /// The target has already replaced all of the change's values, and the change's clock covers the replacement because
+    /// the checkpoint does. Merging the change would remove both.
     /// </remarks>
-    public static bool IsOutdated(Record change, Record before, Record held)
+    public static bool IsOutdated(Record change, Record before, Record target)
     {
-        if (change.Rows is not null || !Lives(change) || !Lives(held)) return false;
-        var merged = held.Merge(change);
+        if (change.Rows is not null || !Lives(change) || !Lives(target)) return false;
+        var merged = target.Merge(change);
         var values = change.Siblings.RemoveAll(static sibling => sibling.IsTombstone);
-        return !values.Any(value => Holds(merged, value.Dot))
+        return !values.Any(value => HasSibling(merged, value.Dot))
             && (!merged.Siblings.Any(static sibling => !sibling.IsTombstone)
                 || values.Any(value => !before.Clock.Covers(value.Dot)));
     }
 
     /// <summary>Classifies a merged change by what the target returns afterwards.</summary>
     /// <param name="change">The record that was merged.</param>
-    /// <param name="held">The target's record, including tombstones if the target reports them.</param>
+    /// <param name="target">The target's record, including tombstones if the target reports them.</param>
     /// <param name="isVisible">Whether readers of the target find the key.</param>
     /// <param name="now">Values that have expired by this time are not expected.</param>
-    public static MergeResult Check(Record change, Record held, bool isVisible, Instant now)
+    public static MergeResult Check(Record change, Record target, bool isVisible, Instant now)
     {
-        var sent = Pair(change, held)
+        var sent = Pair(change, target)
             .SelectMany(row => row.Mine.Siblings.Where(s => !s.IsHidden(now)).Select(s => (s.Dot, row.Theirs)))
             .ToList();
         if (sent.Count == 0) return MergeResult.Copied;
         if (!isVisible) return MergeResult.Hidden;
         if (!sent.TrueForAll(static version => version.Theirs.Clock.Covers(version.Dot))) return MergeResult.Lost;
-        return sent.Exists(static version => Holds(version.Theirs, version.Dot))
+        return sent.Exists(static version => HasSibling(version.Theirs, version.Dot))
             ? MergeResult.Copied : MergeResult.Superseded;
     }
 
-    /// <summary>Returns whether the target has seen all versions that the notes record.</summary>
-    public static bool HasSeen(Record held, Record noted) =>
-        Pair(noted, held).All(static row => row.Mine.Siblings.All(sibling => row.Theirs.Clock.Covers(sibling.Dot)));
+    /// <summary>Returns whether the target has seen all versions that the checkpoint records.</summary>
+    public static bool HasSeen(Record target, Record checkpoint) =>
+        Pair(checkpoint, target).All(static row => row.Mine.Siblings.All(sibling => row.Theirs.Clock.Covers(sibling.Dot)));
 
     /// <summary>Returns whether a record has any value besides tombstones.</summary>
     public static bool Lives(Record record) =>
@@ -101,9 +101,9 @@ internal static class CopiedVersions
         {
             var order = i == was.Items.Length ? 1 : j == now.Items.Length ? -1 : was.Items[i].CompareTo(now.Items[j]);
             var path = order <= 0 ? was.Items[i].Path : now.Items[j].Path;
-            var made = row(order <= 0 ? was.Items[i++].Record : Record.Empty,
+            var combined = row(order <= 0 ? was.Items[i++].Record : Record.Empty,
                 order >= 0 ? now.Items[j++].Record : Record.Empty);
-            if (!made.IsEmpty) rows.Add(new DataRow(path, made));
+            if (!combined.IsEmpty) rows.Add(new DataRow(path, combined));
         }
 
         return Record.Of(DataRows.Of(rows.DrainToImmutable()));
@@ -113,7 +113,7 @@ internal static class CopiedVersions
         ? rows.Items.Select(row => (row.Record, theirs.Rows?.Find(row.Path) ?? Record.Empty))
         : [(mine, theirs)];
 
-    private static bool Holds(Record record, Dot dot) => record.Siblings.Any(sibling => sibling.Dot == dot);
+    private static bool HasSibling(Record record, Dot dot) => record.Siblings.Any(sibling => sibling.Dot == dot);
 
     private static VersionVector DotsOf(ImmutableArray<Sibling> siblings) =>
         VersionVector.Of([.. siblings.Select(static sibling => DotRange.Of(sibling.Dot))]);

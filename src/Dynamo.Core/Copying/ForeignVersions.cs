@@ -7,7 +7,7 @@ namespace Dynamo.Core;
 /// <remarks>
 /// <code>
 ///   value        (copy~hash of its vtag, 1)          the same in every run and through every node
-///   counter      (copy~hash of the source, stamp)    covers earlier entries from that source, even without notes
+///   counter      (copy~hash of the source, stamp)    covers the source's earlier entries, even without a checkpoint
 ///   set or map   one dot per row, kept as long as the row's content is unchanged
 /// </code>
 /// Copying is therefore idempotent.
@@ -34,15 +34,15 @@ internal sealed class ForeignVersions(string source, ulong stamp)
 
     /// <summary>Returns the record of a counter.</summary>
     /// <param name="entry">Its value.</param>
-    /// <param name="before">What was copied earlier: <see cref="CopiedVersions.Outline"/>.</param>
-    /// <param name="timestamp">When it was changed last.</param>
+    /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.Outline"/>.</param>
+    /// <param name="timestamp">The time of the last modification.</param>
     public Record Of(CounterEntry entry, Record before, long timestamp) =>
         Row(entry.ToValue(), _source, before, timestamp);
 
     /// <summary>Returns the record of a set or a map.</summary>
     /// <param name="whole">An update that creates its content.</param>
-    /// <param name="before">What was copied earlier: <see cref="CopiedVersions.Outline"/>.</param>
-    /// <param name="timestamp">When it was changed last.</param>
+    /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.Outline"/>.</param>
+    /// <param name="timestamp">The time of the last modification.</param>
     public Record Of(DataUpdate whole, Record before, long timestamp)
     {
         var rows = whole.Changes

@@ -5,8 +5,8 @@ namespace Dynamo.Core;
 /// The owners merge them like a record from another replica. Writes by clients survive unless these versions replace
 /// them, and repeating the request changes nothing. It is coordinated by the receiving node and never serialized.
 /// </remarks>
-/// <param name="Key">The key; that of a data type without a path.</param>
-/// <param name="Record">The versions; of a data type, its rows.</param>
+/// <param name="Key">The key. For a CRDT, it has no path.</param>
+/// <param name="Record">The versions or, for a CRDT, its rows.</param>
 internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
 {
     /// <summary>Validates the request. Returns the rejection, or null if it is valid.</summary>
@@ -23,7 +23,7 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
 
     private static Outcome? Refuse(Key key, DataRows rows, BucketProperties bucket, ClusterView view)
     {
-        if (DataTypes.NotYet(view.Rings) is { } why) return new NotReady(why);
+        if (DataTypes.NotYet(view.Rings) is { } reason) return new NotReady(reason);
         if (bucket.IsLastWriteWins) return new BadRequest(DataTypes.NeedsSiblings);
         foreach (var (path, _) in rows.Items)
         {
@@ -39,11 +39,11 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
     {
         foreach (var sibling in record.Siblings)
         {
-            if (sibling.ExpiresAt != 0 && Expiry.NotYet(view.Rings) is { } why) return new NotReady(why);
+            if (sibling.ExpiresAt != 0 && Expiry.NotYet(view.Rings) is { } reason) return new NotReady(reason);
             if (sibling.Value is not { } value) continue;
             if (value.Body.Length > settings.MaxValueBytes)
                 return new TooLarge($"The value has {value.Body.Length} bytes; at most {settings.MaxValueBytes} are allowed.");
-            if (value.Check() is { Length: > 0 } wrong) return new BadRequest(wrong);
+            if (value.Check() is { Length: > 0 } error) return new BadRequest(error);
             if (bucket.IsLastWriteWins && CounterEntry.TryRead(value, out _)) return new BadRequest(IncrementRequest.NeedsSiblings);
         }
 

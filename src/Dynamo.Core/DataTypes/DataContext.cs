@@ -1,24 +1,23 @@
 namespace Dynamo.Core;
 
-/// <summary>What a reader has seen of a data type: the path of each row, and its clock.</summary>
+/// <summary>The causal context of a CRDT: the path and vector clock of each row that a read returned.</summary>
 /// <remarks>
-/// The clock covers what the versions shown have replaced, as a plain key's context does: a node that holds an older
-/// one must not keep that. One clock for all rows would be written with each remove. The paths are there so that a set
-/// or a map can be removed by a node that holds none of what is in it. As a token, behind the head that
-/// <see cref="ContextCodec"/> puts before any:
+/// Like a plain key's context, each clock also covers replaced versions, so that stale replicas drop them. A single
+/// clock for all rows would have to be written with every remove. The paths let a node remove a set or map of which it
+/// has no copy. The token's body, after the <see cref="ContextCodec"/> header, is:
 /// <code>
 ///   replicas:  count, then per replica: node, generation (8 bytes), the lowest counter
-///   rows:      count, then per row, in order: bytes in common with the path before, the others,
-///              count of ranges, (replica, first counter above the lowest, how many follow)*
+///   rows:      count, then per row, in order: length of the prefix shared with the previous path, the suffix,
+///              count of ranges, (replica index, first counter - lowest counter, last - first)*
 /// </code>
-/// It grows by the name and some 8 bytes an element.
+/// Each element adds its name and about 8 bytes.
 /// </remarks>
 internal sealed class DataContext
 {
-    /// <summary>The longest token, in bytes: that of some 200,000 elements with names of ten bytes.</summary>
+    /// <summary>The maximum token size, enough for about 200,000 elements of ten bytes.</summary>
     public const int MaxTokenBytes = 4 << 20;
 
-    // What a row has in common with the one before takes no room in a token, but does in memory.
+    // Paths are prefix-compressed in the token, so their decoded size needs its own limit.
     private const int MaxPathBytes = 16 * MaxTokenBytes;
     private const int MinRowBytes = 4, MinRangeBytes = 3;
     private readonly List<(byte[] Path, VersionVector Seen)> _rows = [];
@@ -27,7 +26,7 @@ internal sealed class DataContext
     {
     }
 
-    /// <summary>The versions seen of a row; empty when it was not seen.</summary>
+    /// <summary>Returns the observed versions of a row, or an empty vector if the row was not observed.</summary>
     public VersionVector Of(DataPath path)
     {
         var at = IndexOf(path.Bytes);
@@ -35,20 +34,20 @@ internal sealed class DataContext
         return isSeen ? _rows[at].Seen : VersionVector.Empty;
     }
 
-    /// <summary>The rows seen of what lies at a path, with their versions.</summary>
+    /// <summary>Returns the observed rows at or below a path, with their versions.</summary>
     public IEnumerable<(byte[] Path, VersionVector Seen)> In(DataPath path)
     {
         for (var at = IndexOf(path.Bytes); at < _rows.Count && _rows[at].Path.AsSpan().StartsWith(path.Bytes); at++)
             yield return _rows[at];
     }
 
-    /// <summary>The token's body for what somebody is shown.</summary>
+    /// <summary>Encodes the token body for the live rows.</summary>
     public static byte[] Write(DataRows rows)
     {
         var bytes = rows.ToBytes();
-        var (shown, ranges) = Shown(bytes);
+        var (liveRows, ranges) = ScanLiveRows(bytes);
         var replicas = Replicas(ranges);
-        var to = new WireWriter(64 + (24 * shown.Count));
+        var to = new WireWriter(64 + (24 * liveRows.Count));
         to.Count(replicas.Count);
         foreach (var (replica, lowest) in replicas)
         {
@@ -57,23 +56,23 @@ internal sealed class DataContext
             to.Number(lowest);
         }
 
-        to.Count(shown.Count);
-        ReadOnlySpan<byte> before = default;
+        to.Count(liveRows.Count);
+        ReadOnlySpan<byte> previous = default;
         var next = 0;
-        foreach (var (path, end) in shown)
+        foreach (var (path, end) in liveRows)
         {
             var own = bytes.AsSpan(path);
-            var common = own.CommonPrefixLength(before);
+            var common = own.CommonPrefixLength(previous);
             to.Count(common);
             to.Bytes(own[common..]);
-            before = own;
+            previous = own;
             to.Count(end - next);
             for (; next < end; next++)
             {
                 var (replica, first, last) = ranges[next];
-                var place = PlaceOf(replica, replicas);
-                to.Count(place);
-                to.Number(first - replicas[place].Lowest);
+                var index = IndexOfReplica(replica, replicas);
+                to.Count(index);
+                to.Number(first - replicas[index].Lowest);
                 to.Number(last - first);
             }
         }
@@ -81,8 +80,8 @@ internal sealed class DataContext
         return to.ToArray();
     }
 
-    // Where the path of each row that lives is, and where its clock ends among the ranges of all.
-    private static (List<(Range Path, int End)> Rows, List<DotRange> Ranges) Shown(byte[] bytes)
+    // Returns the clock ranges of all live rows and, per row, its path's position and the end index of its ranges.
+    private static (List<(Range Path, int End)> Rows, List<DotRange> Ranges) ScanLiveRows(byte[] bytes)
     {
         var from = new WireReader(bytes);
         var count = RecordCodec.ReadRowsHead(ref from);
@@ -101,30 +100,30 @@ internal sealed class DataContext
         return (rows, ranges);
     }
 
-    // In order, each with its lowest counter.
+    // Returns the distinct replicas, sorted, each with its lowest counter.
     private static List<(ReplicaId Replica, ulong Lowest)> Replicas(List<DotRange> ranges)
     {
         var replicas = new List<(ReplicaId Replica, ulong Lowest)>();
         foreach (var (replica, first, _) in ranges)
         {
-            var place = PlaceOf(replica, replicas);
-            if (place < 0) replicas.Add((replica, first));
-            else if (first < replicas[place].Lowest) replicas[place] = (replica, first);
+            var index = IndexOfReplica(replica, replicas);
+            if (index < 0) replicas.Add((replica, first));
+            else if (first < replicas[index].Lowest) replicas[index] = (replica, first);
         }
 
         replicas.Sort(static (x, y) => x.Replica.CompareTo(y.Replica));
         return replicas;
     }
 
-    // They are few: as many as stores have written rows, each in as many generations.
-    private static int PlaceOf(in ReplicaId replica, List<(ReplicaId Replica, ulong Lowest)> replicas)
+    // A linear search is enough: there is only one entry per store generation that has written a row.
+    private static int IndexOfReplica(in ReplicaId replica, List<(ReplicaId Replica, ulong Lowest)> replicas)
     {
         for (var i = 0; i < replicas.Count; i++)
             if (replicas[i].Replica.Generation == replica.Generation && replicas[i].Replica.Node == replica.Node) return i;
         return -1;
     }
 
-    /// <summary>Reads a token's body; the reader fails when it is none.</summary>
+    /// <summary>Decodes a token body. Marks the reader as failed if the body is malformed.</summary>
     public static DataContext Read(ref WireReader from)
     {
         var context = new DataContext();
@@ -133,14 +132,14 @@ internal sealed class DataContext
             replicas.Add((new ReplicaId(from.Node(), from.Fixed64()), from.Number()));
         var rows = from.Count(MaxTokenBytes);
         if (!from.HasRoomFor(rows, MinRowBytes)) return context;
-        byte[] before = [];
+        byte[] previous = [];
         for (var bytes = 0L; rows > 0 && !from.Failed; rows--)
         {
-            var common = from.Count(before.Length);
-            byte[] path = [.. before.AsSpan(0, common), .. from.Bytes(Key.MaxNameBytes)];
+            var common = from.Count(previous.Length);
+            byte[] path = [.. previous.AsSpan(0, common), .. from.Bytes(Key.MaxNameBytes)];
             if ((bytes += path.Length) > MaxPathBytes) from.Fail("Its rows have too long names.");
-            if (path.AsSpan().SequenceCompareTo(before) <= 0) from.Fail("Its rows are not in order.");
-            before = path;
+            if (path.AsSpan().SequenceCompareTo(previous) <= 0) from.Fail("Its rows are not in order.");
+            previous = path;
             context._rows.Add((path, ReadClock(ref from, replicas)));
         }
 
@@ -154,18 +153,18 @@ internal sealed class DataContext
         var ranges = new DotRange[count];
         for (var i = 0; i < ranges.Length; i++)
         {
-            var place = from.Count(replicas.Count - 1);
-            var (above, length) = (from.Number(), from.Number());
+            var index = from.Count(replicas.Count - 1);
+            var (offset, length) = (from.Number(), from.Number());
             if (from.Failed) return VersionVector.Empty;
-            var first = unchecked(replicas[place].Lowest + above);
-            ranges[i] = new DotRange(replicas[place].Replica, first, unchecked(first + length));
+            var first = unchecked(replicas[index].Lowest + offset);
+            ranges[i] = new DotRange(replicas[index].Replica, first, unchecked(first + length));
         }
 
         if (!VersionVector.TryFromSorted(ranges, out var clock)) from.Fail("The versions of a row are not in order.");
         return clock;
     }
 
-    // Where a path is, or would be.
+    // Returns the index of the first row whose path is not less than the given one.
     private int IndexOf(ReadOnlySpan<byte> path)
     {
         var (low, high) = (0, _rows.Count);

@@ -3,19 +3,19 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>Where something lies in a data type: from its root through the fields of maps.</summary>
+/// <summary>A location in a CRDT: the path from its root through nested map fields.</summary>
 /// <remarks>
-/// As bytes it is the end of a row's key, so that what lies together in a map lies together in the store:
+/// Its bytes are the suffix of a row's key, so the contents of a map or set are contiguous in the store:
 /// <code>
 ///   step:   kind   length   name             the root's name is empty
 ///   map, then the register city in the map home:      5 0 | 5 4 home | 3 4 city
 ///   set, then its element milk:                       2 0 | 64 4 milk
 /// </code>
-/// An element of more than 255 bytes is named by its SHA-256, and is itself in the row's value.
+/// An element longer than 255 bytes is named by its SHA-256 hash and stored in the row's value.
 /// </remarks>
 public readonly struct DataPath : IEquatable<DataPath>
 {
-    /// <summary>The longest name of a field, in bytes.</summary>
+    /// <summary>The maximum length of a field name, in bytes.</summary>
     public const int MaxNameBytes = byte.MaxValue;
 
     internal const byte Element = 64, LongElement = 65, Block = 66;
@@ -23,13 +23,13 @@ public readonly struct DataPath : IEquatable<DataPath>
 
     private DataPath(byte[] bytes) => _bytes = bytes;
 
-    /// <summary>Its bytes.</summary>
+    /// <summary>The encoded path.</summary>
     public ReadOnlySpan<byte> Bytes => _bytes;
 
-    /// <summary>The kind of what lies there.</summary>
+    /// <summary>The kind of the last step.</summary>
     public DataKind Kind => (DataKind)KindOf(Bytes);
 
-    /// <summary>What it lies in; empty for a root.</summary>
+    /// <summary>The path without its last step; empty for a root.</summary>
     internal DataPath Parent
     {
         get
@@ -46,14 +46,14 @@ public readonly struct DataPath : IEquatable<DataPath>
         }
     }
 
-    /// <summary>The root of a data type.</summary>
+    /// <summary>Returns the root path of a CRDT.</summary>
     public static DataPath Root(DataKind kind) => new([(byte)kind, 0]);
 
-    /// <summary>A field of the map that lies here.</summary>
+    /// <summary>Returns the path of a field in the map at this path.</summary>
     /// <exception cref="ArgumentException">The name is too long.</exception>
     public DataPath Field(DataKind kind, ReadOnlySpan<byte> name) =>
         name.Length <= MaxNameBytes
-            ? Then((byte)kind, name)
+            ? Append((byte)kind, name)
             : throw new ArgumentException(
                 $"A field's name has {name.Length} bytes; at most {MaxNameBytes} are allowed.", nameof(name));
 
@@ -70,7 +70,7 @@ public readonly struct DataPath : IEquatable<DataPath>
 
     public static bool operator !=(DataPath left, DataPath right) => !left.Equals(right);
 
-    /// <summary>For people: a map's home, and in it city, is "map/map home/register city".</summary>
+    /// <summary>Returns a readable form, such as "map/map home/register city".</summary>
     public override string ToString()
     {
         var names = new List<string>();
@@ -86,18 +86,18 @@ public readonly struct DataPath : IEquatable<DataPath>
         return string.Join('/', names);
     }
 
-    /// <summary>The row of an element of the set that lies here, and what its value must hold.</summary>
-    internal DataPath Of(ReadOnlySpan<byte> element, out ReadOnlyMemory<byte> kept)
+    /// <summary>Returns the path of a set element, and the row's value, which is empty unless it is long.</summary>
+    internal DataPath Of(ReadOnlySpan<byte> element, out ReadOnlyMemory<byte> rowValue)
     {
         var isLong = element.Length > MaxNameBytes;
-        kept = isLong ? element.ToArray() : default;
-        return isLong ? Then(LongElement, SHA256.HashData(element)) : Then(Element, element);
+        rowValue = isLong ? element.ToArray() : default;
+        return isLong ? Append(LongElement, SHA256.HashData(element)) : Append(Element, element);
     }
 
-    /// <summary>The row of some of the registers of what counts distinct things here.</summary>
-    internal DataPath OfBlock(byte block) => Then(Block, [block]);
+    /// <summary>Returns the path of a block of registers in the HyperLogLog at this path.</summary>
+    internal DataPath OfBlock(byte block) => Append(Block, [block]);
 
-    /// <summary>The kind of what lies at the end of a path; 0 for an empty one.</summary>
+    /// <summary>Returns the kind of a path's last step, or 0 for an empty path.</summary>
     internal static byte KindOf(ReadOnlySpan<byte> path)
     {
         byte last = 0;
@@ -105,11 +105,11 @@ public readonly struct DataPath : IEquatable<DataPath>
         return last;
     }
 
-    /// <summary>Whether other rows may lie below the one with a path.</summary>
+    /// <summary>Returns whether a path is a container, which may have rows below it.</summary>
     internal static bool HasRows(ReadOnlySpan<byte> path) => path.IsEmpty
         || (DataKind)KindOf(path) is DataKind.Set or DataKind.Map or DataKind.HyperLogLog or DataKind.GrowOnlySet;
 
-    /// <summary>Takes the first step off a path; false at its end, and where the bytes are none.</summary>
+    /// <summary>Attempts to consume the first step of a path. Returns false if it is empty or truncated.</summary>
     internal static bool TryStep(ref ReadOnlySpan<byte> path, out byte kind, out ReadOnlySpan<byte> name)
     {
         kind = 0;
@@ -121,7 +121,7 @@ public readonly struct DataPath : IEquatable<DataPath>
         return true;
     }
 
-    /// <summary>Reads a path from outside; false when it is none.</summary>
+    /// <summary>Attempts to parse and validate an untrusted path.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> bytes, out DataPath path)
     {
         path = new DataPath(bytes.ToArray());
@@ -129,14 +129,14 @@ public readonly struct DataPath : IEquatable<DataPath>
         while (bytes.Length > 0)
         {
             if (!TryStep(ref bytes, out var kind, out var name) || (isFirst && name.Length > 0)
-                || !Has(parent, kind, name)) return false;
+                || !CanContain(parent, kind, name)) return false;
             (parent, isFirst) = ((DataKind)kind, false);
         }
 
         return !isFirst;
     }
 
-    private static bool Has(DataKind parent, byte kind, ReadOnlySpan<byte> name) => parent switch
+    private static bool CanContain(DataKind parent, byte kind, ReadOnlySpan<byte> name) => parent switch
     {
         DataKind.Map => kind is >= (byte)DataKind.Counter and <= (byte)DataKind.GrowOnlySet,
         DataKind.Set or DataKind.GrowOnlySet =>
@@ -145,77 +145,68 @@ public readonly struct DataPath : IEquatable<DataPath>
         _ => false,
     };
 
-    private DataPath Then(byte kind, ReadOnlySpan<byte> name) => new([.. Bytes, kind, (byte)name.Length, .. name]);
+    private DataPath Append(byte kind, ReadOnlySpan<byte> name) => new([.. Bytes, kind, (byte)name.Length, .. name]);
 }
 
-/// <summary>
-/// How a bucket is named whose keys are the rows of data types, beside the one with the plain values.
-/// </summary>
+/// <summary>The naming of the hidden bucket that stores CRDT rows alongside a bucket's plain values.</summary>
 /// <remarks>
 /// <code>
 ///   bytes                    text
 ///   carts                    carts                  plain values
-///   FE carts                 ^carts                 data types;          ^ is U+DFFE alone
-///   FE FF kv FF carts        ^~kv~carts             those of a bucket of the type kv, see <see cref="TypedBucket"/>
+///   FE carts                 ^carts                 CRDT rows; ^ is the unpaired surrogate U+DFFE
+///   FE FF kv FF carts        ^~kv~carts             CRDT rows in bucket type kv; see <see cref="TypedBucket"/>
 /// </code>
-/// No text has such bytes, so nobody can write such a name. Properties are those of the bucket without the mark.
+/// These bytes are not valid UTF-8, so no user's bucket can collide. The properties are those of the plain bucket.
 /// </remarks>
 internal static class DataBucket
 {
     public const byte MarkByte = 0xFE;
     private const char Mark = '\uDFFE';
 
-    /// <summary>Whether a name is of a bucket with rows.</summary>
+    /// <summary>Returns whether a name is that of a bucket of CRDT rows.</summary>
     public static bool Is(string name) => name.Length > 0 && name[0] == Mark;
 
-    /// <summary>The rows' bucket beside a plain one.</summary>
+    /// <summary>Returns the name of the bucket of CRDT rows for a plain bucket.</summary>
     public static string Of(string bucket) => Mark + bucket;
 
-    /// <summary>The bucket as its users know it.</summary>
+    /// <summary>Returns the user-visible bucket name, without the marker.</summary>
     public static string Bare(string name) => Is(name) ? name[1..] : name;
 }
 
-/// <summary>The kinds of values that merge by themselves. The numbers are stored and sent.</summary>
+/// <summary>The kinds of CRDT. The numeric values are part of the storage and wire formats.</summary>
 public enum DataKind : byte
 {
-    /// <summary>
-    /// A number that is counted up and down. By itself it is an ordinary record, see <see cref="IncrementRequest"/>;
-    /// here it is a map's field.
-    /// </summary>
+    /// <summary>A PN-counter. Outside a map it is an ordinary record; see <see cref="IncrementRequest"/>.</summary>
     Counter = 1,
 
-    /// <summary>
-    /// Elements that are added and removed; of an add and a remove that did not know each other the add stays.
-    /// </summary>
+    /// <summary>An observed-remove set, in which an add wins over a concurrent remove.</summary>
     Set = 2,
 
-    /// <summary>Bytes of which the latest are shown: a map's field.</summary>
+    /// <summary>A last-write-wins register of bytes. Available only as a map field.</summary>
     Register = 3,
 
-    /// <summary>On or off; of both at once it is on. A map's field.</summary>
+    /// <summary>A Boolean flag, in which an enable wins over a concurrent disable. Only a map field.</summary>
     Flag = 4,
 
-    /// <summary>Named fields, each of a kind, maps among them.</summary>
+    /// <summary>A map of named fields of any kind, including nested maps.</summary>
     Map = 5,
 
-    /// <summary>
-    /// Counts roughly how many different things were added, in a few kilobytes however many they are.
-    /// </summary>
+    /// <summary>An estimate of the number of distinct items, in a few kilobytes however many there are.</summary>
     HyperLogLog = 6,
 
-    /// <summary>Elements that stay.</summary>
+    /// <summary>A set whose elements cannot be removed individually.</summary>
     GrowOnlySet = 7,
 }
 
-/// <summary>The names that Riak has for <see cref="DataKind"/>.</summary>
+/// <summary>Riak's names for the values of <see cref="DataKind"/>.</summary>
 public static class DataKinds
 {
     private static readonly string[] Names = ["", "counter", "set", "register", "flag", "map", "hll", "gset"];
 
-    /// <summary>The name of a kind.</summary>
+    /// <summary>Returns the name of a kind, such as "hll".</summary>
     public static string NameOf(DataKind kind) => Names[(int)kind];
 
-    /// <summary>The kind with a name, in whatever letter case; false when there is none.</summary>
+    /// <summary>Attempts to parse the name of a kind, ignoring case.</summary>
     public static bool TryParse(string? name, out DataKind kind)
     {
         var found = Array.FindIndex(Names, known => known.Equals(name, StringComparison.OrdinalIgnoreCase));
@@ -223,7 +214,7 @@ public static class DataKinds
         return kind != default;
     }
 
-    /// <summary>Whether a bucket type can be of a kind; registers and flags are fields of maps.</summary>
+    /// <summary>Returns whether a bucket type may have this kind. Registers and flags exist only in maps.</summary>
     public static bool IsOfBuckets(DataKind kind) =>
         kind is DataKind.Counter or DataKind.Set or DataKind.Map or DataKind.HyperLogLog or DataKind.GrowOnlySet;
 }

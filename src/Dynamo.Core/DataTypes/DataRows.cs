@@ -2,16 +2,11 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>
-/// Rows of one data type, in the order of their paths: each an ordinary record, which merges by itself.
-/// </summary>
-/// <remarks>
-/// There may be a hundred thousand. What a store has given stays bytes, which are read from end to end, until somebody
-/// wants single rows.
-/// </remarks>
+/// <summary>The rows of one CRDT, sorted by path. Each is an ordinary record and merges independently.</summary>
+/// <remarks>There may be 100,000 rows, so those from a store stay serialized until single rows are needed.</remarks>
 internal sealed class DataRows : IEquatable<DataRows>
 {
-    // Default until the bytes are read. Threads that read them at the same time come to the same.
+    // Default until the bytes are parsed. A race is harmless, since all threads compute the same result.
     private ImmutableArray<DataRow> _items;
     private byte[]? _bytes;
 
@@ -23,13 +18,13 @@ internal sealed class DataRows : IEquatable<DataRows>
 
     public bool IsEmpty => !_items.IsDefault && _items.IsEmpty;
 
-    /// <summary>As what they are sent, see <see cref="RecordCodec"/>; nobody may change it. Null until somebody has written it.</summary>
+    /// <summary>The cached <see cref="RecordCodec"/> encoding, or null. It must not be modified.</summary>
     public byte[]? Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Writes them as what they are sent, unless somebody has.</summary>
+    /// <summary>Returns the wire encoding, computing and caching it if necessary.</summary>
     public byte[] ToBytes()
     {
-        if (Bytes is { } kept) return kept;
+        if (Bytes is { } cached) return cached;
         var to = new WireWriter();
         RecordCodec.WriteRows(to, Items);
         var bytes = to.ToArray();
@@ -37,21 +32,21 @@ internal sealed class DataRows : IEquatable<DataRows>
         return bytes;
     }
 
-    /// <summary>The bytes of all values together.</summary>
+    /// <summary>The total size of all values.</summary>
     public long BodyBytes => Items.Sum(static row => row.Record.BodyBytes);
 
-    /// <summary>Roughly how many bytes they take to send.</summary>
+    /// <summary>The approximate encoded size in bytes.</summary>
     public long Weight =>
         Items.Sum(static row => row.Path.Length + (row.Record.Bytes?.Length ?? 100 + row.Record.BodyBytes));
 
-    /// <summary>Rows that are in order; none twice.</summary>
+    /// <summary>Wraps rows that are sorted and distinct.</summary>
     public static DataRows Of(ImmutableArray<DataRow> sorted, byte[]? bytes = null) =>
         sorted.IsEmpty ? Empty : new DataRows(sorted, bytes);
 
-    /// <summary>Those of bytes that are known to be of some, one at least.</summary>
+    /// <summary>Wraps a trusted encoding of at least one row, without parsing it.</summary>
     public static DataRows OfBytes(byte[] bytes) => new(default, bytes);
 
-    /// <summary>Whether rows are in order, and each is an ordinary record.</summary>
+    /// <summary>Returns whether rows are sorted and distinct, and each is a plain, non-empty record.</summary>
     public static bool AreSound(ImmutableArray<DataRow> rows)
     {
         for (var i = 0; i < rows.Length; i++)
@@ -60,7 +55,7 @@ internal sealed class DataRows : IEquatable<DataRows>
         return true;
     }
 
-    /// <summary>The record of a row; null when there is none.</summary>
+    /// <summary>Returns the record at a path, or null.</summary>
     public Record? Find(ReadOnlySpan<byte> path)
     {
         var (low, high) = (0, Items.Length - 1);
@@ -76,34 +71,34 @@ internal sealed class DataRows : IEquatable<DataRows>
         return null;
     }
 
-    /// <summary>What both know; one of the two where that knows it already.</summary>
+    /// <summary>Merges row by row. Returns one of the inputs if it already equals the result.</summary>
     public DataRows Merge(DataRows other)
     {
         if (other.IsEmpty) return this;
         if (IsEmpty) return other;
         var (mine, theirs) = (Items, other.Items);
         var merged = ImmutableArray.CreateBuilder<DataRow>(Math.Max(mine.Length, theirs.Length));
-        var (isMine, isTheirs) = (true, true);
+        var (equalsMine, equalsTheirs) = (true, true);
         for (int i = 0, j = 0; i < mine.Length || j < theirs.Length;)
         {
             var order = i == mine.Length ? 1 : j == theirs.Length ? -1 : mine[i].CompareTo(theirs[j]);
             if (order != 0)
             {
-                isMine &= order < 0;
-                isTheirs &= order > 0;
+                equalsMine &= order < 0;
+                equalsTheirs &= order > 0;
                 merged.Add(order < 0 ? mine[i++] : theirs[j++]);
                 continue;
             }
 
             var record = mine[i].Record.Merge(theirs[j].Record);
-            isMine &= ReferenceEquals(record, mine[i].Record);
-            isTheirs &= ReferenceEquals(record, theirs[j].Record) || record.HasSameVersions(theirs[j].Record);
+            equalsMine &= ReferenceEquals(record, mine[i].Record);
+            equalsTheirs &= ReferenceEquals(record, theirs[j].Record) || record.HasSameVersions(theirs[j].Record);
             merged.Add(mine[i] with { Record = record });
             i++;
             j++;
         }
 
-        return isMine ? this : isTheirs ? other : new DataRows(merged.DrainToImmutable());
+        return equalsMine ? this : equalsTheirs ? other : new DataRows(merged.DrainToImmutable());
     }
 
     public bool HasSameVersions(DataRows other)
@@ -115,7 +110,7 @@ internal sealed class DataRows : IEquatable<DataRows>
         return true;
     }
 
-    /// <summary>The rows that somebody lacks, or holds in another version.</summary>
+    /// <summary>Returns the rows that are missing from <paramref name="held"/> or differ there.</summary>
     public DataRows LackingIn(DataRows held)
     {
         var lacking = ImmutableArray.CreateBuilder<DataRow>();
@@ -139,9 +134,9 @@ internal sealed class DataRows : IEquatable<DataRows>
     public override string ToString() => string.Join(", ", Items);
 }
 
-/// <summary>A row of a data type.</summary>
-/// <param name="Path">The bytes of its <see cref="DataPath"/>; nobody changes them.</param>
-/// <param name="Record">Its record.</param>
+/// <summary>A row of a CRDT.</summary>
+/// <param name="Path">The encoded <see cref="DataPath"/>, which must not be modified.</param>
+/// <param name="Record">The row's versions.</param>
 internal readonly record struct DataRow(byte[] Path, Record Record) : IComparable<DataRow>
 {
     public int CompareTo(DataRow other) => Path.AsSpan().SequenceCompareTo(other.Path);

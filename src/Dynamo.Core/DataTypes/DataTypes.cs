@@ -1,23 +1,19 @@
 namespace Dynamo.Core;
 
-/// <summary>What is decided about data types before anything is looked up: who may use them, and for what.</summary>
+/// <summary>The validation of CRDT requests, before anything is read or written.</summary>
 public static class DataTypes
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on there can be some.</summary>
+    /// <summary>The protocol level (<see cref="FormatLevel"/>) that sets, maps and HyperLogLogs require.</summary>
     internal const int Level = 2;
 
-    /// <summary>
-    /// Why a bucket that resolves by time refuses them: what was added beside something else would be thrown away.
-    /// </summary>
+    /// <summary>The error message for a last-write-wins bucket, which would discard concurrent updates.</summary>
     public const string NeedsSiblings =
         "Data types require bucket property 'allow_mult=true' and 'last_write_wins=false'.";
 
-    /// <summary>What is said to whoever sets the data type of a bucket.</summary>
+    /// <summary>The error message for an attempt to set the data type of a single bucket.</summary>
     internal const string IsOfTypes = "A datatype is that of a bucket type from the beginning: create a type with it.";
 
-    /// <summary>
-    /// Why a request for a data type is refused; null when it is not.
-    /// </summary>
+    /// <summary>Returns the rejection for an invalid CRDT request, otherwise null.</summary>
     internal static Outcome? Refuse(ClientRequest request, ClusterView view, NodeSettings settings) => request switch
     {
         GetRequest get => Refuse(get.Key, view),
@@ -31,12 +27,12 @@ public static class DataTypes
         _ => null,
     };
 
-    /// <summary>What is said while members are there whose programs are older; null when none is.</summary>
+    /// <summary>Returns an error message if some member is too old to support CRDTs, otherwise null.</summary>
     internal static string? NotYet(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
         : $"There can be data types when every member runs a version that knows of them{rings.UnsaidSuffix}";
 
     private static NotReady? Refuse(Key key, ClusterView view) =>
-        key.IsData && NotYet(view.Rings) is { } why ? new NotReady(why) : null;
+        key.IsData && NotYet(view.Rings) is { } reason ? new NotReady(reason) : null;
 
     private static Outcome? Refuse(UpdateRequest request, ClusterView view, NodeSettings settings)
     {
@@ -59,7 +55,7 @@ public static class DataTypes
             ? new BadRequest(Mismatch(update.Root.Kind, kind)) : null;
     }
 
-    /// <summary>What is said to an update of another kind than the bucket's.</summary>
-    internal static string Mismatch(DataKind asked, DataKind bucket) =>
-        $"Operation type is `{DataKinds.NameOf(asked)}` but  bucket type is `{DataKinds.NameOf(bucket)}`.";
+    /// <summary>Returns Riak's error message, double space included, for an update of the wrong kind.</summary>
+    internal static string Mismatch(DataKind requested, DataKind bucket) =>
+        $"Operation type is `{DataKinds.NameOf(requested)}` but  bucket type is `{DataKinds.NameOf(bucket)}`.";
 }

@@ -2,15 +2,15 @@ using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
-/// <summary>Changes of one data type, which its replicas take all at once: adds, removes, increments.</summary>
+/// <summary>A batch of changes to one CRDT, which each replica applies atomically.</summary>
 /// <remarks>
-/// It goes to the cluster as the value of a put (<see cref="ToRequest"/>). A remove takes what the request's context
-/// has seen, or without one what the cluster shows when it arrives; what came beside it stays. Of several changes of
-/// one place the last counts, and increments add up. Not for several threads at once.
+/// It is sent as the value of a put (<see cref="ToRequest"/>). A remove covers the versions in the request's context
+/// or, without one, those that the cluster holds when it arrives; concurrent changes survive. Of several changes to one
+/// path the last wins, except that increments add up. This class is not thread-safe.
 /// </remarks>
 public sealed class DataUpdate
 {
-    /// <summary>The most changes in one update.</summary>
+    /// <summary>The maximum number of changes in one update.</summary>
     public const int MaxChanges = 10_000;
 
     internal const string ContentType = "application/vnd.dynamo.update";
@@ -19,51 +19,51 @@ public sealed class DataUpdate
     private readonly Dictionary<DataPath, DataChange> _changes = [];
     private readonly List<DataPath> _order = [];
 
-    /// <summary>No changes yet.</summary>
-    /// <param name="kind">What is changed: a set, a map or what counts distinct things.</param>
+    /// <summary>Creates an empty update.</summary>
+    /// <param name="kind">The kind of the CRDT: a set, grow-only set, map or HyperLogLog.</param>
     public DataUpdate(DataKind kind) => Root = DataPath.Root(kind);
 
-    /// <summary>Where it all lies.</summary>
+    /// <summary>The root path of the CRDT.</summary>
     public DataPath Root { get; }
 
-    /// <summary>How many changes there are.</summary>
+    /// <summary>The number of changes.</summary>
     public int Count => _order.Count;
 
     internal IEnumerable<DataChange> Changes => _order.Select(path => _changes[path]);
 
-    /// <summary>The bytes that its user has given it: not those of the rows that a remove takes along.</summary>
+    /// <summary>The size of the client's changes, excluding the per-row removes that they were expanded to.</summary>
     internal long Bytes => _changes.Values
         .Where(static change => change.Seen is null)
         .Sum(static change => (long)change.Path.Bytes.Length + change.Bytes.Length);
 
-    /// <summary>Whether it would count twice when it came twice.</summary>
+    /// <summary>Whether the update changes a counter, and is therefore not idempotent.</summary>
     internal bool Counts =>
         _changes.Values.Any(static change => change.Action is DataAction.Count or DataAction.Recount);
 
-    /// <summary>Makes sure that a set or a map is there, also without anything in it.</summary>
+    /// <summary>Ensures that a set or map exists, even if it is empty.</summary>
     public DataUpdate Create(DataPath path) => With(new DataChange(DataAction.Put, path));
 
-    /// <summary>Adds an element to a set, or a thing to what counts distinct ones.</summary>
+    /// <summary>Adds an element to a set or a HyperLogLog.</summary>
     public DataUpdate Add(DataPath set, ReadOnlySpan<byte> element)
     {
         if (set.Kind != DataKind.HyperLogLog)
-            return With(new DataChange(DataAction.Put, set.Of(element, out var kept), kept));
-        var (block, register, height) = HyperLogLog.Of(element);
+            return With(new DataChange(DataAction.Put, set.Of(element, out var rowValue), rowValue));
+        var (block, register, rank) = HyperLogLog.Of(element);
         var path = set.OfBlock(block);
         var before = _changes.TryGetValue(path, out var change) ? change.Bytes : default;
-        return With(new DataChange(DataAction.Raise, path, HyperLogLog.Merge(before.Span, [register, height])));
+        return With(new DataChange(DataAction.Raise, path, HyperLogLog.Merge(before.Span, [register, rank])));
     }
 
-    /// <summary>Removes an element from a set, which is there afterwards, if empty.</summary>
+    /// <summary>Removes an element from a set. The set still exists if it becomes empty.</summary>
     public DataUpdate Remove(DataPath set, ReadOnlySpan<byte> element)
     {
         var path = set.Of(element, out _);
-        // It was to be added, and so is the set.
+        // This cancels an add in the same update, which would have created the set.
         if (_changes.GetValueOrDefault(path)?.Action == DataAction.Put) Create(set);
         return With(new DataChange(DataAction.Remove, path));
     }
 
-    /// <summary>Removes a field of a map with all that is in it, or the data type itself.</summary>
+    /// <summary>Removes a map field and its contents, or the whole CRDT if given the root path.</summary>
     public DataUpdate Remove(DataPath path)
     {
         foreach (var below in _order.FindAll(other => other.Bytes.StartsWith(path.Bytes)))
@@ -87,29 +87,27 @@ public sealed class DataUpdate
     public DataUpdate Assign(DataPath register, ReadOnlySpan<byte> value) =>
         With(new DataChange(DataAction.Put, register, value.ToArray()));
 
-    /// <summary>Switches a flag in a map.</summary>
+    /// <summary>Enables or disables a flag in a map.</summary>
     public DataUpdate Switch(DataPath flag, bool isOn) =>
         With(isOn ? new DataChange(DataAction.Put, flag, new byte[] { 1 }) : new DataChange(DataAction.Disable, flag));
 
-    /// <summary>The request that carries it out.</summary>
-    /// <param name="key">The data type's key.</param>
-    /// <param name="context">
-    /// What a read of it returned, for its removes; empty to take what the cluster shows then.
-    /// </param>
-    /// <param name="options">With ReturnBody the answer shows the data type after the update.</param>
+    /// <summary>Returns the request that applies this update.</summary>
+    /// <param name="key">The CRDT's key.</param>
+    /// <param name="context">The context from a read, or empty to apply removes to the current contents.</param>
+    /// <param name="options">The write options. <c>ReturnBody</c> returns the CRDT after the update.</param>
     public PutRequest ToRequest(Key key, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         new(key, context, ToValue(), options ?? PutOptions.None);
 
-    /// <summary>The versions that go at a place; null when none do.</summary>
+    /// <summary>Returns the versions that this update removes at a path, or null if there are none.</summary>
     internal VersionVector? Gone(DataPath path) => _changes.GetValueOrDefault(path)?.Seen;
 
     internal bool Has(DataPath path) => _changes.ContainsKey(path);
 
     internal DataUpdate With(DataChange change)
     {
-        ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes, change.Path, out var isThere);
+        ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes, change.Path, out var exists);
         slot = change;
-        if (!isThere) _order.Add(change.Path);
+        if (!exists) _order.Add(change.Path);
         return this;
     }
 
@@ -132,7 +130,7 @@ public sealed class DataUpdate
         return new Value { ContentType = ContentType, Body = to.ToArray() };
     }
 
-    /// <summary>Reads what came from outside; <paramref name="error"/> is one sentence when it is no update.</summary>
+    /// <summary>Decodes an untrusted update. Returns null and an error message if it is malformed.</summary>
     internal static DataUpdate? Read(Value? value, out string error)
     {
         error = value?.ContentType == ContentType ? "" : "A bucket of data types takes updates of them, and no values.";
@@ -140,9 +138,9 @@ public sealed class DataUpdate
         var from = new WireReader(value!.Body.Span);
         if (from.Byte() != Version) from.Fail("It is of another version.");
         var root = Path(ref from);
-        // Of a remove that takes many rows along there is one for each.
+        // Removing a container expands to one change per row, so the total may exceed MaxChanges.
         var count = from.Count(MaxRows);
-        var left = MaxChanges;
+        var remaining = MaxChanges;
         var update = new DataUpdate(root.Kind);
         if (!from.Failed && update.Root != root) from.Fail("It begins within a data type.");
         for (var i = 0; i < count && !from.Failed; i++)
@@ -151,9 +149,9 @@ public sealed class DataUpdate
                 (DataAction)from.Byte(), Path(ref from), from.Bytes(RecordCodec.MaxBodyBytes).ToArray(), from.Signed(),
                 from.Bool() ? RecordCodec.ReadVector(ref from) : null);
             if (from.Failed) break;
-            if (!IsSound(change) || !change.Path.Bytes.StartsWith(root.Bytes))
+            if (!IsValid(change) || !change.Path.Bytes.StartsWith(root.Bytes))
                 from.Fail("A change does not go with the place that it names.");
-            if (change.Seen is null && --left < 0) from.Fail($"It has more than {MaxChanges} changes.");
+            if (change.Seen is null && --remaining < 0) from.Fail($"It has more than {MaxChanges} changes.");
             update.With(change);
         }
 
@@ -169,7 +167,7 @@ public sealed class DataUpdate
         return path;
     }
 
-    private static bool IsSound(DataChange change) => change.Action switch
+    private static bool IsValid(DataChange change) => change.Action switch
     {
         DataAction.Put => change.Path.Kind is not DataKind.Counter and not (DataKind)DataPath.Block,
         DataAction.Count or DataAction.Recount => change.Path.Kind == DataKind.Counter,
@@ -180,57 +178,52 @@ public sealed class DataUpdate
     };
 }
 
-/// <summary>What is to be done at one place of a data type.</summary>
-/// <param name="Action">What.</param>
-/// <param name="Path">Where.</param>
-/// <param name="Bytes">What goes into the row, where the action has something for it.</param>
-/// <param name="Delta">What is added to a counter.</param>
-/// <param name="Seen">The versions that go, once they are known; null before that.</param>
+/// <summary>A change at one path of a CRDT.</summary>
+/// <param name="Action">The operation.</param>
+/// <param name="Path">The path.</param>
+/// <param name="Bytes">The row's new value, for actions that have one.</param>
+/// <param name="Delta">The amount to add to a counter.</param>
+/// <param name="Seen">The observed versions to remove, or null until they are resolved.</param>
 internal sealed record DataChange(
     DataAction Action, DataPath Path, ReadOnlyMemory<byte> Bytes = default, long Delta = 0, VersionVector? Seen = null)
 {
-    /// <summary>Whether it must be known first what goes.</summary>
+    /// <summary>Whether the change removes versions that have not been determined yet.</summary>
     public bool IsOpen => Action is DataAction.Remove or DataAction.Disable or DataAction.Recount && Seen is null;
 }
 
-/// <summary>The kinds of <see cref="DataChange"/>; the numbers are sent.</summary>
+/// <summary>The kinds of <see cref="DataChange"/>. The numeric values are part of the wire format.</summary>
 internal enum DataAction : byte
 {
-    /// <summary>
-    /// The row has these bytes, whatever it had: an element is added, a register set, a flag switched on.
-    /// </summary>
+    /// <summary>Overwrites the row: adds an element, sets a register or enables a flag.</summary>
     Put = 1,
 
-    /// <summary>A counter is counted on; from nothing, where versions are named that go.</summary>
+    /// <summary>Increments a counter, starting from zero if the change also removes versions.</summary>
     Count = 2,
 
-    /// <summary>What was seen goes: of one row, or of all at and below the path.</summary>
+    /// <summary>Removes the observed versions of all rows at or below the path.</summary>
     Remove = 3,
 
-    /// <summary>A flag is off where it was seen on.</summary>
+    /// <summary>Disables a flag by replacing its observed versions.</summary>
     Disable = 4,
 
-    /// <summary>Registers of what counts distinct things are raised.</summary>
+    /// <summary>Merges a block of HyperLogLog registers.</summary>
     Raise = 5,
 
-    /// <summary>What was seen of a counter goes, and it is counted on from nothing.</summary>
+    /// <summary>Removes the observed versions of a counter, then increments it from zero.</summary>
     Recount = 6,
 }
 
-/// <summary>
-/// Turns the removes of an update into those of single rows, each with the versions that it takes along.
-/// </summary>
+/// <summary>Expands the removes of an update into per-row removes of specific versions.</summary>
 /// <remarks>
-/// A remove takes what its client has seen: so says his context, or what is held when the update arrives. A version
-/// that nobody had seen then has a dot that is not among these, and lives on. That goes for each row by itself:
-/// removing a map leaves what was changed in it at the same time.
+/// These are observed-remove semantics: a remove covers the versions in the client's context, or those stored when the
+/// update arrives. A concurrent version has another dot and survives, even if its containing map is removed.
 /// </remarks>
 internal static class DataRemoves
 {
-    /// <summary>Whether rows must be read to know what a change takes.</summary>
+    /// <summary>Returns whether rows must be read to determine which versions a change removes.</summary>
     public static bool NeedsRows(DataChange change, DataContext? context) => change.IsOpen && context is null;
 
-    /// <summary>The path that all of these begin with.</summary>
+    /// <summary>Returns the longest common ancestor of the paths.</summary>
     public static DataPath CommonPath(IReadOnlyList<DataPath> paths)
     {
         var common = paths[0];
@@ -239,49 +232,49 @@ internal static class DataRemoves
         return common;
     }
 
-    /// <summary>The update with nothing left open.</summary>
+    /// <summary>Returns the update with every remove resolved to specific versions.</summary>
     /// <param name="update">The update.</param>
-    /// <param name="context">What its client has seen; null to take what is held.</param>
-    /// <param name="held">The rows that had to be read.</param>
-    public static DataUpdate Close(DataUpdate update, DataContext? context, DataRows held)
+    /// <param name="context">The client's context, or null to remove the stored versions.</param>
+    /// <param name="stored">The stored rows, which are needed only without a context.</param>
+    public static DataUpdate Close(DataUpdate update, DataContext? context, DataRows stored)
     {
-        var closed = new DataUpdate(update.Root.Kind);
+        var resolved = new DataUpdate(update.Root.Kind);
         foreach (var change in update.Changes)
         {
-            // What an update removes and puts there anew goes with that. One that was handed on is closed already, and
-            // says so.
-            if (!change.IsOpen) closed.With(change with { Seen = closed.Gone(change.Path) ?? change.Seen });
+            // A write to a path that this update also removes inherits the removed versions. A forwarded update is
+            // already resolved, and carries them in Seen.
+            if (!change.IsOpen) resolved.With(change with { Seen = resolved.Gone(change.Path) ?? change.Seen });
             else if (DataPath.HasRows(change.Path.Bytes)) RemoveAll(change.Path);
-            else Take(change, context?.Of(change.Path) ?? Versions(held.Find(change.Path.Bytes)));
+            else ResolveRow(change, context?.Of(change.Path) ?? Versions(stored.Find(change.Path.Bytes)));
         }
 
-        return closed;
+        return resolved;
 
         void RemoveAll(DataPath path)
         {
-            foreach (var (below, seen) in context?.In(path) ?? Held(path))
+            foreach (var (below, seen) in context?.In(path) ?? StoredRows(path))
                 if (DataPath.TryRead(below, out var row))
-                    closed.With(new DataChange(DataAction.Remove, row, Seen: seen));
+                    resolved.With(new DataChange(DataAction.Remove, row, Seen: seen));
 
-            Keep(path);
+            KeepParent(path);
         }
 
-        IEnumerable<(byte[] Path, VersionVector Seen)> Held(DataPath path) => held.Items
+        IEnumerable<(byte[] Path, VersionVector Seen)> StoredRows(DataPath path) => stored.Items
             .Where(row => row.Path.AsSpan().StartsWith(path.Bytes) && !row.Record.IsDeleted)
             .Select(static row => (row.Path, Versions(row.Record)));
 
-        void Take(DataChange change, VersionVector seen)
+        void ResolveRow(DataChange change, VersionVector seen)
         {
             if (change.Action == DataAction.Recount) change = change with { Action = DataAction.Count };
             if (change.Action == DataAction.Remove && seen.IsEmpty) return;
-            closed.With(change with { Seen = seen });
-            if (change.Action == DataAction.Remove) Keep(change.Path);
+            resolved.With(change with { Seen = seen });
+            if (change.Action == DataAction.Remove) KeepParent(change.Path);
         }
 
-        // A set or a map out of which the last was removed is there, without anything in it.
-        void Keep(DataPath removed)
+        // Writes the parent's own row, so that a set or map still exists after its last entry is removed.
+        void KeepParent(DataPath removed)
         {
-            if (removed.Parent is { Bytes.Length: > 0 } parent && !closed.Has(parent)) closed.Create(parent);
+            if (removed.Parent is { Bytes.Length: > 0 } parent && !resolved.Has(parent)) resolved.Create(parent);
         }
     }
 

@@ -5,30 +5,30 @@ using System.Text.Json;
 
 namespace Dynamo.Core;
 
-/// <summary>A data type as readers see it.</summary>
+/// <summary>The merged, read-only value of a CRDT or of one of its fields.</summary>
 public sealed class DataValue
 {
     private DataValue(DataKind kind) => Kind = kind;
 
-    /// <summary>What it is.</summary>
+    /// <summary>The kind of CRDT, which determines the property that holds the value.</summary>
     public DataKind Kind { get; }
 
-    /// <summary>The elements of a set, in the order of their bytes; else none.</summary>
+    /// <summary>The elements of a set, in byte order. Empty for other kinds.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Elements { get; private set; } = [];
 
-    /// <summary>The fields of a map, by name and then by kind; else none.</summary>
+    /// <summary>The fields of a map, sorted by name and then by kind. Empty for other kinds.</summary>
     public ImmutableArray<DataField> Fields { get; private set; } = [];
 
-    /// <summary>What a counter stands at, and about how many things were counted as distinct; else 0.</summary>
+    /// <summary>A counter's value or a HyperLogLog's estimate. 0 for other kinds.</summary>
     public Int128 Number { get; private set; }
 
-    /// <summary>A register's bytes; else none.</summary>
+    /// <summary>The value of a register.</summary>
     public ReadOnlyMemory<byte> Bytes { get; private set; }
 
-    /// <summary>Whether a flag is on; else false.</summary>
+    /// <summary>Whether a flag is enabled. False for other kinds.</summary>
     public bool IsOn { get; private set; }
 
-    /// <summary>A field of a map; null when there is none.</summary>
+    /// <summary>The map field with a given kind and name, or null if there is none.</summary>
     public DataValue? this[DataKind kind, ReadOnlySpan<byte> name]
     {
         get
@@ -39,31 +39,28 @@ public sealed class DataValue
         }
     }
 
-    /// <summary>
-    /// Reads what a get of a data type, or an update that returned it, has shown; null when there is nothing, or none
-    /// of this kind.
-    /// </summary>
-    /// <param name="siblings">What was shown.</param>
-    /// <param name="kind">What is expected.</param>
+    /// <summary>Decodes a CRDT from a response. Returns null if the response has no CRDT of this kind.</summary>
+    /// <param name="siblings">The siblings from a get, or from an update with <c>ReturnBody</c>.</param>
+    /// <param name="kind">The expected kind.</param>
     public static DataValue? Of(ImmutableArray<Sibling> siblings, DataKind kind) => Read(siblings) is { } roots
         ? Array.Find(roots, root => root.Kind == kind) : null;
 
-    /// <summary>The same for whoever takes what there is; the map, where there are several kinds.</summary>
+    /// <summary>Decodes a CRDT of any kind, or returns null. If the key has several kinds, prefers the map.</summary>
     public static DataValue? Of(ImmutableArray<Sibling> siblings) =>
         Read(siblings)?.MinBy(static root => root.Kind == DataKind.Map ? 0 : (int)root.Kind);
 
-    /// <summary>What nobody has changed yet, and a counter that is no map's field, which a plain key holds.</summary>
+    /// <summary>Creates an empty value, or the value of a counter that is stored under a plain key.</summary>
     internal static DataValue Plain(DataKind kind, Int128 number = default) => new(kind) { Number = number };
 
     private static DataValue[]? Read(ImmutableArray<Sibling> siblings)
     {
         if (siblings is not [{ Value: { ContentType: DataView.ContentType } shown }]
             || DataView.Read(shown) is not { Length: > 0 } leaves) return null;
-        return [.. Branch.Of(leaves, 0).Select(static root => root.Value)];
+        return [.. TreeBuilder.Of(leaves, 0).Select(static root => root.Value)];
     }
 
-    // What lies together below a path is together in the list of leaves.
-    private static class Branch
+    // Builds the tree from the flat list of leaves, in which all leaves below a path are adjacent.
+    private static class TreeBuilder
     {
         public static ImmutableArray<DataField> Of(ReadOnlySpan<DataLeaf> leaves, int depth)
         {
@@ -87,7 +84,7 @@ public sealed class DataValue
 
         private static DataValue Of(DataKind kind, ReadOnlySpan<DataLeaf> leaves, int depth)
         {
-            // What says that a set or a map is there, also without anything in it, comes first.
+            // Skip the container's own row, which only marks that it exists and sorts first.
             var content = leaves[0].Path.Length == depth ? leaves[1..] : leaves;
             var value = new DataValue(kind);
             switch (kind)
@@ -125,20 +122,18 @@ public sealed class DataValue
 }
 
 /// <summary>A field of a map.</summary>
-/// <param name="Kind">Its kind; two fields of one name and different kinds are two.</param>
-/// <param name="Name">Its name.</param>
-/// <param name="Value">What it holds.</param>
+/// <param name="Kind">The field's kind. Fields of different kinds may share a name.</param>
+/// <param name="Name">The field's name.</param>
+/// <param name="Value">The field's value.</param>
 public readonly record struct DataField(DataKind Kind, ReadOnlyMemory<byte> Name, DataValue Value);
 
-/// <summary>
-/// What rows come to for a reader, and how it travels to him: as one value, whose body lists what lives.
-/// </summary>
+/// <summary>The form in which clients receive a CRDT: one value whose body lists the live rows.</summary>
 internal static class DataView
 {
     public const string ContentType = "application/vnd.dynamo.data";
     private const byte Version = 1;
 
-    /// <summary>What is shown of rows: one version, or none when nothing lives.</summary>
+    /// <summary>Returns the rows as a single sibling, or no sibling if none of them is live.</summary>
     public static ImmutableArray<Sibling> Of(DataRows rows)
     {
         var bytes = rows.ToBytes();
@@ -153,11 +148,11 @@ internal static class DataView
             var path = from.Bytes(Key.MaxNameBytes);
             var begin = from.Position;
             RecordCodec.SkipClock(ref from);
-            var living = RecordCodec.SkipSiblings(ref from, out var timestamp, out var body);
-            if (living == 0) continue;
-            // One version is what it says, but for what is summed up. All versions of an element say the same.
+            var liveCount = RecordCodec.SkipSiblings(ref from, out var timestamp, out var body);
+            if (liveCount == 0) continue;
+            // Counters and HyperLogLog blocks are always computed. Other rows need it only if their siblings may differ.
             var kind = DataPath.KindOf(path);
-            if (kind is (byte)DataKind.Counter or DataPath.Block || (living > 1 && kind is not (DataPath.Element or DataPath.LongElement)))
+            if (kind is (byte)DataKind.Counter or DataPath.Block || (liveCount > 1 && kind is not (DataPath.Element or DataPath.LongElement)))
                 body = Resolve(path, RecordCodec.OfBytes(bytes[begin..from.Position]));
             to.Bytes(path);
             to.Bytes(body);
@@ -169,7 +164,7 @@ internal static class DataView
         return [version with { Value = new Value { ContentType = ContentType, Body = to.ToArray() } }];
     }
 
-    /// <summary>Reads the list; null when it is none.</summary>
+    /// <summary>Decodes the list of live rows. Returns null if it is malformed.</summary>
     public static DataLeaf[]? Read(Value shown)
     {
         var from = new WireReader(shown.Body.Span);
@@ -187,12 +182,12 @@ internal static class DataView
         return from.Failed ? null : [.. leaves];
     }
 
-    /// <summary>What a counter stands at.</summary>
+    /// <summary>Returns the value of a counter.</summary>
     public static Int128 NumberOf(DataLeaf counter) =>
         Int128.TryParse(counter.Bytes.Span, CultureInfo.InvariantCulture, out var number)
             ? number : 0;
 
-    /// <summary>What the versions of a row that live together come to.</summary>
+    /// <summary>Resolves the live siblings of a row into one value.</summary>
     public static ReadOnlySpan<byte> Resolve(ReadOnlySpan<byte> path, Record record)
     {
         var kind = DataPath.KindOf(path);
@@ -210,7 +205,7 @@ internal static class DataView
 
         return kind == DataPath.Block ? block : best!.Value!.Body.Span;
 
-        // A flag that was switched on beside being switched off is on; of all else the latest counts.
+        // For flags, an enable wins over a concurrent disable. Otherwise the latest timestamp wins.
         bool Wins(Value value, long timestamp, Sibling other) =>
             kind == (byte)DataKind.Flag && !value.Body.Span.SequenceEqual(other.Value!.Body.Span)
             ? value.Body.Span is [1]
@@ -218,16 +213,16 @@ internal static class DataView
     }
 }
 
-/// <summary>Something that lives in a data type.</summary>
-/// <param name="Path">The bytes of its <see cref="DataPath"/>.</param>
-/// <param name="Bytes">What it holds: a register's bytes, a flag's one, a counter's digits, a long element.</param>
+/// <summary>A live row of a CRDT with its resolved value.</summary>
+/// <param name="Path">The encoded <see cref="DataPath"/>.</param>
+/// <param name="Bytes">A register's bytes, a flag's byte, a counter's digits, a block or a long element.</param>
 internal readonly record struct DataLeaf(ReadOnlyMemory<byte> Path, ReadOnlyMemory<byte> Bytes);
 
-/// <summary>Data types as JSON, in Riak's form: what HTTP shows, and what an application returns from its endpoints.</summary>
-/// <remarks>Elements, names and registers are bytes; as text they are told like keys (<see cref="KeyText"/>).</remarks>
+/// <summary>Writes CRDTs in Riak's JSON format, for the HTTP API and for applications that serialize them.</summary>
+/// <remarks>Elements, names and registers are bytes, and are converted to strings by <see cref="KeyText"/>.</remarks>
 internal static class DataJson
 {
-    /// <summary>Writes one whole: its type, what it holds, and a context that is not empty.</summary>
+    /// <summary>Writes an object with the type, the value and, unless it is empty, the context.</summary>
     public static void Write(Utf8JsonWriter json, DataValue value, ReadOnlyMemory<byte> context)
     {
         json.WriteStartObject();

@@ -4,39 +4,39 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Core;
 
-/// <summary>Finds keys by an index field; answered with one page, <see cref="Matches"/>.</summary>
-/// <remarks>No node keeps anything for the next page: it is another request, <see cref="IndexRange.After"/> the last place of this one, to any node.</remarks>
-/// <param name="Range">The terms asked for.</param>
-/// <param name="Limit">How many matches at most, 1 to <see cref="MostOnPage"/>.</param>
+/// <summary>A secondary index query for one page of <see cref="Matches"/>.</summary>
+/// <remarks>Paging is stateless: set <see cref="IndexRange.After"/> to the last match and query any node.</remarks>
+/// <param name="Range">The range of terms.</param>
+/// <param name="Limit">The maximum number of matches, 1 to <see cref="MostOnPage"/>.</param>
 public sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on nodes know it.</summary>
+    /// <summary>The protocol level (<see cref="FormatLevel"/>) that index queries require.</summary>
     internal const int Level = 4;
 
-    /// <summary>The most matches on a page.</summary>
+    /// <summary>The maximum page size.</summary>
     public const int MostOnPage = 1000;
 
-    /// <summary>The longest term and regular expression, in bytes.</summary>
+    /// <summary>The maximum length of a term or regular expression, in bytes.</summary>
     internal const int MaxTermBytes = Value.MaxMetadataBytes;
 
-    /// <summary>A regular expression that the terms must match somewhere, see <see cref="TermPattern"/>; "" for any.</summary>
+    /// <summary>An unanchored, non-backtracking regular expression that terms must match, or empty for none.</summary>
     public string Pattern { get; init; } = "";
 
-    /// <summary>When to give up, 1 ms..1 h; the node's setting when null.</summary>
+    /// <summary>The timeout, 1 millisecond to 1 hour, or null for the node's default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Why a request is refused; null when it is not, or is another one.</summary>
+    /// <summary>Returns the rejection for an invalid or unsupported index query, otherwise null.</summary>
     internal static Outcome? Refuse(ClientRequest request, RingState? rings) => request switch
     {
         not FindRequest => null,
-        FindRequest find when find.Check() is { Length: > 0 } wrong => new BadRequest(wrong),
+        FindRequest find when find.Check() is { Length: > 0 } error => new BadRequest(error),
         _ when rings is not null and { FormatLevel: < Level } =>
             new NotReady($"Keys can be found by index fields when every member runs a version that knows of it{rings.UnsaidSuffix}"),
         _ => null,
     };
 
     private string Check() =>
-        IndexField.Check(Range.Field) is { Length: > 0 } wrong ? wrong
+        IndexField.Check(Range.Field) is { Length: > 0 } error ? error
         : Key.CheckBucket(Range.Bucket) is { Length: > 0 } bucket && !TypedBucket.IsTyped(Range.Bucket) ? bucket
         : Limit is < 1 or > MostOnPage ? $"A page has 1 to {MostOnPage} matches."
         : Range.From.Length > MaxTermBytes || Range.To.Length > MaxTermBytes ? $"A term has at most {MaxTermBytes} bytes."
@@ -45,9 +45,9 @@ public sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
         : TermPattern.TryRead(Pattern, out _);
 }
 
-/// <summary>A page of what an index field found, in the order of the terms, and of the keys of one term.</summary>
-/// <param name="Places">The matches. A key comes once for each of its terms.</param>
-/// <param name="Last">Whether nothing follows.</param>
+/// <summary>One page of results of a secondary index query, sorted by term and then by key.</summary>
+/// <param name="Places">The matches. A key appears once per matching term.</param>
+/// <param name="Last">Whether this is the final page.</param>
 public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Outcome
 {
     /// <inheritdoc/>
@@ -63,16 +63,14 @@ public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Out
     public override int GetHashCode() => Places.Length;
 }
 
-/// <summary>A regular expression on terms, in which a character is a byte, as in Riak's.</summary>
+/// <summary>A regular expression filter for index terms. As in Riak, it matches bytes, not characters.</summary>
 /// <remarks>
-/// What would go back and try again is refused: look-around, back references and atomic groups. The rest goes through a
-/// term once. A repetition that is counted in thousands, or within another, can still take minutes, so a term has only
-/// <see cref="MatchTimeout"/>.
-/// Its language is .NET's, with the named classes of Riak's.
+/// The syntax is .NET's, plus POSIX character classes. Constructs that need backtracking (lookaround, backreferences,
+/// atomic groups) are rejected. Large or nested repetitions can still take minutes, hence <see cref="MatchTimeout"/>.
 /// </remarks>
 internal static class TermPattern
 {
-    /// <summary>How long a term may take. Good patterns take microseconds, so a busy machine does not reach it.</summary>
+    /// <summary>The timeout per term. Normal patterns take microseconds, far below it even on a busy host.</summary>
     public static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(250);
 
     private static readonly (string Name, string Characters)[] Classes =
@@ -81,21 +79,21 @@ internal static class TermPattern
         ("[:space:]", @"\s"), ("[:punct:]", @"!-/:-@\[-`{-~"), ("[:xdigit:]", "0-9a-fA-F"), ("[:word:]", @"\w"),
     ];
 
-    /// <summary>Reads one; "" when it is good, else a sentence.</summary>
-    public static string TryRead(string pattern, out Regex read)
+    /// <summary>Compiles a pattern. Returns an error message, or an empty string on success.</summary>
+    public static string TryRead(string pattern, out Regex regex)
     {
-        read = null!;
+        regex = null!;
         if (Encoding.UTF8.GetByteCount(pattern) > FindRequest.MaxTermBytes) return $"A regular expression has at most {FindRequest.MaxTermBytes} bytes.";
         foreach (var (name, characters) in Classes) pattern = pattern.Replace(name, characters, StringComparison.Ordinal);
         try
         {
             var bytes = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(pattern));
-            read = new Regex(bytes, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
+            regex = new Regex(bytes, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
             return "";
         }
-        catch (ArgumentException wrong)
+        catch (ArgumentException error)
         {
-            return $"The regular expression '{pattern}' cannot be read: {wrong.Message}";
+            return $"The regular expression '{pattern}' cannot be read: {error.Message}";
         }
         catch (NotSupportedException)
         {
@@ -103,12 +101,12 @@ internal static class TermPattern
         }
     }
 
-    /// <summary>Whether a term matches; null when that takes too long.</summary>
+    /// <summary>Returns whether a term matches, or null on a timeout.</summary>
     public static bool? IsMatch(Regex pattern, ReadOnlySpan<byte> term)
     {
         var text = Encoding.Latin1.GetString(term);
-        // The machine may have stood still meanwhile, so there is a second try.
-        for (var tries = 0; tries < 2; tries++)
+        // Retry once, since a process pause can also cause a timeout.
+        for (var attempt = 0; attempt < 2; attempt++)
         {
             try
             {

@@ -3,20 +3,20 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Core;
 
-/// <summary>Answers what other nodes ask of this node's index.</summary>
+/// <summary>Serves coordinators' requests to this node's secondary index.</summary>
 internal static class IndexReader
 {
-    // A page is held for every query under way; and no question may keep the others waiting for long.
-    private const int MostBytes = 256 << 10, MostLookedAt = 8192, RowsAtOnce = 256;
+    // These bound the memory of each query in flight, and the time for which one request can block the others.
+    private const int MaxPageBytes = 256 << 10, MaxRowsScanned = 8192, ScanBatchSize = 256;
 
-    /// <summary>A page of an index.</summary>
+    /// <summary>Returns one page of index rows.</summary>
     public static IndexPageReply Answer(INodeStore store, IndexPage page)
     {
         try
         {
             var isUnfilled = Membership.IsUnfilled(store);
-            var left = IndexField.IsOfAll(page.Range.Field) ? 0 : store.KeysToIndex;
-            return (left > 0 ? new IndexPageReply(page.Id, [], null, left, Failed: false) : Read(store, page)) with { IsUnfilled = isUnfilled };
+            var unindexedKeys = IndexField.IsOfAll(page.Range.Field) ? 0 : store.KeysToIndex;
+            return (unindexedKeys > 0 ? new IndexPageReply(page.Id, [], null, unindexedKeys, Failed: false) : Read(store, page)) with { IsUnfilled = isUnfilled };
         }
         catch (StoreFailedException)
         {
@@ -24,28 +24,28 @@ internal static class IndexReader
         }
     }
 
-    /// <summary>What the node knows of some keys.</summary>
+    /// <summary>Returns the version metadata of the requested keys, or of as many as fit in one response.</summary>
     public static OutlineGetReply Answer(INodeStore store, OutlineGet get)
     {
-        var outlines = ImmutableArray.CreateBuilder<Record>(get.Keys.Length);
+        var results = ImmutableArray.CreateBuilder<Record>(get.Keys.Length);
         var bytes = 0L;
         foreach (var (partition, key) in get.Keys)
         {
             var read = store.ReadOutline(partition, key);
             if (read.Status is StoreReadStatus.Failed or StoreReadStatus.Corrupt) return new OutlineGetReply(get.Id, [], Failed: true);
-            var outline = read.Stored is not { } stored ? Record.Empty : read.IsOutline ? stored.Record : RecordCodec.OutlineOf(stored.Record);
-            outlines.Add(outline);
-            bytes += outline.Weight;
-            if (bytes > MostBytes) break;
+            var metadata = read.Stored is not { } stored ? Record.Empty : read.IsOutline ? stored.Record : RecordCodec.OutlineOf(stored.Record);
+            results.Add(metadata);
+            bytes += metadata.Weight;
+            if (bytes > MaxPageBytes) break;
         }
 
-        return new OutlineGetReply(get.Id, outlines.DrainToImmutable(), Failed: false);
+        return new OutlineGetReply(get.Id, results.DrainToImmutable(), Failed: false);
     }
 
-    /// <summary>Looks whether the index agrees with the records of some keys, and mends it where it does not.</summary>
-    public static void Mend(INodeStore store, IndexDoubt doubt, Effects effects)
+    /// <summary>Checks the index rows of some keys against their records, and repairs any mismatch.</summary>
+    public static void Mend(INodeStore store, IndexDoubt request, Effects effects)
     {
-        foreach (var (partition, key) in doubt.Keys)
+        foreach (var (partition, key) in request.Keys)
             if (store.MendIndex(partition, key)) effects.Observe(new Observation.IndexMended(partition, key));
     }
 
@@ -53,22 +53,22 @@ internal static class IndexReader
     {
         Regex? pattern = null;
         if (page.Pattern.Length > 0 && TermPattern.TryRead(page.Pattern, out pattern).Length > 0) return new IndexPageReply(page.Id, [], null, 0, Failed: true);
-        var asked = new bool[page.Partitions.IsEmpty ? 0 : page.Partitions.Max(static partition => partition.Index) + 1];
-        foreach (var partition in page.Partitions) asked[partition.Index] = true;
+        var isRequested = new bool[page.Partitions.IsEmpty ? 0 : page.Partitions.Max(static partition => partition.Index) + 1];
+        foreach (var partition in page.Partitions) isRequested[partition.Index] = true;
         var rows = ImmutableArray.CreateBuilder<IndexRow>();
-        var (looked, bytes, after) = (0, 0, page.Range.After);
+        var (scanned, bytes, after) = (0, 0, page.Range.After);
         var all = IndexField.IsOfAll(page.Range.Field) ? KeyIndex.RowsOf(store, page) : RowsOf(store, page.Range);
         foreach (var row in all)
         {
-            if (rows.Count >= page.Limit || bytes >= MostBytes || looked >= MostLookedAt)
+            if (rows.Count >= page.Limit || bytes >= MaxPageBytes || scanned >= MaxRowsScanned)
                 return new IndexPageReply(page.Id, rows.DrainToImmutable(), after, 0, Failed: false);
-            looked++;
+            scanned++;
             after = row.Place;
-            if (row.Partition.Index >= asked.Length || !asked[row.Partition.Index]) continue;
+            if (row.Partition.Index >= isRequested.Length || !isRequested[row.Partition.Index]) continue;
             if (pattern is not null)
             {
-                // Long terms take longer.
-                looked += row.Place.Term.Length / 16;
+                // Long terms take longer to match, so they use more of the scan budget.
+                scanned += row.Place.Term.Length / 16;
                 if (TermPattern.IsMatch(pattern, row.Place.Term.Span) is not { } isMatch)
                     return new IndexPageReply(page.Id, [], row.Place, 0, Failed: true);
                 if (!isMatch) continue;
@@ -83,11 +83,11 @@ internal static class IndexReader
 
     private static IEnumerable<IndexRow> RowsOf(INodeStore store, IndexRange range)
     {
-        for (var few = RowsAtOnce / 8; ; few = RowsAtOnce)
+        for (var batchSize = ScanBatchSize / 8; ; batchSize = ScanBatchSize)
         {
-            var page = store.ScanIndex(range, few);
+            var page = store.ScanIndex(range, batchSize);
             foreach (var row in page) yield return row;
-            if (page.Count < few) yield break;
+            if (page.Count < batchSize) yield break;
             range = range with { After = page[^1].Place };
         }
     }

@@ -2,43 +2,41 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>Index fields in a value's metadata, where every version of a node keeps them: an entry or two for each.</summary>
+/// <summary>The encoding of index fields as value metadata, which nodes of every version preserve.</summary>
 /// <remarks>
 /// <code>
-///   header:x-riak-index-name_bin     ann@x, bob@y             as Riak's header has them
-///   header:x-dynamo-index-name_bin   Smith%2C%20John,%20x     terms that this header cannot carry, each percent-encoded
-///   header:latin-1                   the entries whose texts stand for bytes that are no UTF-8
+///   header:x-riak-index-name_bin     ann@x, bob@y             the plain form, as in Riak's HTTP header
+///   header:x-dynamo-index-name_bin   Smith%2C%20John,%20x     the exact form: other terms, percent-encoded
+///   header:latin-1                   the entries whose bytes were not UTF-8 and were decoded as Latin-1
 /// </code>
-/// What a released version has cut at a comma stays cut.
+/// A term that an older release split at a comma remains two terms.
 /// </remarks>
 internal static class IndexText
 {
-    /// <summary>What the names of the entries begin with.</summary>
+    /// <summary>The prefixes of the metadata entry names.</summary>
     public const string Plain = "header:x-riak-index-", Exact = "header:x-dynamo-index-";
 
-    /// <summary>The entry that names, a line each, those whose text is Latin-1.</summary>
+    /// <summary>The entry that lists, one per line, the entries that were decoded as Latin-1.</summary>
     public const string Latin = "header:latin-1";
 
-    /// <summary>What is between two terms in Riak's header.</summary>
+    /// <summary>The separator between terms in Riak's header.</summary>
     public const string Separator = ", ";
 
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     private static ReadOnlySpan<byte> Unreserved => "-._~"u8;
 
-    /// <summary>Whether Riak's header can carry a term: it is cut at commas and trimmed, and ends at a line's end.</summary>
+    /// <summary>Returns whether a term survives Riak's header, which is one line, split at commas and trimmed.</summary>
     public static bool IsPlain(string term) =>
         term.Length > 0 && !term.Contains(Separator, StringComparison.Ordinal) && term.AsSpan().Trim().Length == term.Length
         && !term.Any(char.IsControl) && term[^1] != ',';
 
-    /// <summary>Puts a field's terms into metadata, in place of those that it has; "" when they can be, else one sentence.</summary>
-    /// <param name="metadata">The metadata.</param>
-    /// <param name="field">The field; any letter case.</param>
-    /// <param name="terms">The terms as people write them, in UTF-8 or any other bytes; none to remove the field.</param>
+    /// <summary>Replaces a field's terms in metadata. Returns an error message, or an empty string.</summary>
+    /// <remarks>The field name is case-insensitive. Terms are unencoded; passing none removes the field.</remarks>
     public static string Write(IDictionary<string, string> metadata, string field, IEnumerable<byte[]> terms)
     {
         field = field.ToLowerInvariant();
-        if (IndexField.Check(field) is { Length: > 0 } wrong) return wrong;
+        if (IndexField.Check(field) is { Length: > 0 } error) return error;
         var all = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
         foreach (var written in terms)
         {
@@ -50,7 +48,7 @@ internal static class IndexText
         foreach (var term in all)
         {
             var written = IndexField.Write(field, term);
-            if (TryText(written) is { } text && IsPlain(text)) plain.Add(text);
+            if (TryDecodeUtf8(written) is { } text && IsPlain(text)) plain.Add(text);
             else exact.Add(written);
         }
 
@@ -61,7 +59,7 @@ internal static class IndexText
         return "";
     }
 
-    private static string? TryText(byte[] utf8)
+    private static string? TryDecodeUtf8(byte[] utf8)
     {
         try
         {
@@ -73,15 +71,14 @@ internal static class IndexText
         }
     }
 
-    /// <summary>Terms in the exact form.</summary>
-    /// <param name="terms">Their bytes.</param>
+    /// <summary>Formats terms in the exact form: percent-encoded and separated by commas.</summary>
     public static string WriteExact(IEnumerable<byte[]> terms)
     {
         var text = new StringBuilder();
         foreach (var term in terms)
         {
             if (text.Length > 0) text.Append(',');
-            // An empty one would be none.
+            // An empty term is written as "", since the parser drops empty entries.
             if (term.Length == 0) text.Append('"').Append('"');
             foreach (var b in term)
                 if (char.IsAsciiLetterOrDigit((char)b) || Unreserved.Contains(b)) text.Append((char)b);
@@ -91,7 +88,7 @@ internal static class IndexText
         return text.ToString();
     }
 
-    /// <summary>Reads the exact form; null when it is none.</summary>
+    /// <summary>Parses the exact form. Returns null if it is malformed.</summary>
     public static List<byte[]>? ReadExact(string text)
     {
         var terms = new List<byte[]>();
@@ -118,11 +115,7 @@ internal static class IndexText
         return terms;
     }
 
-    /// <summary>The terms of an entry, as bytes; none when it is no index field's.</summary>
-    /// <param name="entry">The entry's name.</param>
-    /// <param name="text">Its text.</param>
-    /// <param name="isLatin">Whether the text stands for Latin-1.</param>
-    /// <param name="field">The field.</param>
+    /// <summary>Returns the terms and field name of a metadata entry, or no terms if it is not an index entry.</summary>
     public static IEnumerable<byte[]> TermsOf(string entry, string text, bool isLatin, out string field)
     {
         field = "";
@@ -134,46 +127,46 @@ internal static class IndexText
 
         if (!entry.StartsWith(Plain, StringComparison.Ordinal)) return [];
         field = entry[Plain.Length..];
-        // One that Latin-1 cannot say is UTF-8 as a whole.
+        // If the text does not fit Latin-1, all of it is treated as UTF-8, so convert it before splitting.
         return isLatin ? Encoding.Latin1.GetString(LatinText.BytesOf(text)).Split(Separator).Select(Encoding.Latin1.GetBytes)
             : text.Split(Separator).Select(Encoding.UTF8.GetBytes);
     }
 
-    /// <summary>Whether metadata has a term in a field.</summary>
-    /// <remarks>It is asked for each row that a search meets, and a field may have a thousand terms: they are compared as they are written.</remarks>
-    /// <param name="textOf">The text of an entry of the metadata; null when there is none.</param>
+    /// <summary>Returns whether metadata has a term in a field.</summary>
+    /// <remarks>This runs for every scanned row, and a field may have 1,000 terms, so they are compared as text.</remarks>
+    /// <param name="textOf">Returns the text of a metadata entry, or null if it is missing.</param>
     /// <param name="field">The field.</param>
-    /// <param name="term">The term as it lies in an index.</param>
+    /// <param name="term">The encoded term.</param>
     public static bool Has(Func<string, string?> textOf, string field, ReadOnlySpan<byte> term)
     {
-        if (textOf(Exact + field) is { } exact && IsAmong(ReadExact(exact) ?? [], field, term)) return true;
+        if (textOf(Exact + field) is { } exact && ContainsTerm(ReadExact(exact) ?? [], field, term)) return true;
         if (textOf(Plain + field) is not { } text) return false;
-        if (textOf(Latin)?.Split('\n').Contains(Plain + field) == true) return IsAmong(TermsOf(Plain + field, text, isLatin: true, out _), field, term);
-        var usual = IndexField.Write(field, term);
-        if (!IsAmong([usual], field, term) || !System.Text.Unicode.Utf8.IsValid(usual)) return false;
-        var (wanted, isOfNumbers) = (Encoding.UTF8.GetString(usual), IndexField.IsOfNumbers(field));
+        if (textOf(Latin)?.Split('\n').Contains(Plain + field) == true) return ContainsTerm(TermsOf(Plain + field, text, isLatin: true, out _), field, term);
+        var canonical = IndexField.Write(field, term);
+        if (!ContainsTerm([canonical], field, term) || !System.Text.Unicode.Utf8.IsValid(canonical)) return false;
+        var (wanted, isInteger) = (Encoding.UTF8.GetString(canonical), IndexField.IsOfNumbers(field));
         foreach (var range in text.AsSpan().Split(Separator))
         {
             var written = text.AsSpan(range);
             if (written.SequenceEqual(wanted)) return true;
-            // Released versions have stored numbers as clients wrote them: 007, +7.
-            if (isOfNumbers && !IsUsualNumber(written) && IsAmong([Encoding.UTF8.GetBytes(text[range])], field, term)) return true;
+            // Older releases stored integers as clients wrote them, such as 007 or +7.
+            if (isInteger && !IsCanonicalNumber(written) && ContainsTerm([Encoding.UTF8.GetBytes(text[range])], field, term)) return true;
         }
 
         return false;
     }
 
-    private static bool IsUsualNumber(ReadOnlySpan<char> written) =>
+    private static bool IsCanonicalNumber(ReadOnlySpan<char> written) =>
         (written is ['-', .. var rest] ? rest : written) is [not '0', ..] digits && !digits.ContainsAnyExceptInRange('0', '9');
 
-    private static bool IsAmong(IEnumerable<byte[]> terms, string field, ReadOnlySpan<byte> term)
+    private static bool ContainsTerm(IEnumerable<byte[]> terms, string field, ReadOnlySpan<byte> term)
     {
         foreach (var written in terms)
             if (IndexField.TryRead(field, written, out var read) && term.SequenceEqual(read)) return true;
         return false;
     }
 
-    /// <summary>Whether metadata has index fields.</summary>
+    /// <summary>Returns whether a metadata entry name is that of an index field.</summary>
     public static bool IsEntry(ReadOnlySpan<byte> name) =>
         name.StartsWith("header:x-"u8) && (name.StartsWith("header:x-riak-index-"u8) || name.StartsWith("header:x-dynamo-index-"u8));
 }

@@ -2,26 +2,25 @@ using System.Buffers.Binary;
 
 namespace Dynamo.Core;
 
-/// <summary>The rows of <see cref="IndexField.Keys"/>, which no index holds: the live keys of a bucket, in the order of their names.</summary>
+/// <summary>The virtual <c>$key</c> index: a bucket's live keys in name order, computed by scanning the store.</summary>
 /// <remarks>
-/// A store has keys in that order only within a partition, and those of sets and maps only among names of one length.
-/// So all these runs are read side by side.
+/// A store sorts keys by name only within a partition, and CRDT keys only among names of equal length. These sorted
+/// runs are combined by a k-way merge.
 /// </remarks>
 internal static class KeyIndex
 {
-    // The shortest look into a run.
-    private const int FewestKeys = 8;
+    private const int MinBatchSize = 8;
 
-    /// <summary>The rows of a page's range and partitions, one for each name.</summary>
+    /// <summary>Returns one row per key name in the page's range and partitions.</summary>
     public static IEnumerable<IndexRow> RowsOf(INodeStore store, IndexPage page)
     {
-        var atOnce = Math.Max(FewestKeys, 2 * page.Limit / Math.Max(1, page.Partitions.Length));
+        var batchSize = Math.Max(MinBatchSize, 2 * page.Limit / Math.Max(1, page.Partitions.Length));
         var heads = new PriorityQueue<IEnumerator<IndexRow>, IndexPlace>();
         foreach (var partition in page.Partitions)
         {
-            Next(Values(store, partition, page.Range, atOnce).GetEnumerator());
+            Next(PlainKeyRows(store, partition, page.Range, batchSize).GetEnumerator());
             foreach (var length in LengthsOfDataNames(store, partition, DataBucket.Of(page.Range.Bucket)))
-                Next(DataTypes(store, partition, page.Range, length).GetEnumerator());
+                Next(DataTypeRows(store, partition, page.Range, length).GetEnumerator());
         }
 
         while (heads.TryDequeue(out var run, out var place))
@@ -45,12 +44,12 @@ internal static class KeyIndex
         }
     }
 
-    private static IEnumerable<IndexRow> Values(INodeStore store, PartitionId partition, IndexRange range, int atOnce)
+    private static IEnumerable<IndexRow> PlainKeyRows(INodeStore store, PartitionId partition, IndexRange range, int batchSize)
     {
-        var after = range.After is { } place ? Key.Bound(range.Bucket, place.Name.ToArray()) : Below(range.Bucket, range.From.Span);
+        var after = range.After is { } place ? Key.Bound(range.Bucket, place.Name.ToArray()) : BoundBefore(range.Bucket, range.From.Span);
         while (true)
         {
-            var rows = store.ScanOutlines(partition, after, atOnce);
+            var rows = store.ScanOutlines(partition, after, batchSize);
             foreach (var (key, stored) in rows)
             {
                 if (key.Bucket != range.Bucket || key.Name.SequenceCompareTo(range.To.Span) > 0) yield break;
@@ -67,8 +66,8 @@ internal static class KeyIndex
         }
     }
 
-    // A bound with nothing between it and a name.
-    private static Key Below(string bucket, ReadOnlySpan<byte> name)
+    // Returns an exclusive lower bound such that the scan starts exactly at the name.
+    private static Key BoundBefore(string bucket, ReadOnlySpan<byte> name)
     {
         if (name.Length == 0) return Key.Bound(bucket, []);
         if (name.Length > Key.MaxNameBytes) return Key.Bound(bucket, name[..Key.MaxNameBytes].ToArray());
@@ -86,16 +85,16 @@ internal static class KeyIndex
         {
             var length = key.UserName.Length;
             yield return length;
-            after = BelowData(bucket, length + 1, []);
+            after = DataBoundBefore(bucket, length + 1, []);
         }
     }
 
-    // Each by the first of its rows that lives; from there the search goes on behind all others of it.
-    private static IEnumerable<IndexRow> DataTypes(INodeStore store, PartitionId partition, IndexRange range, int length)
+    // Yields each CRDT at its first live row, then skips the rest of its rows.
+    private static IEnumerable<IndexRow> DataTypeRows(INodeStore store, PartitionId partition, IndexRange range, int length)
     {
         var bucket = DataBucket.Of(range.Bucket);
-        var after = BelowData(bucket, length, (range.After?.Name ?? range.From).Span);
-        while (store.ScanKeys(partition, bucket, after, FewestKeys) is { Count: > 0 } rows)
+        var after = DataBoundBefore(bucket, length, (range.After?.Name ?? range.From).Span);
+        while (store.ScanKeys(partition, bucket, after, MinBatchSize) is { Count: > 0 } rows)
         {
             Key? live = null;
             foreach (var (key, isDeleted) in rows)
@@ -111,8 +110,8 @@ internal static class KeyIndex
         }
     }
 
-    // Below the rows of all names of a length that are not below another name.
-    private static Key BelowData(string bucket, int length, ReadOnlySpan<byte> name)
+    // Returns an exclusive lower bound for the rows of CRDTs whose names have this length and are not less than `name`.
+    private static Key DataBoundBefore(string bucket, int length, ReadOnlySpan<byte> name)
     {
         var bound = new byte[sizeof(ushort) + Math.Min(length, name.Length)];
         BinaryPrimitives.WriteUInt16BigEndian(bound, (ushort)length);

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 
 namespace Dynamo.Core;
 
-/// <summary>Turns contexts into opaque tokens and back, refusing what this cluster did not make for this key.</summary>
+/// <summary>Converts causal contexts to and from opaque tokens that are bound to one key and cluster.</summary>
 /// <remarks>
 /// <code>
 ///   1 byte   format version (2)
@@ -13,22 +13,22 @@ namespace Dynamo.Core;
 ///   signed   the highest timestamp seen
 ///   vector   see RecordCodec
 /// </code>
-/// The checksum's key belongs to the cluster. It keeps accidents out (a token of another key, of another cluster,
-/// cut or altered); it authenticates nobody. Version 1, whose checksum was an HMAC-SHA256, cut, is read as well.
+/// The checksum is keyed with the cluster key. It detects mistakes (a truncated or altered token, or one for another
+/// key or cluster), but is not authentication. Version 1, which used a truncated HMAC-SHA256, is also accepted.
 /// </remarks>
 public sealed class ContextCodec
 {
-    /// <summary>The longest token, in bytes; a longer one is refused unread.</summary>
+    /// <summary>The maximum token size. Longer tokens are rejected without being parsed.</summary>
     public const int MaxTokenBytes = 64 * 1024;
 
-    /// <summary>The most bytes of <see cref="Keys"/>.</summary>
+    /// <summary>The maximum size of the result of <see cref="Keys"/>.</summary>
     internal const int MaxKeysBytes = 16 * 1024;
 
-    private const string OfRiak =
+    private const string RiakContextMessage =
         "The context is Riak's, and says nothing here: read the key from this cluster, and give back the context of that answer.";
 
     private const byte Version = 2, VersionWithHmac = 1;
-    private const int ChecksumBytes = 8, HeadBytes = 1 + ChecksumBytes;
+    private const int ChecksumBytes = 8, HeaderBytes = 1 + ChecksumBytes;
 
     [ThreadStatic]
     private static WireWriter? t_scratch;
@@ -37,8 +37,8 @@ public sealed class ContextCodec
     private readonly SipHash _checksum;
     private readonly ContextCodec[] _others = [];
 
-    /// <summary>A codec for one cluster.</summary>
-    /// <param name="clusterKey">1 byte or more, the same on every node; never empty.</param>
+    /// <summary>Creates a codec for one cluster.</summary>
+    /// <param name="clusterKey">The checksum key, at least 1 byte. It must be the same on every node.</param>
     public ContextCodec(ReadOnlySpan<byte> clusterKey)
     {
         if (clusterKey.IsEmpty) throw new ArgumentException("A cluster key must not be empty.", nameof(clusterKey));
@@ -49,7 +49,7 @@ public sealed class ContextCodec
     private ContextCodec(ContextCodec own, ReadOnlySpan<ContextCodec> others) =>
         (_clusterKey, _checksum, _others) = (own._clusterKey, own._checksum, others.ToArray());
 
-    /// <summary>The keys of all tokens that it reads, for a linked cluster; in an order that is the same on every node.</summary>
+    /// <summary>Serializes all accepted cluster keys for a linked cluster, in the same order on every node.</summary>
     internal byte[] Keys()
     {
         var writer = new WireWriter();
@@ -58,7 +58,7 @@ public sealed class ContextCodec
         return writer.ToArray();
     }
 
-    /// <summary>One that reads what one with these <see cref="Keys"/> reads; null when they are none.</summary>
+    /// <summary>Creates a codec from the result of <see cref="Keys"/>, or null if it is empty or malformed.</summary>
     internal static ContextCodec? OfKeys(ReadOnlySpan<byte> keys)
     {
         ContextCodec? all = null;
@@ -71,19 +71,19 @@ public sealed class ContextCodec
         return all;
     }
 
-    /// <summary>One that makes the same tokens, and reads those of others as well: while a cluster's key is changed.</summary>
+    /// <summary>Returns a codec that encodes like this one and also accepts others' tokens, for key rotation.</summary>
     public ContextCodec Taking(ReadOnlySpan<ContextCodec> others) => new(this, others);
 
-    /// <summary>The same, which reads those of one more.</summary>
+    /// <summary>Returns a codec that accepts the tokens of one more codec.</summary>
     internal ContextCodec TakingAlso(ContextCodec other) => new(this, [.. _others, other]);
 
-    /// <summary>The codec of a cluster that has no key of its own configured: the cluster's id is the key.</summary>
+    /// <summary>Returns the codec for a cluster with no configured key, which uses the cluster id instead.</summary>
     public static ContextCodec For(Founding founding) => For(founding.ClusterId);
 
     /// <inheritdoc cref="For(Founding)"/>
     internal static ContextCodec For(string clusterId) => new(System.Text.Encoding.ASCII.GetBytes(clusterId));
 
-    /// <summary>The token of a context, for <paramref name="key"/> alone.</summary>
+    /// <summary>Encodes a context as a token that is valid only for <paramref name="key"/>.</summary>
     public byte[] Encode(Key key, CausalContext context)
     {
         var body = t_scratch ??= new WireWriter();
@@ -94,24 +94,24 @@ public sealed class ContextCodec
         return Seal(key, body.Written);
     }
 
-    /// <summary>A token with a good checksum around any bytes: what somebody can make who knows the cluster's key.</summary>
+    /// <summary>Wraps an arbitrary body in a token with a valid checksum.</summary>
     internal byte[] Seal(Key key, ReadOnlySpan<byte> body) => Seal(Version, key, body);
 
     private byte[] Seal(byte version, Key key, ReadOnlySpan<byte> body)
     {
-        var token = new byte[HeadBytes + body.Length];
+        var token = new byte[HeaderBytes + body.Length];
         token[0] = version;
-        body.CopyTo(token.AsSpan(HeadBytes));
+        body.CopyTo(token.AsSpan(HeaderBytes));
         BinaryPrimitives.WriteUInt64BigEndian(token.AsSpan(1), Checksum(version, key, body));
         return token;
     }
 
-    /// <summary>Reads a token from outside; <paramref name="error"/> is one sentence when false.</summary>
+    /// <summary>Attempts to decode an untrusted token. On failure, <paramref name="error"/> has the message.</summary>
     public bool TryDecode(Key key, ReadOnlySpan<byte> token, out CausalContext context, out string error)
     {
         context = CausalContext.Empty;
-        if (!TryOpen(key, token, [VersionWithHmac, Version], MaxTokenBytes, out error)) return false;
-        var reader = new WireReader(token[HeadBytes..]);
+        if (!TryValidate(key, token, [VersionWithHmac, Version], MaxTokenBytes, out error)) return false;
+        var reader = new WireReader(token[HeaderBytes..]);
         var fastest = reader.Node();
         var timestamp = reader.Signed();
         var vector = RecordCodec.ReadVector(ref reader);
@@ -122,23 +122,23 @@ public sealed class ContextCodec
         return true;
     }
 
-    /// <summary>Whether two good tokens of one key name the same versions.</summary>
-    /// <remarks>Their bytes may differ all the same: nodes put hints beside the versions, and not all put the same ones.</remarks>
+    /// <summary>Returns whether two valid tokens for one key cover the same versions.</summary>
+    /// <remarks>Their bytes may still differ, because a token also carries a routing hint and a timestamp.</remarks>
     public static bool AreOfSameVersions(ReadOnlySpan<byte> token, ReadOnlySpan<byte> other) =>
         token.SequenceEqual(other) || (VectorOf(token) is { } vector && vector.Equals(VectorOf(other)));
 
     private static VersionVector? VectorOf(ReadOnlySpan<byte> token)
     {
-        if (token.Length <= HeadBytes || token[0] is not (VersionWithHmac or Version)) return null;
-        var reader = new WireReader(token[HeadBytes..]);
+        if (token.Length <= HeaderBytes || token[0] is not (VersionWithHmac or Version)) return null;
+        var reader = new WireReader(token[HeaderBytes..]);
         reader.Node();
         reader.Signed();
         var vector = RecordCodec.ReadVector(ref reader);
         return reader.Failed ? null : vector;
     }
 
-    // Riak's are Erlang terms, whose first byte is 131, mostly deflated.
-    private static bool IsOfRiak(ReadOnlySpan<byte> token)
+    // Riak's contexts are Erlang terms, which start with the byte 131, and are usually deflated.
+    private static bool IsRiakContext(ReadOnlySpan<byte> token)
     {
         const int erlangTerm = 131;
         if (token[0] == erlangTerm) return true;
@@ -153,26 +153,26 @@ public sealed class ContextCodec
         }
     }
 
-    private bool TryOpen(Key key, ReadOnlySpan<byte> token, ReadOnlySpan<byte> versions, int most, out string error)
+    private bool TryValidate(Key key, ReadOnlySpan<byte> token, ReadOnlySpan<byte> versions, int maxBytes, out string error)
     {
-        if (token.Length <= HeadBytes) error = "The context is cut short.";
-        else if (token.Length > most) error = $"The context has more than {most} bytes.";
-        else if (!versions.Contains(token[0]) && IsOfRiak(token)) error = OfRiak;
+        if (token.Length <= HeaderBytes) error = "The context is cut short.";
+        else if (token.Length > maxBytes) error = $"The context has more than {maxBytes} bytes.";
+        else if (!versions.Contains(token[0]) && IsRiakContext(token)) error = RiakContextMessage;
         else if (!versions.Contains(token[0])) error = $"The context has format version {token[0]}; this node reads versions {string.Join(" and ", versions.ToArray())} here.";
-        else if (HasMade(key, token)) error = "";
+        else if (HasValidChecksum(key, token)) error = "";
         else error = "The context is damaged, or was made for another bucket, key or cluster.";
         return error.Length == 0;
     }
 
-    private bool HasMade(Key key, ReadOnlySpan<byte> token)
+    private bool HasValidChecksum(Key key, ReadOnlySpan<byte> token)
     {
-        if (BinaryPrimitives.ReadUInt64BigEndian(token[1..]) == Checksum(token[0], key, token[HeadBytes..])) return true;
+        if (BinaryPrimitives.ReadUInt64BigEndian(token[1..]) == Checksum(token[0], key, token[HeaderBytes..])) return true;
         foreach (var other in _others)
-            if (other.HasMade(key, token)) return true;
+            if (other.HasValidChecksum(key, token)) return true;
         return false;
     }
 
-    // Both lengths go in, else a token of one key could pass for a shorter token of a longer key.
+    // The lengths are included so that a token for one key cannot pass as a shorter token for a longer key.
     private ulong Checksum(byte version, Key key, ReadOnlySpan<byte> body)
     {
         const int lengthBytes = 3;
@@ -189,18 +189,17 @@ public sealed class ContextCodec
         return BinaryPrimitives.ReadUInt64BigEndian(digest);
     }
 
-    // Tokens of data types, which have the same head and another body, see DataContext.
+    // CRDT tokens have the same header and a different body; see DataContext.
+    private const byte DataTypeVersion = 3;
 
-    private const byte VersionOfData = 3;
+    /// <summary>Encodes the context of a CRDT's rows.</summary>
+    internal byte[] Encode(Key key, DataRows rows) => Seal(DataTypeVersion, key.Row([]), DataContext.Write(rows));
 
-    /// <summary>The token for what somebody is shown of a data type.</summary>
-    internal byte[] Encode(Key key, DataRows rows) => Seal(VersionOfData, key.Row([]), DataContext.Write(rows));
-
-    /// <summary>Reads a data type's token from outside; null, and one sentence, when it is none.</summary>
+    /// <summary>Decodes an untrusted CRDT token. Returns null and an error message if it is invalid.</summary>
     internal DataContext? ReadData(Key key, ReadOnlySpan<byte> token, out string error)
     {
-        if (!TryOpen(key.Row([]), token, [VersionOfData], DataContext.MaxTokenBytes, out error)) return null;
-        var reader = new WireReader(token[HeadBytes..]);
+        if (!TryValidate(key.Row([]), token, [DataTypeVersion], DataContext.MaxTokenBytes, out error)) return null;
+        var reader = new WireReader(token[HeaderBytes..]);
         var context = DataContext.Read(ref reader);
         reader.End();
         error = reader.Error ?? "";
@@ -208,18 +207,18 @@ public sealed class ContextCodec
     }
 }
 
-/// <summary>What a reader has seen of a key, handed out by a get and given back with a put.</summary>
-/// <param name="Vector">The dots seen: a put with this context replaces exactly the siblings they name.</param>
+/// <summary>The versions of a key that a reader has seen, returned by a get and passed back with a put.</summary>
+/// <param name="Vector">The observed dots. A put with this context replaces exactly the siblings that they cover.</param>
 /// <param name="FastestReplica">
-/// The replica that answered the read fastest, a hint for choosing the put's coordinator; <c>default</c> for none.
+/// The replica that responded first to the read, or <c>default</c>: a hint for choosing the put's coordinator.
 /// Not part of causality. Source: DeCandia et al., Dynamo (SOSP 2007), section 6.4.
 /// </param>
 /// <param name="Timestamp">
-/// The highest timestamp among the versions seen, 0 for none: a write with this context takes a later one, whatever the
-/// clock of its coordinator says. Not part of causality; only last-write-wins reads it.
+/// The highest observed timestamp, or 0. A write with this context gets a later one, whatever its coordinator's clock
+/// shows. Not part of causality; only last-write-wins uses it.
 /// </param>
 public sealed record CausalContext(VersionVector Vector, NodeId FastestReplica = default, long Timestamp = 0)
 {
-    /// <summary>The context of somebody who has read nothing.</summary>
+    /// <summary>The context of a blind write, which replaces nothing.</summary>
     public static readonly CausalContext Empty = new(VersionVector.Empty);
 }

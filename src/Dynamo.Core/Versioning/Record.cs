@@ -3,19 +3,18 @@ using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
-/// <summary>All that a replica holds of one key: the history it knows, and the siblings nobody has superseded.</summary>
+/// <summary>A replica's state for one key: its vector clock and the siblings that have not been superseded.</summary>
 /// <remarks>
-/// A dotted version vector set: each sibling's dot is in the clock, and a dot that the clock covers without a
-/// sibling bearing it is a version that was superseded or deleted. So two interleaving writers make two siblings,
-/// never a growing pile, and merging is associative, commutative and idempotent.
-/// Immutable. Siblings are sorted by dot, so equal records are equal arrays. One that came as bytes keeps them, so that it is
-/// stored and sent on without being written anew, and one out of a store is read only when somebody looks into it.
+/// This is a dotted version vector set. The clock covers every sibling's dot, and a covered dot without a sibling is a
+/// superseded or deleted version. Two interleaving writers therefore create two siblings, not a growing number, and
+/// merging is associative, commutative and idempotent. Records are immutable, with siblings sorted by dot. A decoded
+/// record keeps its bytes to avoid re-encoding, and a record from a store is parsed lazily.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: dots beside the vector (Almeida et al. 2014).
 /// </remarks>
 public sealed class Record : IEquatable<Record>
 {
-    // Null until the bytes are read. Threads that read them at the same time come to the same; the clock is set last, for whoever
-    // finds it finds the siblings too.
+    // Null until the bytes are parsed. A race is harmless, since all threads compute the same result. The clock is
+    // published last, so a thread that sees it also sees the siblings.
     private VersionVector? _clock;
     private ImmutableArray<Sibling> _siblings;
     private byte[]? _bytes;
@@ -27,13 +26,13 @@ public sealed class Record : IEquatable<Record>
         _bytes = bytes;
     }
 
-    /// <summary>A record that knows nothing; it is never stored.</summary>
+    /// <summary>The record with no history, which is never stored.</summary>
     public static readonly Record Empty = new(VersionVector.Empty, []);
 
     /// <summary>Every dot this record has seen, superseded ones included.</summary>
     public VersionVector Clock => Volatile.Read(ref _clock) ?? ReadBytes();
 
-    /// <summary>The versions nobody has superseded, tombstones included, sorted by dot.</summary>
+    /// <summary>The versions that have not been superseded, including tombstones, sorted by dot.</summary>
     public ImmutableArray<Sibling> Siblings
     {
         get
@@ -43,17 +42,17 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
-    /// <summary>Whether it knows nothing.</summary>
+    /// <summary>Whether the record has no history.</summary>
     public bool IsEmpty => Volatile.Read(ref _clock) is not { } clock ? RecordCodec.IsOfNothing(_bytes) : clock.IsEmpty && Rows is null;
 
-    /// <summary>Its bytes, see <see cref="RecordCodec"/>, which nobody may change; null as long as nobody has written them.</summary>
+    /// <summary>The cached <see cref="RecordCodec"/> encoding, or null. It must not be modified.</summary>
     internal byte[]? Bytes
     {
         get => Rows is null ? Volatile.Read(ref _bytes) : Rows.Bytes;
         set => Volatile.Write(ref _bytes, value);
     }
 
-    /// <summary>Whether readers see nothing but a deleted key: siblings there are, and all are tombstones.</summary>
+    /// <summary>Whether the record has siblings and all of them are tombstones.</summary>
     public bool IsDeleted
     {
         get
@@ -64,7 +63,7 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
-    /// <summary>The bytes of all values together.</summary>
+    /// <summary>The total size of all values, in bytes.</summary>
     public long BodyBytes
     {
         get
@@ -76,17 +75,17 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
-    /// <summary>Roughly how many bytes it takes to keep or to send; cheap.</summary>
+    /// <summary>A cheap estimate of the record's size in bytes.</summary>
     internal long Weight => Bytes?.Length ?? Rows?.Weight ?? BodyBytes;
 
-    /// <summary>The record with these bytes, which are known to be of one; they are read when needed.</summary>
+    /// <summary>Wraps a trusted encoding, which is parsed on first use.</summary>
     internal static Record OfBytes(byte[] bytes) => new(null, default, bytes);
 
-    /// <summary>Takes parts that come from outside; false when they do not make a record.</summary>
+    /// <summary>Attempts to create a record. The siblings must be sorted by dot and covered by the clock.</summary>
     public static bool TryCreate(VersionVector clock, ImmutableArray<Sibling> siblings, out Record record) =>
         TryCreate(clock, siblings, null, out record);
 
-    /// <summary>As the other, with the bytes that the parts were read from.</summary>
+    /// <summary>Attempts to create a record that keeps the bytes from which it was decoded.</summary>
     internal static bool TryCreate(VersionVector clock, ImmutableArray<Sibling> siblings, byte[]? bytes, out Record record)
     {
         record = new Record(clock, siblings, bytes);
@@ -99,7 +98,7 @@ public sealed class Record : IEquatable<Record>
         return true;
     }
 
-    /// <summary>The record that knows what both know.</summary>
+    /// <summary>Returns the merge of two records.</summary>
     /// <remarks>A sibling survives when both have it, or when only one has it and the other never saw it.</remarks>
     public Record Merge(Record other)
     {
@@ -107,8 +106,8 @@ public sealed class Record : IEquatable<Record>
         if (IsEmpty) return other;
         if (Rows is not null) return Merge(Rows, other);
         var clock = Clock.Merge(other.Clock);
-        if (ReferenceEquals(clock, Clock) && Keeps(other)) return this;
-        if (ReferenceEquals(clock, other.Clock) && other.Keeps(this)) return other;
+        if (ReferenceEquals(clock, Clock) && SurvivesMergeWith(other)) return this;
+        if (ReferenceEquals(clock, other.Clock) && other.SurvivesMergeWith(this)) return other;
 
         var (mine, theirs) = (Siblings, other.Siblings);
         var merged = ImmutableArray.CreateBuilder<Sibling>(mine.Length + theirs.Length);
@@ -137,12 +136,12 @@ public sealed class Record : IEquatable<Record>
         return new Record(clock, merged.DrainToImmutable());
     }
 
-    /// <summary>The record after a write: siblings that <paramref name="context"/> covers go, the new one comes.</summary>
-    /// <param name="context">What the writer had read; empty for a blind write.</param>
+    /// <summary>Returns the record after a write, which replaces the siblings that its context covers.</summary>
+    /// <param name="context">The versions that the writer had read, or empty for a blind write.</param>
     /// <param name="written">The new version, with its new dot.</param>
     /// <param name="claim">
-    /// The range that ends in the new dot and begins after the last dot the coordinating store issued for this key,
-    /// as far as that store can know; the new dot alone when it cannot. No other dot of the key lies in it.
+    /// The dots to add to the clock: from just after the store's previous dot for this key up to the new dot, or only
+    /// the new dot if the previous one is unknown. The range must contain no other dot of the key.
     /// </param>
     public Record Put(VersionVector context, Sibling written, DotRange claim)
     {
@@ -159,7 +158,7 @@ public sealed class Record : IEquatable<Record>
         return new Record(Clock.Merge(context).With(claim), ImmutableCollectionsMarshal.AsImmutableArray(siblings));
     }
 
-    /// <summary>The record with a clock of nothing but its siblings' dots: only when nothing older is left anywhere.</summary>
+    /// <summary>Prunes the clock to the siblings' dots. Safe only if no older version exists anywhere.</summary>
     public Record Shorten()
     {
         var dots = new DotRange[Siblings.Length];
@@ -167,13 +166,13 @@ public sealed class Record : IEquatable<Record>
         return new Record(VersionVector.Of(dots), Siblings);
     }
 
-    /// <summary>The record with at most so many ranges in its clock, unless the dots of its siblings need more.</summary>
+    /// <summary>Truncates the clock to a number of ranges, always keeping those that contain a sibling's dot.</summary>
     /// <remarks>
-    /// What is cut is forgotten: a version that this clock had covered is taken for new when it comes back.
-    /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper cuts the pair with the oldest time, and a clock
-    /// here holds no times; ranges that none of the siblings lies in go in the order of the clock.
+    /// A superseded version whose range was dropped counts as new if it reappears.
+    /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper drops the oldest entry, but these
+    /// clocks have no timestamps, so ranges are dropped in sort order.
     /// </remarks>
-    /// <param name="ranges">How many, 1 or more.</param>
+    /// <param name="ranges">The number of ranges to keep, 1 or more.</param>
     public Record Truncate(int ranges)
     {
         var excess = Clock.Ranges.Length - ranges;
@@ -181,21 +180,21 @@ public sealed class Record : IEquatable<Record>
         var kept = new List<DotRange>(Clock.Ranges.Length);
         foreach (ref readonly var range in Clock.Ranges)
         {
-            if (excess > 0 && !Bears(range)) excess--;
+            if (excess > 0 && !HasSiblingIn(range)) excess--;
             else kept.Add(range);
         }
 
         return new Record(VersionVector.Of([.. kept]), Siblings);
     }
 
-    private bool Bears(in DotRange range)
+    private bool HasSiblingIn(in DotRange range)
     {
         foreach (var sibling in Siblings)
             if (sibling.Dot.Replica == range.Replica && sibling.Dot.Counter >= range.First && sibling.Dot.Counter <= range.Last) return true;
         return false;
     }
 
-    /// <summary>Whether both know the same dots and keep the same siblings; cheaper than equality, which reads the values.</summary>
+    /// <summary>Returns whether the clocks, sibling dots and expiry times match, without comparing values.</summary>
     public bool HasSameVersions(Record other)
     {
         if (ReferenceEquals(this, other) || HasSameBytes(other)) return true;
@@ -206,12 +205,12 @@ public sealed class Record : IEquatable<Record>
         return true;
     }
 
-    /// <summary>The versions that readers see before any expires: no tombstones, and with last-write-wins the latest alone.</summary>
+    /// <summary>Returns the versions that readers see, without applying expiry.</summary>
     public ImmutableArray<Sibling> Visible(bool lastWriteWins) => Visible(lastWriteWins, default);
 
-    /// <summary>The versions that readers see: with last-write-wins the latest alone, which hides all others also when it has expired.</summary>
-    /// <param name="lastWriteWins">Whether the bucket resolves by time.</param>
-    /// <param name="now">What the reader's clock shows.</param>
+    /// <summary>Returns the versions that readers see, which excludes tombstones and expired values.</summary>
+    /// <param name="lastWriteWins">Whether the latest version hides all others, even if it has expired.</param>
+    /// <param name="now">The reader's current time.</param>
     public ImmutableArray<Sibling> Visible(bool lastWriteWins, Instant now)
     {
         if (lastWriteWins) return Latest() is { } latest && !latest.IsHidden(now) ? [latest] : [];
@@ -220,7 +219,7 @@ public sealed class Record : IEquatable<Record>
         return Siblings;
     }
 
-    /// <summary>When the first of its values expires, in microseconds since the epoch; <see cref="long.MaxValue"/> when none does.</summary>
+    /// <summary>The earliest expiry, in microseconds since the Unix epoch, or <see cref="long.MaxValue"/>.</summary>
     public long NextExpiry
     {
         get
@@ -232,8 +231,8 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
-    /// <summary>The record without the values that had expired at <paramref name="then"/>; itself when there are none.</summary>
-    /// <remarks>They stay as tombstones, and so go on replacing what they replaced.</remarks>
+    /// <summary>Discards the values that had expired at <paramref name="then"/>, or returns this if none had.</summary>
+    /// <remarks>They become tombstones, so they still supersede the versions that they replaced.</remarks>
     public Record LetGo(Instant then) => NextExpiry is var next && (next == long.MaxValue || next > then.Microseconds)
         ? this
         : new Record(Clock, [.. Siblings.Select(sibling => sibling.IsHidden(then) ? sibling with { Value = null } : sibling)]);
@@ -241,7 +240,7 @@ public sealed class Record : IEquatable<Record>
     /// <summary>The highest timestamp of the siblings, tombstones included; 0 without siblings.</summary>
     public long LatestTimestamp => Latest()?.Timestamp ?? 0;
 
-    /// <summary>The sibling that last-write-wins shows: highest timestamp, then highest dot; null without siblings.</summary>
+    /// <summary>Returns the last-write-wins winner (highest timestamp, then highest dot), or null.</summary>
     public Sibling? Latest()
     {
         Sibling? latest = null;
@@ -269,7 +268,7 @@ public sealed class Record : IEquatable<Record>
 
     private ImmutableArray<Sibling> WithoutHidden(Instant now) => Siblings.RemoveAll(sibling => sibling.IsHidden(now));
 
-    // Then they are the same; with other bytes they may be the same all the same.
+    // A fast path only: records with different bytes may still be equal.
     private bool HasSameBytes(Record other) => Bytes is { } mine && other.Bytes is { } theirs && mine.AsSpan().SequenceEqual(theirs);
 
     private VersionVector ReadBytes()
@@ -282,7 +281,7 @@ public sealed class Record : IEquatable<Record>
 
     // With a clock that covers the other's, this record is the merge exactly when it has no sibling that the
     // other has seen superseded: each sibling here is either also there or unknown there.
-    private bool Keeps(Record other)
+    private bool SurvivesMergeWith(Record other)
     {
         var j = 0;
         var theirs = other.Siblings;
@@ -296,22 +295,19 @@ public sealed class Record : IEquatable<Record>
         return true;
     }
 
-    // What is known of a data type travels as one record too: between coordinators and replicas, where it is merged,
-    // compared and repaired as any is. In a store it never is one: there each of its rows is a record of its own.
+    // Between coordinators and replicas, a CRDT's rows are wrapped in one record, so that they are merged, compared and
+    // repaired like any other. A store keeps each row as a separate record.
 
     private Record(DataRows rows)
         : this(VersionVector.Empty, []) => Rows = rows;
 
-    /// <summary>
-    /// The rows of a data type, or of a part of one; null for anything else. Then it has neither clock nor siblings of
-    /// its own.
-    /// </summary>
+    /// <summary>Some or all rows of a CRDT, or null. A record with rows has no clock or siblings of its own.</summary>
     internal DataRows? Rows { get; }
 
-    /// <summary>The record of some rows; the empty one when there are none.</summary>
+    /// <summary>Wraps CRDT rows in a record.</summary>
     internal static Record Of(DataRows rows) => rows.IsEmpty ? Empty : new Record(rows);
 
-    /// <summary>What somebody must be sent who holds <paramref name="held"/> and should hold this.</summary>
+    /// <summary>Returns the record to send to bring a replica with <paramref name="held"/> up to date.</summary>
     internal Record LackingIn(Record held) => Rows is null || held.Rows is null ? this : Of(Rows.LackingIn(held.Rows));
 
     private Record Merge(DataRows rows, Record other)

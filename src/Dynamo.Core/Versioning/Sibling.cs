@@ -5,40 +5,38 @@ using System.Text;
 namespace Dynamo.Core;
 
 /// <summary>One version of a key's value, with the dot of the write that made it.</summary>
-/// <param name="Dot">The write event.</param>
+/// <param name="Dot">The unique identity of the write.</param>
 /// <param name="Timestamp">
-/// When the coordinator wrote it: microseconds since the epoch of a hybrid clock, above that of every version the
-/// write covered. Only last-write-wins and Last-Modified read it; causality never does.
+/// The time of the write in microseconds since the Unix epoch, from a hybrid clock that exceeds every replaced version.
+/// It is used only for last-write-wins and Last-Modified, never for causality.
 /// </param>
-/// <param name="Value">The value, or null for a tombstone: the mark that a delete leaves.</param>
+/// <param name="Value">The value, or null for a tombstone, which marks a delete.</param>
 public sealed record Sibling(Dot Dot, long Timestamp, Value? Value)
 {
     /// <summary>Whether this is a tombstone.</summary>
     public bool IsTombstone => Value is null;
 
-    /// <summary>
-    /// When it ends to be shown, in microseconds since the epoch; 0 for never. The write has fixed it, and every replica has the same.
-    /// A tombstone with one was a value that was let go of since.
-    /// </summary>
+    /// <summary>The expiry time in microseconds since the Unix epoch, or 0 for none.</summary>
+    /// <remarks>It is the same on every replica. A tombstone with an expiry time is a value that has expired.</remarks>
     public long ExpiresAt { get; init; }
 
-    /// <summary>Whether a reader whose clock shows <paramref name="now"/> sees nothing of it: a tombstone, or a value that has expired.</summary>
+    /// <summary>Returns whether this is a tombstone or has expired at <paramref name="now"/>.</summary>
     public bool IsHidden(Instant now) => Value is null || (ExpiresAt != 0 && ExpiresAt <= now.Microseconds);
 
-    // Of two copies of one version, that which both sides can do with: nobody needs a value that one of them could let go of.
+    // Merges two copies of one version: the later expiry wins, and then the copy whose expired value was discarded.
     internal static Sibling Join(Sibling mine, Sibling theirs) =>
-        mine.ExpiresAt != theirs.ExpiresAt ? (mine.EndsAfter(theirs) ? mine : theirs)
+        mine.ExpiresAt != theirs.ExpiresAt ? (mine.ExpiresAfter(theirs) ? mine : theirs)
         : mine.Value is not null && theirs.Value is null ? theirs
         : mine;
 
-    private bool EndsAfter(Sibling other) => ExpiresAt == 0 || (other.ExpiresAt != 0 && ExpiresAt > other.ExpiresAt);
+    private bool ExpiresAfter(Sibling other) => ExpiresAt == 0 || (other.ExpiresAt != 0 && ExpiresAt > other.ExpiresAt);
 
     /// <inheritdoc/>
     public override string ToString() => IsTombstone ? $"tombstone@{Dot}" : $"{Value}@{Dot}";
 }
 
-/// <summary>What an application stores: bytes with a content type and a few words about them.</summary>
-/// <remarks>Immutable; whoever makes one must not change the array behind <see cref="Body"/> afterwards.</remarks>
+/// <summary>A stored value: bytes with a content type and optional metadata.</summary>
+/// <remarks>Immutable. <see cref="Body"/> is not copied, so do not modify its array afterwards.</remarks>
 public sealed class Value : IEquatable<Value>
 {
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
@@ -46,50 +44,50 @@ public sealed class Value : IEquatable<Value>
     /// <summary>The content type of a value that was stored without one.</summary>
     public const string DefaultContentType = "application/octet-stream";
 
-    /// <summary>The most user metadata a value may carry: entries, and UTF-8 bytes of all names and texts together.</summary>
+    /// <summary>The limits on metadata: 64 entries, and 8,192 UTF-8 bytes for all names and values together.</summary>
     public const int MaxMetadataEntries = 64, MaxMetadataBytes = 8192;
 
-    /// <summary>The longest content type and content encoding, in characters.</summary>
+    /// <summary>The maximum length of the content type and of the content encoding, in characters.</summary>
     public const int MaxContentTypeLength = 255;
 
-    /// <summary>The bytes, 0 up to the node's value limit (1 MiB by default).</summary>
+    /// <summary>The content, up to the node's value size limit (1 MiB by default). It may be empty.</summary>
     public ReadOnlyMemory<byte> Body { get; init; }
 
     /// <summary>A media type such as <c>application/json; charset=utf-8</c>.</summary>
     public string ContentType { get; init; } = DefaultContentType;
 
-    /// <summary>A content encoding such as <c>gzip</c>; empty for none. Stored and given back, never applied.</summary>
+    /// <summary>A content encoding such as <c>gzip</c>, or empty. It is stored and returned, never applied.</summary>
     public string ContentEncoding { get; init; } = "";
 
-    /// <summary>User metadata, name to text; names are kept as they came.</summary>
+    /// <summary>User metadata, with names kept as given. Build it from <see cref="NoMetadata"/>.</summary>
     public ImmutableSortedDictionary<string, string> Metadata { get; init; } = NoMetadata;
 
-    /// <summary>The value with these terms in an index field, in place of those that it has there: its key can be found by each.</summary>
-    /// <param name="field">The field: one for texts ends with <c>_bin</c>, one for whole numbers with <c>_int</c>.</param>
-    /// <param name="terms">The terms; none to remove the field. Each counts once.</param>
-    /// <exception cref="ArgumentException">The name is none, or a term is no number where there should be one.</exception>
+    /// <summary>Returns a copy with the given terms in a secondary index field, replacing its previous terms.</summary>
+    /// <param name="field">The field name, ending in <c>_bin</c> for strings or <c>_int</c> for integers.</param>
+    /// <param name="terms">The terms by which to find the key. Duplicates are ignored; none removes the field.</param>
+    /// <exception cref="ArgumentException">The field name is invalid, or an integer term is malformed.</exception>
     public Value WithIndex(string field, params IEnumerable<string> terms)
     {
         ArgumentNullException.ThrowIfNull(field);
         ArgumentNullException.ThrowIfNull(terms);
         var metadata = Metadata.ToBuilder();
-        var wrong = IndexText.Write(metadata, field, terms.Select(StrictUtf8.GetBytes));
-        if (wrong.Length > 0) throw new ArgumentException(wrong);
+        var error = IndexText.Write(metadata, field, terms.Select(StrictUtf8.GetBytes));
+        if (error.Length > 0) throw new ArgumentException(error);
         return new Value { Body = Body, ContentType = ContentType, ContentEncoding = ContentEncoding, Metadata = metadata.ToImmutable() };
     }
 
-    /// <summary>The same with whole numbers.</summary>
+    /// <summary>Returns a copy with the given integers in a secondary index field, replacing its terms.</summary>
     /// <inheritdoc cref="WithIndex(string, IEnumerable{string})"/>
     /// <param name="field">The field, which ends with <c>_int</c>.</param>
-    /// <param name="number">A term.</param>
-    /// <param name="others">Other terms.</param>
+    /// <param name="number">The first term.</param>
+    /// <param name="others">Any further terms.</param>
     public Value WithIndex(string field, long number, params IEnumerable<long> others)
     {
         ArgumentNullException.ThrowIfNull(others);
         return WithIndex(field, others.Prepend(number).Select(static n => n.ToString(CultureInfo.InvariantCulture)));
     }
 
-    /// <summary>No metadata, with the order that every metadata map must have.</summary>
+    /// <summary>Empty metadata, with the ordinal comparer that all metadata must use.</summary>
     public static ImmutableSortedDictionary<string, string> NoMetadata { get; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
@@ -108,7 +106,7 @@ public sealed class Value : IEquatable<Value>
     /// <inheritdoc/>
     public override string ToString() => $"{Body.Length} bytes of {ContentType}";
 
-    /// <summary>One sentence about what is wrong with a value from outside; "" when it is good.</summary>
+    /// <summary>Validates the content type, encoding and metadata. Returns an error message, or "" if valid.</summary>
     public string Check()
     {
         if (ContentType.Length is 0 or > MaxContentTypeLength) return "The content type must have 1 to 255 characters.";
@@ -117,7 +115,7 @@ public sealed class Value : IEquatable<Value>
             return $"There are {Metadata.Count} metadata entries; at most {MaxMetadataEntries} are allowed.";
         try
         {
-            // Half a surrogate pair would reach the other replicas as another text than the one kept here.
+            // An unpaired surrogate would not survive UTF-8, so other replicas would store a different string.
             _ = StrictUtf8.GetByteCount(ContentType) + StrictUtf8.GetByteCount(ContentEncoding);
             var bytes = 0;
             foreach (var (name, text) in Metadata)

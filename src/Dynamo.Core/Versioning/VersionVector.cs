@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>A set of dots of one key, as ranges: a version vector that may have gaps.</summary>
+/// <summary>A vector clock that may have gaps: a set of dots of one key, stored as ranges.</summary>
 /// <remarks>
 /// <code>
 ///   {(a~01,17..31), (a~01,40..44), (b~07,3)}
@@ -13,9 +13,9 @@ namespace Dynamo.Core;
 ///     store generation
 /// </code>
 /// A plain version vector claims every dot up to its counter. Counters here are shared by all keys of a partition,
-/// and a store can lose a record, so such a claim could erase a write nobody has superseded. In normal life
-/// a replica has one range. Immutable; ranges are sorted, disjoint and never adjacent, so equal sets are equal arrays.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: gaps, as said above.
+/// and a store can lose a record, so such a claim could erase a write that was never superseded. Normally a replica
+/// has one range. Immutable; ranges are sorted, disjoint and never adjacent, so equal sets are equal arrays.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper's clocks have no gaps.
 /// </remarks>
 public sealed class VersionVector : IEquatable<VersionVector>
 {
@@ -32,7 +32,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
     /// <summary>Whether no dot is covered.</summary>
     public bool IsEmpty => _ranges.Length == 0;
 
-    /// <summary>The set of these dots; the input may be in any order and may overlap.</summary>
+    /// <summary>Creates a vector from ranges, which may be in any order and may overlap.</summary>
     public static VersionVector Of(params ReadOnlySpan<DotRange> ranges)
     {
         if (ranges.Length == 0) return Empty;
@@ -41,7 +41,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return new VersionVector(Coalesce(sorted));
     }
 
-    /// <summary>Takes ranges that are said to be in normal form; false when they are not.</summary>
+    /// <summary>Attempts to wrap ranges without copying. They must be sorted, disjoint and not adjacent.</summary>
     public static bool TryFromSorted(DotRange[] ranges, out VersionVector vector)
     {
         vector = ranges.Length == 0 ? Empty : new VersionVector(ranges);
@@ -50,13 +50,13 @@ public sealed class VersionVector : IEquatable<VersionVector>
             if (ranges[i].First == 0 || ranges[i].Last < ranges[i].First) return false;
             if (i == 0) continue;
             var order = ranges[i - 1].Replica.CompareTo(ranges[i].Replica);
-            if (order > 0 || (order == 0 && !IsApart(ranges[i - 1], ranges[i]))) return false;
+            if (order > 0 || (order == 0 && !HasGap(ranges[i - 1], ranges[i]))) return false;
         }
 
         return true;
     }
 
-    /// <summary>Whether <paramref name="dot"/> is one of the dots.</summary>
+    /// <summary>Returns whether the vector contains <paramref name="dot"/>.</summary>
     public bool Covers(Dot dot)
     {
         foreach (ref readonly var range in _ranges.AsSpan())
@@ -64,7 +64,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return false;
     }
 
-    /// <summary>Whether every dot of <paramref name="other"/> is one of the dots here.</summary>
+    /// <summary>Returns whether the vector contains every dot of <paramref name="other"/>.</summary>
     public bool Descends(VersionVector other)
     {
         if (ReferenceEquals(this, other)) return true;
@@ -79,7 +79,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return true;
     }
 
-    /// <summary>How this history relates to <paramref name="other"/>.</summary>
+    /// <summary>Returns the causal order of this vector relative to <paramref name="other"/>.</summary>
     public CausalOrder CompareWith(VersionVector other) => (Descends(other), other.Descends(this)) switch
     {
         (true, true) => CausalOrder.Equal,
@@ -88,7 +88,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
         _ => CausalOrder.Concurrent,
     };
 
-    /// <summary>The dots of both.</summary>
+    /// <summary>Returns the union of two vectors.</summary>
     public VersionVector Merge(VersionVector other)
     {
         if (Descends(other)) return this;
@@ -105,16 +105,16 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return new VersionVector(Coalesce(all));
     }
 
-    /// <summary>These dots and the ones of <paramref name="range"/>.</summary>
+    /// <summary>Returns the union of this vector and <paramref name="range"/>.</summary>
     public VersionVector With(DotRange range)
     {
-        // Nearly always it goes on where a range of its replica ends.
+        // Fast path: the range almost always extends an existing range of its replica.
         for (var i = 0; i < _ranges.Length; i++)
         {
             ref readonly var mine = ref _ranges[i];
-            if (mine.Replica != range.Replica || range.First < mine.First || IsApart(mine, range)) continue;
+            if (mine.Replica != range.Replica || range.First < mine.First || HasGap(mine, range)) continue;
             if (range.Last <= mine.Last) return this;
-            if (i + 1 < _ranges.Length && _ranges[i + 1].Replica == range.Replica && !IsApart(range, _ranges[i + 1])) break;
+            if (i + 1 < _ranges.Length && _ranges[i + 1].Replica == range.Replica && !HasGap(range, _ranges[i + 1])) break;
             var ranges = _ranges.AsSpan().ToArray();
             ranges[i] = mine with { Last = range.Last };
             return new VersionVector(ranges);
@@ -123,7 +123,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return Merge(new VersionVector([range]));
     }
 
-    /// <summary>The highest counter of <paramref name="replica"/> here; 0 when it has none.</summary>
+    /// <summary>Returns the highest counter of <paramref name="replica"/>, or 0 if it has none.</summary>
     public ulong LastOf(ReplicaId replica)
     {
         for (var i = _ranges.Length - 1; i >= 0; i--)
@@ -163,15 +163,15 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return byReplica < 0 || (byReplica == 0 && x.Last < y.First);
     }
 
-    // Written so that a Last of ulong.MaxValue, which only a forger sends, cannot wrap.
-    private static bool IsApart(in DotRange x, in DotRange y) => y.First > x.Last && y.First - x.Last > 1;
+    // Avoids x.Last + 1, which would overflow for a forged Last of ulong.MaxValue.
+    private static bool HasGap(in DotRange x, in DotRange y) => y.First > x.Last && y.First - x.Last > 1;
 
     private static DotRange[] Coalesce(DotRange[] sorted)
     {
         var last = 0;
         for (var i = 1; i < sorted.Length; i++)
         {
-            if (sorted[last].Replica == sorted[i].Replica && !IsApart(sorted[last], sorted[i]))
+            if (sorted[last].Replica == sorted[i].Replica && !HasGap(sorted[last], sorted[i]))
                 sorted[last] = sorted[last] with { Last = Math.Max(sorted[last].Last, sorted[i].Last) };
             else
                 sorted[++last] = sorted[i];
@@ -181,7 +181,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
     }
 }
 
-/// <summary>One write event: the replica that coordinated it and that replica's counter.</summary>
+/// <summary>The unique identity of a write: the replica that issued it and that replica's counter.</summary>
 /// <remarks>Source: Almeida et al., Scalable and Accurate Causality Tracking for Eventually Consistent Stores (2014).</remarks>
 /// <param name="Replica">The store generation that issued it.</param>
 /// <param name="Counter">1 or more; it grows with each write of that generation, over all keys of the partition.</param>
@@ -204,7 +204,7 @@ public readonly record struct Dot(ReplicaId Replica, ulong Counter) : IComparabl
 /// <param name="Last">At least <paramref name="First"/>.</param>
 public readonly record struct DotRange(ReplicaId Replica, ulong First, ulong Last)
 {
-    /// <summary>The range of one dot.</summary>
+    /// <summary>Returns the range that contains only one dot.</summary>
     public static DotRange Of(Dot dot) => new(dot.Replica, dot.Counter, dot.Counter);
 
     /// <inheritdoc/>
@@ -212,15 +212,14 @@ public readonly record struct DotRange(ReplicaId Replica, ulong First, ulong Las
         First == Last ? $"({Replica},{Last})" : $"({Replica},{First}..{Last})";
 }
 
-/// <summary>One store generation of a node's replica: the writer that dots are counted by.</summary>
+/// <summary>One generation of a node's replica: the actor of a vector clock entry.</summary>
 /// <remarks>
-/// A generation belongs to a node and the partition of the key it appears with, so the partition need not be named.
-/// It ends when the store is empty, restored, found corrupt or meets its own dot above its lease; the next one
-/// has another number, so no dot is ever issued twice.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper counts per node and keeps counters for ever.
+/// The partition is implied by the key. A new generation starts when the store is empty, restored or corrupt, or when
+/// it sees one of its own dots above its lease, so that no dot is ever issued twice.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper has one permanent counter per node.
 /// </remarks>
 /// <param name="Node">The node.</param>
-/// <param name="Generation">Drawn at random when the generation began; 0 only in <c>default</c>.</param>
+/// <param name="Generation">A random number chosen when the generation starts; 0 only in <c>default</c>.</param>
 public readonly record struct ReplicaId(NodeId Node, ulong Generation) : IComparable<ReplicaId>
 {
     /// <inheritdoc/>
@@ -237,18 +236,18 @@ public readonly record struct ReplicaId(NodeId Node, ulong Generation) : ICompar
     public override string ToString() => $"{Node}~{Generation & 0xFFFF:x4}";
 }
 
-/// <summary>How two histories relate.</summary>
+/// <summary>The happened-before relation between two version vectors.</summary>
 public enum CausalOrder
 {
     /// <summary>Both cover the same dots.</summary>
     Equal,
 
-    /// <summary>The first is covered by the second, which knows more.</summary>
+    /// <summary>The first is an ancestor of the second.</summary>
     Before,
 
-    /// <summary>The first covers the second and knows more.</summary>
+    /// <summary>The first is a descendant of the second.</summary>
     After,
 
-    /// <summary>Each knows something that the other does not.</summary>
+    /// <summary>Each has a dot that the other lacks.</summary>
     Concurrent,
 }

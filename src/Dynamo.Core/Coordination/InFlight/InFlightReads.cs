@@ -52,7 +52,7 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
     public override void CheckInvariants() => _get?.CheckInvariants();
 }
 
-/// <summary>A listing, which may last for minutes and holds nothing that anybody relies on.</summary>
+/// <summary>A key or bucket listing, which may last for minutes.</summary>
 internal sealed class InFlightListing(CoordinatingNode node, RequestOrigin origin, ListRequest request)
     : InFlightRequest(node, origin, "list", request.Timeout)
 {
@@ -66,7 +66,7 @@ internal sealed class InFlightListing(CoordinatingNode node, RequestOrigin origi
         _list.Start(now, effects);
     }
 
-    /// <summary>Its last page was read, and the next is wanted.</summary>
+    /// <summary>Continues the listing after the reader has consumed the previous page.</summary>
     public void OnRead(Instant now, Effects effects) => _list?.OnRead(now, effects);
 
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
@@ -86,7 +86,7 @@ internal sealed class InFlightListing(CoordinatingNode node, RequestOrigin origi
     }
 }
 
-/// <summary>A search by an index field.</summary>
+/// <summary>A secondary index query.</summary>
 internal sealed class InFlightFind(CoordinatingNode node, RequestOrigin origin, FindRequest request)
     : InFlightRequest(node, origin, "find", request.Timeout)
 {
@@ -121,8 +121,8 @@ internal sealed class InFlightOwnerRead(CoordinatingNode node, RequestOrigin ori
 
     public override void Start(Instant now, Effects effects)
     {
-        _read = OwnerReader.Begin(request, Node.View!, Ends, out var refusal);
-        Refusal = refusal;
+        _read = OwnerReader.Begin(request, Node.View!, Ends, out var rejection);
+        Refusal = rejection;
         if (_read is { } read) effects.Send(Node.Self, new ReplicaGet(Origin.Id, read.Partition, request.Key));
     }
 

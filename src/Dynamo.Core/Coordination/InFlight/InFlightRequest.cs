@@ -1,85 +1,80 @@
 namespace Dynamo.Core;
 
-/// <summary>One request that this node carries out, from its arrival until nothing is waited for. Each kind is a class of its own.</summary>
+/// <summary>A request that this node is coordinating, from its arrival until it expects no more responses.</summary>
 /// <remarks>
-/// The coordinator gives it what comes in and then lets it <see cref="Advance"/>, which tells the client's answer as soon as
-/// there is one. It may stay in the table after that, to repair what is stale or to leave hints.
+/// The coordinator passes it each input and then calls <see cref="Advance"/>, which returns the client's outcome once
+/// it is known. The request may stay in flight after that, for read repair or to store hints.
 /// </remarks>
-/// <param name="node">The node.</param>
-/// <param name="origin">Where the request comes from.</param>
-/// <param name="operation">What it is called in counters and traces.</param>
-/// <param name="timeout">How long it may take; the node's setting when null.</param>
+/// <param name="node">The coordinating node.</param>
+/// <param name="origin">The origin of the request.</param>
+/// <param name="operation">The operation's name in metrics and traces.</param>
+/// <param name="timeout">The timeout, or null for the node's default.</param>
 internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin origin, string operation, TimeSpan? timeout)
 {
-    // A data type has many rows to read, so its replicas are taken for silent later.
+    // A CRDT may have many rows to read, so its replica timeout is longer.
     private const int RowsTimeoutFactor = 4;
 
-    // Since when it has been in this node's queues; never when it is not.
+    // The time at which the request entered this node's queues, or Never if it is not in them.
     private Instant _queuedSince = origin.At;
     private TimeSpan? _lag;
 
-    /// <summary>Where it comes from.</summary>
     public RequestOrigin Origin => origin;
 
-    /// <inheritdoc cref="InFlightRequest(CoordinatingNode, RequestOrigin, string, TimeSpan?)" path="/param[@name='operation']"/>
+    /// <summary>The operation's name in metrics and traces.</summary>
     public string Operation => operation;
 
-    /// <summary>What is to begin when the node knows the ring to work by; null once it has begun.</summary>
+    /// <summary>The request while it waits for the node to confirm the current ring, otherwise null.</summary>
     public ClientRequest? Held { get; private set; }
 
-    /// <summary>When its client is answered at the latest.</summary>
+    /// <summary>The time at which the request times out.</summary>
     public Instant Ends { get; private set; }
 
-    /// <summary>Whether its client has been answered.</summary>
     public bool IsAnswered { get; set; }
 
-    /// <summary>Whether it counts as open: unanswered, and no listing.</summary>
+    /// <summary>Whether the request counts towards the admission limit: it is unanswered and not a listing.</summary>
     public bool IsOpen { get; set; }
 
-    /// <summary>Whether it was turned away as too much.</summary>
+    /// <summary>Whether admission control rejected the request.</summary>
     public bool IsShed { get; set; }
 
-    /// <summary>Whether it began before what the node has last said of itself, see <see cref="RequestsEnded"/>.</summary>
+    /// <summary>Whether the request started before the latest ring state; see <see cref="RequestsEnded"/>.</summary>
     public bool IsEarlier { get; set; }
 
-    /// <summary>The moment at which it is queued to be told the time.</summary>
+    /// <summary>The time of the request's earliest entry in the coordinator's timer queue.</summary>
     public Instant Queued { get; set; } = Instant.Never;
 
-    /// <summary>Whether it is answered and nothing more is waited for.</summary>
     public bool IsFinished => IsAnswered && IsAtRest;
 
-    /// <summary>When to tell it the time.</summary>
+    /// <summary>The time at which to call <see cref="OnTime"/>.</summary>
     public Instant Deadline => Held is null ? NextDeadline : Ends;
 
-    /// <summary>The key that it is about; null for a listing.</summary>
+    /// <summary>The key, or null for a listing or index query.</summary>
     public virtual Key? Key => null;
 
-    /// <summary>Bytes of the value that it writes.</summary>
+    /// <summary>The size of the value being written.</summary>
     public virtual int Bytes => 0;
 
-    /// <summary>The counts asked for, and how many nodes were asked.</summary>
+    /// <summary>The quorum sizes and the number of nodes contacted, for telemetry.</summary>
     public virtual RequestTally Tally => default;
 
     protected CoordinatingNode Node => node;
 
-    /// <summary>Why it could not begin; null when it could.</summary>
+    /// <summary>The error that prevented the request from starting, or null.</summary>
     protected Outcome? Refusal { get; set; }
 
-    /// <summary>Whether its machines wait for nothing more.</summary>
+    /// <summary>Whether the request's state machines expect no more responses.</summary>
     protected virtual bool IsAtRest => true;
 
-    /// <summary>When its machines are to be told the time.</summary>
+    /// <summary>The earliest deadline of the request's state machines.</summary>
     protected abstract Instant NextDeadline { get; }
 
-    /// <summary>Sets its end.</summary>
-    /// <param name="now">The time.</param>
-    /// <param name="remaining">What is left of its time, where another node or an earlier wait has used some; else null.</param>
+    /// <summary>Sets <see cref="Ends"/> from the remaining time if some was used up, or else the timeout.</summary>
     public void Limit(Instant now, TimeSpan? remaining) => Ends = now + (remaining ?? timeout ?? node.Settings.RequestTimeout);
 
-    /// <summary>Has it wait until the ring to work by is known.</summary>
+    /// <summary>Holds the request until the node has confirmed the current ring.</summary>
     public void Hold(ClientRequest request) => Held = request;
 
-    /// <summary>Ends such a wait; what was waited for.</summary>
+    /// <summary>Stops holding the request and returns it.</summary>
     public ClientRequest Release(Instant now)
     {
         var held = Held!;
@@ -88,36 +83,32 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
         return held;
     }
 
-    /// <summary>Begins.</summary>
     public abstract void Start(Instant now, Effects effects);
 
-    /// <summary>Takes an answer to it; one of a stage that is over does nothing.</summary>
+    /// <summary>Handles a response. Responses for an earlier state are ignored.</summary>
     public abstract void OnMessage(NodeId from, Message message, Instant now, Effects effects);
 
-    /// <summary>Tells the time.</summary>
     public abstract void OnTime(Instant now, Effects effects);
 
-    /// <summary>A new view of the cluster.</summary>
     public virtual void OnView(ClusterView view, Instant now, Effects effects)
     {
     }
 
-    /// <summary>Takes the next stage after any input, as long as its client waits.</summary>
-    /// <returns>What the client is told; null while that is open.</returns>
+    /// <summary>Makes any state transitions that are due. Called after every input while the client waits.</summary>
+    /// <returns>The client's outcome, or null while it is undecided.</returns>
     public abstract Outcome? Advance(Instant now, Effects effects);
 
-    /// <summary>What the client is told when the node stops.</summary>
+    /// <summary>Returns the client's outcome when the node shuts down.</summary>
     public virtual Outcome Abandon() => new NotReady($"{node.Self} is stopping.");
 
-    /// <summary>One line for a person who looks at a stuck request.</summary>
+    /// <summary>Returns a one-line description for diagnosing a stuck request.</summary>
     public virtual string Describe() => operation;
 
-    /// <summary>Throws when a rule of a machine is broken.</summary>
     public virtual void CheckInvariants()
     {
     }
 
-    /// <summary>How long it has been in this node's own queues, told once a stage; null when there is nothing to tell.</summary>
+    /// <summary>Returns and clears the latest measured queueing delay, or null if there is none.</summary>
     public TimeSpan? TakeLag()
     {
         var lag = _lag;
@@ -125,7 +116,7 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
         return lag;
     }
 
-    /// <summary>It has passed this node's own queues.</summary>
+    /// <summary>Ends the measurement of the time spent in this node's queues.</summary>
     protected void Passed(Instant now)
     {
         if (_queuedSince == Instant.Never) return;
@@ -133,18 +124,14 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
         _queuedSince = Instant.Never;
     }
 
-    /// <summary>It enters this node's own queues, unless it is in them already.</summary>
+    /// <summary>Starts measuring the time spent in this node's queues, unless that is already running.</summary>
     protected void Queue(Instant now)
     {
         if (_queuedSince == Instant.Never) _queuedSince = now;
     }
 
-    /// <summary>Begins to read a key; null when the counts asked for cannot be, and <see cref="Refusal"/> says so.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives the questions.</param>
-    /// <param name="within">How long it may take, where that is less than the request has left.</param>
+    /// <summary>Starts a get, or sets <see cref="Refusal"/> and returns null if its quorum is invalid.</summary>
+    /// <remarks><paramref name="within"/> optionally limits the get to less than the remaining time.</remarks>
     protected GetCoordinator? StartGet(Key key, GetOptions options, Instant now, Effects effects, TimeSpan? within = null)
     {
         var view = node.View!;
@@ -169,25 +156,22 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     }
 }
 
-/// <summary>Where a request comes from.</summary>
-/// <param name="Id">This coordinator's number for it.</param>
-/// <param name="ReplyTo">Who waits for the answer.</param>
-/// <param name="At">When it reached the node.</param>
-/// <param name="IsTraced">Whether each answer to it is observed.</param>
+/// <summary>The origin of a request.</summary>
+/// <param name="Id">The request's id at this coordinator.</param>
+/// <param name="ReplyTo">The destination of the response.</param>
+/// <param name="At">The time at which the request reached the node.</param>
+/// <param name="IsTraced">Whether each replica response is reported as a trace event.</param>
 internal readonly record struct RequestOrigin(RequestId Id, ReplyAddress ReplyTo, Instant At, bool IsTraced);
 
-/// <summary>The node that carries requests out, as they see it.</summary>
+/// <summary>The node state that all requests in flight share.</summary>
 internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, ContextCodec contexts)
 {
-    /// <summary>The node.</summary>
     public NodeId Self => self;
 
-    /// <summary>Times and limits.</summary>
     public NodeSettings Settings => settings;
 
-    /// <summary>Reads and makes context tokens.</summary>
     public ContextCodec Contexts { get; set; } = contexts;
 
-    /// <summary>The cluster as last seen; no request begins before there is one.</summary>
+    /// <summary>The latest cluster view. No request starts while it is null.</summary>
     public ClusterView? View { get; set; }
 }
