@@ -26,7 +26,7 @@ internal sealed class Call(TimeSpan limit)
     /// <param name="sendToOne">Sends it with a quorum of one, or null if the caller specified a quorum.</param>
     /// <param name="shouldFallBack">Returns whether an outcome justifies that fallback.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <param name="isRepeatable">Whether the request is idempotent. If not, the first attempt gets all the time.</param>
+    /// <param name="isRepeatable">Whether the request is idempotent. If not, one attempt gets all the time.</param>
     public async Task<Outcome> Make(
         Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Task<Outcome>>? sendToOne, Func<Outcome, bool> shouldFallBack,
         CancellationToken cancellationToken, bool isRepeatable = true)

@@ -50,7 +50,7 @@ public abstract partial class DataTypeStore
 
         byte[] TermOf(string written) => IndexField.TryRead(field, Encoding.UTF8.GetBytes(written), out var term) ? term
             : throw new DynamoException(
-                AnyKeyOf(bucket), new BadRequest($"'{written}' is no whole number, and {field} has nothing else."));
+                AnyKeyOf(bucket), new BadRequest($"'{written}' is not an integer, which {field} requires."));
     }
 
     /// <summary>Streams the index entries in a range, requesting each page only when it is needed.</summary>

@@ -127,6 +127,6 @@ internal static class SeenVersion
         // Also accept the context from a JSON response, which uses standard Base64.
         version = version.Replace('+', '-').Replace('/', '_').TrimEnd('=');
         return Base64Url.IsValid(version) ? version
-            : throw new ArgumentException("It is no version that a read of a data type has told.", nameof(version));
+            : throw new ArgumentException("The version is malformed. Pass the Version from a read.", nameof(version));
     }
 }

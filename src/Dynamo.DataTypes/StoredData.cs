@@ -258,7 +258,7 @@ public sealed class StoredCounter
     public async Task<long> Get(GetOptions? options = null, CancellationToken cancellationToken = default) =>
         await _store.Read(Key, Key, options, cancellationToken).ConfigureAwait(false) is not Found found ? 0
             : Core.Counter.ValueOf(found.Siblings) is { } number ? checked((long)number)
-            : throw new FormatException($"{Key} holds a value and no counter.");
+            : throw new FormatException($"{Key} holds a value that is not a counter.");
 
     /// <inheritdoc cref="Get(GetOptions,CancellationToken)"/>
     public Task<long> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);

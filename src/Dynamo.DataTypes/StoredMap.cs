@@ -94,7 +94,7 @@ public sealed class RegisterField : MapField
     {
     }
 
-    /// <summary>Sets the value. Strings and bytes are stored as is; objects use the <see cref="IValueFormat"/>.</summary>
+    /// <summary>Sets the value. Strings and bytes are stored as is; objects use <see cref="IValueFormat"/>.</summary>
     public MapUpdate Assign<T>(T value)
     {
         ArgumentNullException.ThrowIfNull(value);
@@ -264,5 +264,5 @@ internal sealed class MapJson : JsonConverter<SeenMap>
         DataJson.Write(writer, value.Value ?? DataValue.Plain(DataKind.Map), SeenVersion.Read(value.Version));
 
     public override SeenMap Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        throw new NotSupportedException("A map is read from the cluster and not from JSON; StoredMap.Update changes it.");
+        throw new NotSupportedException("A SeenMap cannot be deserialized. Use StoredMap.Get or StoredMap.Update.");
 }

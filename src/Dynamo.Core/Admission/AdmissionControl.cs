@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>The adaptive concurrency limit of a node, above which requests are rejected at once (load shedding).</summary>
+/// <summary>A node's adaptive concurrency limit, above which requests are rejected (load shedding).</summary>
 /// <remarks>
 /// The limit follows the <i>lag</i>: the time from a request's arrival until the local replica has responded. That
 /// covers only this node's queues (mailboxes, the store's writer, the CPU), so a slow or failed peer, which fewer
@@ -48,7 +48,7 @@ public sealed class AdmissionControl
         $"{self} is overloaded: it has as many requests under way as it can answer in time. Nothing was done; try again in a second.");
 
     /// <summary>Records the queueing delay of a request, and adjusts the limit at the end of a window.</summary>
-    /// <param name="lag">The time from arrival until the local replica responded, or until the start without one.</param>
+    /// <param name="lag">The time from arrival until the local replica responded or proved unneeded.</param>
     /// <param name="open">The number of requests awaiting a response.</param>
     /// <param name="now">The current time.</param>
     public void OnLag(TimeSpan lag, int open, Instant now)

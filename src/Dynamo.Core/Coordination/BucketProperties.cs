@@ -56,7 +56,7 @@ public sealed record BucketProperties
     /// <remarks>It is set when the bucket type is created and cannot be changed.</remarks>
     public DataKind? DataType { get; init; }
 
-    /// <summary>Whether writes are replicated to a linked cluster (<see cref="ClusterLink"/>); true by default.</summary>
+    /// <summary>Whether writes are replicated over a <see cref="ClusterLink"/>. The default is true.</summary>
     public bool Replicate { get; init; } = true;
 
     /// <summary>Whether conflicts are resolved by timestamp instead of being returned as siblings.</summary>

@@ -75,7 +75,7 @@ public sealed class Coordinator : INodeMachine
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         _node.View = view;
-        // Clients that fail over from a linked cluster bring its contexts, so those must stay readable while it is down.
+        // Clients that fail over from a linked cluster bring its contexts, which must stay readable.
         _remoteCodec = view.Rings?.AnyLink is { } link ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _remoteCodec ?? Recall(link) : null;
         _node.Contexts = _remoteCodec is { } remote ? _localCodec.TakingAlso(remote) : _localCodec;
         AwaitEarlier(view.Rings?.Stamp ?? 0);

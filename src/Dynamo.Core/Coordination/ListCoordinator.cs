@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>The state machine of a key or bucket listing, which pages through the owners at the reader's pace.</summary>
+/// <summary>The state machine of a key or bucket listing, which advances at the reader's pace.</summary>
 /// <remarks>
 /// It surveys pending hints (<see cref="HintSurvey"/>), chooses owners (<see cref="ListPlan"/>), then merges their
 /// pages (<see cref="ListShare"/>). If an owner times out, other owners continue from the last merged key.
@@ -48,7 +48,7 @@ public sealed class ListCoordinator
     /// <summary>The final page or the error, or null while the listing is in flight.</summary>
     public Outcome? Outcome { get; private set; }
 
-    /// <summary>The time at which to call <see cref="OnTime(Instant, Effects)"/>. An earlier call does nothing.</summary>
+    /// <summary>The time at which to call <see cref="OnTime(Instant, Effects)"/>. Earlier calls do nothing.</summary>
     public Instant Deadline
     {
         get

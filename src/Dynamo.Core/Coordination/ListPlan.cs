@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>The choice of owners to query per partition, so that a listing has every key that a get would find.</summary>
+/// <summary>The owners to query per partition, so that a listing has every key that a get would find.</summary>
 /// <remarks>
 /// R owners are queried and their keys merged, because an acknowledged write may still be in flight to some owner. At
 /// least one of them must be complete: no node holds hints for it, and it is not refilling an empty store. If any node

@@ -51,12 +51,12 @@ public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : O
     public override bool IsSuccess => true;
 
     public override string Sentence => (DeletedAt is null ? "Not found." : "Not found: it was deleted.")
-        + (IsWithoutOwners ? " None of the key's owners could be asked." : "");
+        + (IsWithoutOwners ? " None of the key's owners could be reached." : "");
 }
 
 /// <summary>One owner's response to a client-coordinated get.</summary>
 /// <param name="Quorum">The quorum, resolved from the owner's bucket properties and the client's options.</param>
-/// <param name="Versions">The <see cref="VersionsHash"/> of the record, or 0 for none. Equal hashes mean agreement.</param>
+/// <param name="Versions">The <see cref="VersionsHash"/> for comparing owners' records, or 0 for none.</param>
 /// <param name="Shown">
 /// The <see cref="Found"/> or <see cref="NotFound"/> to return if the owners agree, or null if the values exceed the
 /// requested size.

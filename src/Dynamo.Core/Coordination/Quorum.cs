@@ -7,7 +7,7 @@ namespace Dynamo.Core;
 /// <param name="R">The number of replicas that must respond.</param>
 /// <param name="PR">The number of owners that must respond.</param>
 /// <param name="NotFoundOk">Whether an owner's "not found" response counts towards R.</param>
-/// <param name="BasicQuorum">Whether a majority of "not found" responses ends the get even if they do not count.</param>
+/// <param name="BasicQuorum">Whether a majority of "not found" responses always ends the get.</param>
 public readonly record struct ReadQuorum(int N, int R, int PR, bool NotFoundOk, bool BasicQuorum)
 {
     /// <summary>Resolves a get's quorum. <paramref name="error"/> is empty unless an option is out of range.</summary>

@@ -53,7 +53,7 @@ internal sealed record UpdateRequest(Key Key, ReadOnlyMemory<byte> Context, Data
 
 /// <summary>A request to delete a key by writing a tombstone.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Context">The causal context from a get, or empty to read the key first and delete what is found.</param>
+/// <param name="Context">The causal context from a get, or empty to read and delete the current versions.</param>
 /// <param name="Options">Overrides for the write.</param>
 /// <param name="ReadOptions">Overrides for the read that precedes a delete without a context.</param>
 public sealed record DeleteRequest(Key Key, ReadOnlyMemory<byte> Context, PutOptions Options, GetOptions ReadOptions)
@@ -65,7 +65,7 @@ public sealed record DeleteRequest(Key Key, ReadOnlyMemory<byte> Context, PutOpt
 /// once or not at all, so a retry may count twice. Last-write-wins buckets reject increments.
 /// </remarks>
 /// <param name="Key">The key.</param>
-/// <param name="Delta">The amount to add. A negative one decrements, and 0 creates the counter if it is missing.</param>
+/// <param name="Delta">The amount to add, negative to decrement. Adding 0 creates a missing counter.</param>
 /// <param name="Options">Overrides of the bucket's properties. <c>ReturnBody</c> returns the counter's entries.</param>
 public sealed record IncrementRequest(Key Key, long Delta, PutOptions Options) : ClientRequest
 {
@@ -165,7 +165,7 @@ public sealed record PutOptions
     public bool ReturnBody { get; init; }
 
     /// <summary>The value's time to live, or null for the bucket's <see cref="BucketProperties.Ttl"/>.</summary>
-    /// <remarks><see cref="Expiry.Shortest"/> to <see cref="Expiry.Longest"/>. Valid only for puts of a value.</remarks>
+    /// <remarks><see cref="Expiry.Shortest"/> to <see cref="Expiry.Longest"/>. Only for puts of a value.</remarks>
     public TimeSpan? Ttl { get; init; }
 
     /// <summary>Returns these options with W raised, if necessary, so that enough distinct nodes acknowledge.</summary>

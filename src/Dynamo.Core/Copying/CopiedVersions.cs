@@ -53,7 +53,7 @@ internal static class CopiedVersions
 
     /// <summary>Returns whether a change stems from an outdated read of the source.</summary>
     /// <remarks>
-    /// The target has already replaced all of the change's values, and the change's clock covers the replacement because
+    /// The target has already replaced all of the change's values, and its clock covers the replacement because
     /// the checkpoint does. Merging the change would remove both.
     /// </remarks>
     public static bool IsOutdated(Record change, Record before, Record target)

@@ -150,7 +150,7 @@ internal static class DataView
             RecordCodec.SkipClock(ref from);
             var liveCount = RecordCodec.SkipSiblings(ref from, out var timestamp, out var body);
             if (liveCount == 0) continue;
-            // Counters and HyperLogLog blocks are always computed. Other rows need it only if their siblings may differ.
+            // Counters and HyperLogLog blocks always need resolving; other rows only if their siblings may differ.
             var kind = DataPath.KindOf(path);
             if (kind is (byte)DataKind.Counter or DataPath.Block || (liveCount > 1 && kind is not (DataPath.Element or DataPath.LongElement)))
                 body = Resolve(path, RecordCodec.OfBytes(bytes[begin..from.Position]));

@@ -19,7 +19,7 @@ internal static class HyperLogLog
 
     private const int BlockSize = 256, Registers = 1 << Precision, MaxRank = 64 - Precision + 1;
 
-    /// <summary>Returns an item's register and rank (the number of leading zeros in the rest of its hash + 1).</summary>
+    /// <summary>Returns an item's register and rank (1 + the leading zeros in the rest of its hash).</summary>
     public static (byte Block, byte Register, byte Rank) Of(ReadOnlySpan<byte> item)
     {
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];

@@ -26,7 +26,7 @@ internal static class IndexText
 
     private static ReadOnlySpan<byte> Unreserved => "-._~"u8;
 
-    /// <summary>Returns whether a term survives Riak's header, which is one line, split at commas and trimmed.</summary>
+    /// <summary>Returns whether a term survives Riak's header: one line, split at commas and trimmed.</summary>
     public static bool IsPlain(string term) =>
         term.Length > 0 && !term.Contains(Separator, StringComparison.Ordinal) && term.AsSpan().Trim().Length == term.Length
         && !term.Any(char.IsControl) && term[^1] != ',';
@@ -115,7 +115,7 @@ internal static class IndexText
         return terms;
     }
 
-    /// <summary>Returns the terms and field name of a metadata entry, or no terms if it is not an index entry.</summary>
+    /// <summary>Returns the terms and field name of a metadata entry; empty for a non-index entry.</summary>
     public static IEnumerable<byte[]> TermsOf(string entry, string text, bool isLatin, out string field)
     {
         field = "";
@@ -133,7 +133,7 @@ internal static class IndexText
     }
 
     /// <summary>Returns whether metadata has a term in a field.</summary>
-    /// <remarks>This runs for every scanned row, and a field may have 1,000 terms, so they are compared as text.</remarks>
+    /// <remarks>This runs per scanned row, on up to 1,000 terms, so it compares them as text.</remarks>
     /// <param name="textOf">Returns the text of a metadata entry, or null if it is missing.</param>
     /// <param name="field">The field.</param>
     /// <param name="term">The encoded term.</param>

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Dynamo.Core;
 
-/// <summary>The virtual <c>$key</c> index: a bucket's live keys in name order, computed by scanning the store.</summary>
+/// <summary>The virtual <c>$key</c> index: a bucket's live keys in name order, from a scan of the store.</summary>
 /// <remarks>
 /// A store sorts keys by name only within a partition, and CRDT keys only among names of equal length. These sorted
 /// runs are combined by a k-way merge.

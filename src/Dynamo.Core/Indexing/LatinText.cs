@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>Converts text that is not UTF-8 as Latin-1, which here means Windows-1252, as it does in browsers.</summary>
+/// <summary>Converts text that is not UTF-8 as Latin-1, which means Windows-1252, as in browsers.</summary>
 internal static class LatinText
 {
     private static readonly Encoding Windows =

@@ -208,7 +208,7 @@ public sealed class ContextCodec
 }
 
 /// <summary>The versions of a key that a reader has seen, returned by a get and passed back with a put.</summary>
-/// <param name="Vector">The observed dots. A put with this context replaces exactly the siblings that they cover.</param>
+/// <param name="Vector">The observed dots. A put with this context replaces the siblings that they cover.</param>
 /// <param name="FastestReplica">
 /// The replica that responded first to the read, or <c>default</c>: a hint for choosing the put's coordinator.
 /// Not part of causality. Source: DeCandia et al., Dynamo (SOSP 2007), section 6.4.
