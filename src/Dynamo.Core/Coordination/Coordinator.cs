@@ -76,7 +76,8 @@ public sealed class Coordinator : INodeMachine
     {
         _node.View = view;
         // Clients that fail over from a linked cluster bring its contexts, which must stay readable.
-        _remoteCodec = view.Rings?.AnyLink is { } link ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _remoteCodec ?? Recall(link) : null;
+        _remoteCodec = view.Rings?.AnyLink is { } link
+            ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _remoteCodec ?? Recall(link) : null;
         _node.Contexts = _remoteCodec is { } remote ? _localCodec.TakingAlso(remote) : _localCodec;
         AwaitEarlier(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);
@@ -338,7 +339,9 @@ public sealed class Coordinator : INodeMachine
         if (View.SelfIndex < 0) return new NotReady($"{_self} is no member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
-        if ((BucketTypes.Refuse(request, View) ?? FindRequest.Refuse(request, View.Rings) ?? Expiry.Refuse(request, View.Rings) ?? DataTypes.Refuse(request, View, _settings)) is { } rejection) return rejection;
+        if ((BucketTypes.Refuse(request, View) ?? FindRequest.Refuse(request, View.Rings)
+            ?? Expiry.Refuse(request, View.Rings) ?? DataTypes.Refuse(request, View, _settings)) is { } rejection)
+            return rejection;
         if (request is MergeRequest merge) return MergeRequest.Refuse(merge, View, _settings);
         if (request is not PutRequest { Value: { } value }) return null;
         if (value.Body.Length > _settings.MaxValueBytes)

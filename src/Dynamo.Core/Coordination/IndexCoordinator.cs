@@ -230,7 +230,8 @@ internal sealed class IndexCoordinator
     // A k-way merge: it pauses as soon as an unfinished source runs out of rows, since its next may be the lowest.
     private void Merge(Instant now)
     {
-        while (_candidates.Count < _request.Limit && _bytes < MaxPageBytes && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
+        while (_candidates.Count < _request.Limit && _bytes < MaxPageBytes
+            && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
         {
             IndexRow? lowest = null;
             foreach (var source in _sources)
@@ -309,7 +310,8 @@ internal sealed class IndexCoordinator
         foreach (var (owner, record) in candidate.OwnerRecords)
         {
             merged = merged.Merge(record);
-            if (IndexField.IsOfAll(_range.Field) || HasTerm(record.Siblings, candidate.Place.Term.Span) == candidate.ReportedBy.Contains(owner)) continue;
+            if (IndexField.IsOfAll(_range.Field) || HasTerm(record.Siblings, candidate.Place.Term.Span)
+                == candidate.ReportedBy.Contains(owner)) continue;
             // The owner's index contradicts its record. That may be a concurrent write, so the owner rechecks it.
             if (!_suspectedMismatches.TryGetValue(owner, out var keys)) _suspectedMismatches.Add(owner, keys = []);
             keys.Add(candidate.Key);

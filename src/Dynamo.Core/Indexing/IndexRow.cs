@@ -124,7 +124,8 @@ public static class IndexRows
                 {
                     if (isDeleted) continue;
                     var read = store.ReadOutline(partition, key);
-                    if (read.Status == StoreReadStatus.Corrupt) throw new StoreFailedException($"{key} is corrupt, so its index terms are unknown.");
+                    if (read.Status == StoreReadStatus.Corrupt)
+                        throw new StoreFailedException($"{key} is corrupt, so its index terms are unknown.");
                     if (read.Stored is { } stored) rows.AddRange(Of(range, partition, key, stored.Record));
                 }
             }

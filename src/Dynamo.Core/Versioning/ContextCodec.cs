@@ -158,7 +158,8 @@ public sealed class ContextCodec
         if (token.Length <= HeaderBytes) error = "The context is cut short.";
         else if (token.Length > maxBytes) error = $"The context has more than {maxBytes} bytes.";
         else if (!versions.Contains(token[0]) && IsRiakContext(token)) error = RiakContextMessage;
-        else if (!versions.Contains(token[0])) error = $"The context has format version {token[0]}; this node reads versions {string.Join(" and ", versions.ToArray())} here.";
+        else if (!versions.Contains(token[0]))
+            error = $"The context has format version {token[0]}; this node reads versions {string.Join(" and ", versions.ToArray())} here.";
         else if (HasValidChecksum(key, token)) error = "";
         else error = "The context is damaged, or was made for another bucket, key or cluster.";
         return error.Length == 0;
