@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Dynamo.Core;
 
-/// <summary>A tree of sums over the keys of one partition: two replicas compare it from the root and find where they differ.</summary>
+/// <summary>A Merkle tree over one partition's keys, which two replicas compare to find their differences.</summary>
 /// <remarks>
 /// <code>
 ///   root           16 sums, one for each child
@@ -10,35 +10,33 @@ namespace Dynamo.Core;
 ///        +- child  16 sums, the leaves            | partition | 4 | 4 | 4 | the rest |
 ///                                                               root child leaf
 /// </code>
-/// A leaf is the sum of what its keys add (<see cref="VersionsHash"/>), so a write changes one number and never reads a
-/// neighbour: old out, new in. An inner node is the sum of its children, and added up when somebody asks: writes come by the
-/// thousand a second, exchanges once in minutes. The rows of sixteen leaves are made
-/// when the first key falls into them, so that a partition with few keys costs a few kilobytes.
+/// A leaf is the sum of its keys' hashes (<see cref="VersionsHash"/>), so a write subtracts the old hash and adds the
+/// new one without reading other keys. Inner nodes are summed on demand, because writes are far more frequent than
+/// exchanges. Leaves are allocated lazily in rows of sixteen, so a small partition costs a few kilobytes.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7. Differs: sums in place of hashes of hashes.
 /// </remarks>
 public sealed class MerkleTree
 {
-    /// <summary>Children of a node.</summary>
+    /// <summary>The number of children per inner node.</summary>
     public const int FanOut = 16;
 
-    /// <summary>Levels of nodes that have children: the sums at the last are the leaves'.</summary>
+    /// <summary>The number of levels of inner nodes.</summary>
     public const int Levels = 3;
 
-    /// <summary>Leaves of a tree.</summary>
+    /// <summary>The number of leaves.</summary>
     public const int Leaves = 1 << (4 * Levels);
 
     private static readonly ulong[] None = new ulong[FanOut];
     private readonly ulong[]?[] _rows = new ulong[]?[Leaves / FanOut];
     private readonly int _partitions;
 
-    /// <summary>The tree of a partition without keys.</summary>
-    /// <param name="partitions">Q: the bits above the tree's are the partition's.</param>
+    /// <summary>Creates an empty tree for one partition of a ring that has the given number of partitions.</summary>
     public MerkleTree(int partitions) => _partitions = partitions;
 
-    /// <summary>The children of any node of a tree without keys.</summary>
+    /// <summary>The child hashes of any node of an empty tree.</summary>
     public static ReadOnlySpan<ulong> NoChildren => None;
 
-    /// <summary>How many nodes a level has, 0 being the root's.</summary>
+    /// <summary>Returns the number of nodes at a level, where the root is level 0.</summary>
     public static int NodesAt(int level) => 1 << (4 * level);
 
     /// <summary>The sum over all keys: 0 when there are none.</summary>
@@ -52,13 +50,13 @@ public sealed class MerkleTree
         }
     }
 
-    /// <summary>The leaf that a key falls into in its partition's tree, 0..<see cref="Leaves"/>-1, with Q partitions.</summary>
+    /// <summary>Returns the index of a key's leaf, 0..<see cref="Leaves"/>-1.</summary>
     public static int LeafOf(Key key, int partitions) => key.IsData
-        // Else all rows of a data type would be in one.
+        // The rows of a CRDT share a ring position, which would put them all in one leaf.
         ? (int)(key.Spread >> 32) & (Leaves - 1)
         : (int)(uint)(key.Position.Value >> (128 - BitOperations.Log2((uint)partitions) - (4 * Levels))) & (Leaves - 1);
 
-    /// <summary>A key's record was changed; <see cref="Record.Empty"/> stands for no record.</summary>
+    /// <summary>Applies a change to a key's record. <see cref="Record.Empty"/> stands for no record.</summary>
     public void Change(Key key, Record before, Record after)
     {
         var difference = 0UL;
@@ -69,9 +67,9 @@ public sealed class MerkleTree
         row[leaf % FanOut] += difference;
     }
 
-    /// <summary>The sums of a node's sixteen children.</summary>
+    /// <summary>Returns the hashes of a node's sixteen children.</summary>
     /// <param name="level">0 for the root, up to <see cref="Levels"/> - 1 for the parents of leaves.</param>
-    /// <param name="node">Which node of the level, 0..<see cref="NodesAt"/>-1.</param>
+    /// <param name="node">The node's index within the level, 0..<see cref="NodesAt"/>-1.</param>
     public ReadOnlySpan<ulong> Children(int level, int node)
     {
         if (level == Levels - 1) return _rows[node] ?? None;
@@ -86,14 +84,14 @@ public sealed class MerkleTree
     }
 }
 
-/// <summary>A number for what a record knows and keeps: equal records have equal ones, on every node and in every run.</summary>
+/// <summary>A hash of a record's versions that is stable across nodes and processes.</summary>
 /// <remarks>
-/// It covers the clock, the siblings' dots, which name their values, and when those expire, so no value is read. Two different records agree
-/// by chance once in 2^64.
+/// It covers the clock and the siblings' dots and expiry times. A dot identifies its value, so values are not read.
+/// The collision probability is 2^-64.
 /// </remarks>
 public static class VersionsHash
 {
-    /// <summary>The hash of a record's versions; 0 for a record that knows nothing.</summary>
+    /// <summary>Returns the hash of a record's versions, or 0 if its clock is empty.</summary>
     public static ulong Of(Record record)
     {
         if (record.Clock.IsEmpty) return 0;
@@ -113,14 +111,14 @@ public static class VersionsHash
         return hash == 0 ? 1 : hash;
     }
 
-    /// <summary>What one key adds to the sums of a tree: its place and its versions together.</summary>
+    /// <summary>Returns a key's contribution to its leaf: a hash of its ring position and its versions.</summary>
     internal static ulong OfItem(Key key, Record record) =>
         Mix(Mix((ulong)(key.Position.Value >> 64)) ^ key.Spread ^ Of(record));
 
     private static ulong Mix(ulong hash, in ReplicaId replica) =>
         Mix(Mix(hash ^ StableHash.Of(replica.Node.Name)) ^ replica.Generation);
 
-    // SplitMix64's last step: every bit of the input moves about half of the output's.
+    // The SplitMix64 finalizer.
     internal static ulong Mix(ulong x)
     {
         x += 0x9E3779B97F4A7C15;

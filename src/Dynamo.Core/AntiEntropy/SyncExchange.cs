@@ -2,77 +2,75 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>One exchange between two owners: walks both trees to the leaves that differ, then both lists of keys, then repairs key by key.</summary>
+/// <summary>An anti-entropy exchange, which compares two replicas' Merkle trees and repairs what differs.</summary>
 /// <remarks>
 /// <code>
-///   TreeGet level 0, 1, 2      to this node's replica and to the peer's: only below sums that differ
-///     -> LeafGet, page by page  both in key order, compared like two sorted lists
-///       -> for each key that differs: ReplicaGet from both, or from the one that lists it; ReplicaPut to whoever knows less
+///   TreeGet, levels 0 to 2       to both replicas, descending only where the hashes differ
+///     -> LeafGet, page by page   the two sorted key lists are compared
+///       -> per differing key     ReplicaGet from each side that lists it, then ReplicaPut to each side that is behind
 /// </code>
-/// It asks its own node's replica with the same messages as the peer's, so neither side is special, and any two
-/// owners can do it. A hash does not say who is right: what both know is merged, and only a merge is ever written.
+/// The local replica gets the same messages as the peer, so the exchange is symmetric. A hash cannot show which side is
+/// newer, so the records are always merged and only the merged record is written.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
 internal sealed class SyncExchange
 {
     private const int PageEntries = 500;
-    private const int MostWaiting = 2 * PageEntries;
+    private const int MaxQueuedKeys = 2 * PageEntries;
     private readonly NodeId _self;
     private readonly Func<RequestId> _nextId;
-    private readonly Side _mine, _theirs;
+    private readonly Side _local, _remote;
     private readonly Queue<Difference> _differing = new();
     private readonly Dictionary<RequestId, KeyRepair> _repairs = [];
     private ImmutableArray<int> _nodes = [0];
     private int _level;
-    private int _underWay;
+    private int _inFlight;
 
-    /// <summary>An exchange over both trees, or over some keys that are known to differ.</summary>
+    /// <summary>Creates an exchange that compares whole trees or, if keys are given, repairs only those.</summary>
     public SyncExchange(NodeId self, SyncPair pair, Func<RequestId> nextId, ImmutableArray<Key> keys = default)
     {
         _self = self;
         Pair = pair;
         _nextId = nextId;
-        _mine = new Side(self);
-        _theirs = new Side(pair.Peer);
+        _local = new Side(self);
+        _remote = new Side(pair.Peer);
         IsComparison = keys.IsDefault;
         if (keys.IsDefault) return;
         foreach (var key in keys) _differing.Enqueue(new Difference(key, null));
         Differing = keys.Length;
-        _mine.IsDone = _theirs.IsDone = true;
+        _local.IsDone = _remote.IsDone = true;
     }
 
     public SyncPair Pair { get; }
 
-    /// <summary>Whether the whole trees are compared, and not some keys alone.</summary>
+    /// <summary>Whether the whole trees are compared, as opposed to a given list of keys.</summary>
     public bool IsComparison { get; }
 
-    /// <summary>Whether the other side may itself lack what a third owner has (<see cref="RingState.IsUnfilled"/>).</summary>
+    /// <summary>Whether the peer is itself refilling (<see cref="RingState.IsUnfilled"/>).</summary>
     public bool IsPeerUnfilled { get; private set; }
 
-    /// <summary>How it ended; null while it goes on.</summary>
+    /// <summary>The result, or null while the exchange is running.</summary>
     public SyncEnd? End { get; private set; }
 
-    /// <summary>Leaves that differed.</summary>
+    /// <summary>The number of leaves that differed.</summary>
     public int Leaves { get; private set; }
 
-    /// <summary>Keys that differed so far.</summary>
+    /// <summary>The number of differing keys found so far.</summary>
     public int Differing { get; private set; }
 
-    /// <summary>Keys on which both agree now, of those that differed.</summary>
+    /// <summary>The number of differing keys that have been repaired.</summary>
     public int Repaired { get; private set; }
 
-    /// <summary>
-    /// What the record of a key weighs in bytes, going by the latest: like the heaviest, then less with each lighter one.
-    /// </summary>
+    /// <summary>The estimated record size in bytes: a decaying maximum of recent records.</summary>
     public long Weight { get; set; }
 
-    /// <summary>Keys that may be asked for next, with <see cref="RepairNext"/>.</summary>
+    /// <summary>The number of keys that are ready for <see cref="RepairNext"/>.</summary>
     public int Waiting => _differing.Count;
 
     public void Start(Effects effects)
     {
-        if (_mine.IsDone) Turn(effects);
-        else AskTrees(effects);
+        if (_local.IsDone) Advance(effects);
+        else RequestHashes(effects);
     }
 
     public void OnMessage(NodeId from, Message message, Effects effects)
@@ -93,43 +91,43 @@ internal sealed class SyncExchange
                 if (!reply.Durable && reply.Refusal == WriteRefusal.None) break;
                 _repairs.Remove(reply.Id);
                 repair.Failed |= reply.Refusal != WriteRefusal.None;
-                if (--repair.Open == 0) EndRepair(repair);
+                if (--repair.PendingCount == 0) EndRepair(repair);
                 break;
         }
     }
 
-    /// <summary>Whether another key may be repaired beside those under way, by their number and by what they weigh.</summary>
+    /// <summary>Returns whether the limits on repairs and bytes in flight allow another repair.</summary>
     public bool HasRoom(int window) =>
-        _underWay < window && (_underWay == 0 || _underWay * Weight < NodeSettings.BackgroundBytes);
+        _inFlight < window && (_inFlight == 0 || _inFlight * Weight < NodeSettings.BackgroundBytes);
 
     /// <summary>Begins the repair of the next key that differs.</summary>
     public void RepairNext(Effects effects)
     {
         var (key, lacking) = _differing.Dequeue();
         var repair = new KeyRepair(key);
-        _underWay++;
-        foreach (var side in (ReadOnlySpan<Side>)[_mine, _theirs])
+        _inFlight++;
+        foreach (var side in (ReadOnlySpan<Side>)[_local, _remote])
         {
-            // Who has come by the key since it was compared merges what it is given, so nothing is lost by not asking again.
+            // A side that lacked the key is not read. If it has received the key since, it merges our write anyway.
             if (side == lacking) continue;
             var id = _nextId();
             _repairs.Add(id, repair);
-            repair.Open++;
+            repair.PendingCount++;
             effects.Send(side.Node, new ReplicaGet(id, Pair.Partition, key));
         }
 
-        Turn(effects);
+        Advance(effects);
     }
 
-    /// <summary>Takes the next key that differs, for a caller that repairs it in another way; null when this side has nothing of it.</summary>
+    /// <summary>Dequeues a differing key for the caller to repair. Returns null if only the peer has it.</summary>
     public Key? TakeNext(Effects effects)
     {
         var (key, lacking) = _differing.Dequeue();
-        Turn(effects);
-        return lacking == _mine ? null : key;
+        Advance(effects);
+        return lacking == _local ? null : key;
     }
 
-    /// <summary>Whether a key is being repaired, so that knowledge of it is held in memory here.</summary>
+    /// <summary>Returns whether a key is being repaired, in which case its record may be held in memory.</summary>
     public bool IsRepairing(Key key) => _repairs.Values.Any(repair => repair.Key.Equals(key));
 
     /// <summary>Returns whether the exchange is waiting for this response to a tree or leaf request.</summary>
@@ -138,23 +136,23 @@ internal sealed class SyncExchange
     public void TimeOut() => End ??= SyncEnd.Failed;
 
     private Side? SideOf(NodeId from, RequestId id) =>
-        from == _mine.Node && _mine.Asked == id ? _mine
-        : from == _theirs.Node && _theirs.Asked == id ? _theirs
+        from == _local.Node && _local.PendingId == id ? _local
+        : from == _remote.Node && _remote.PendingId == id ? _remote
         : null;
 
-    private void AskTrees(Effects effects)
+    private void RequestHashes(Effects effects)
     {
-        foreach (var side in (ReadOnlySpan<Side>)[_mine, _theirs])
+        foreach (var side in (ReadOnlySpan<Side>)[_local, _remote])
         {
             side.Hashes = default;
-            side.Asked = _nextId();
-            effects.Send(side.Node, new TreeGet(side.Asked, Pair.Partition, Pair.NVal, _level, _nodes));
+            side.PendingId = _nextId();
+            effects.Send(side.Node, new TreeGet(side.PendingId, Pair.Partition, Pair.NVal, _level, _nodes));
         }
     }
 
     private void OnTrees(Side side, TreeGetReply reply, Effects effects)
     {
-        side.Asked = default;
+        side.PendingId = default;
         if (reply.Status != TreeStatus.Ready || reply.Hashes.Length != _nodes.Length * MerkleTree.FanOut)
         {
             End = reply.Status == TreeStatus.Building ? SyncEnd.NotReady : SyncEnd.Failed;
@@ -162,32 +160,32 @@ internal sealed class SyncExchange
         }
 
         side.Hashes = reply.Hashes;
-        IsPeerUnfilled |= reply.IsUnfilled && side == _theirs;
-        if (_mine.Hashes.IsDefault || _theirs.Hashes.IsDefault) return;
+        IsPeerUnfilled |= reply.IsUnfilled && side == _remote;
+        if (_local.Hashes.IsDefault || _remote.Hashes.IsDefault) return;
         var differing = ImmutableArray.CreateBuilder<int>();
-        for (var i = 0; i < _mine.Hashes.Length; i++)
-            if (_mine.Hashes[i] != _theirs.Hashes[i])
+        for (var i = 0; i < _local.Hashes.Length; i++)
+            if (_local.Hashes[i] != _remote.Hashes[i])
                 differing.Add((_nodes[i / MerkleTree.FanOut] * MerkleTree.FanOut) + (i % MerkleTree.FanOut));
         _nodes = differing.DrainToImmutable();
         if (_nodes.IsEmpty) End = SyncEnd.Done;
-        else if (++_level < MerkleTree.Levels) AskTrees(effects);
+        else if (++_level < MerkleTree.Levels) RequestHashes(effects);
         else
         {
             Leaves = _nodes.Length;
-            AskLeaves(_mine, effects);
-            AskLeaves(_theirs, effects);
+            RequestLeaves(_local, effects);
+            RequestLeaves(_remote, effects);
         }
     }
 
-    private void AskLeaves(Side side, Effects effects)
+    private void RequestLeaves(Side side, Effects effects)
     {
-        side.Asked = _nextId();
-        effects.Send(side.Node, new LeafGet(side.Asked, Pair.Partition, Pair.NVal, _nodes, side.After, PageEntries));
+        side.PendingId = _nextId();
+        effects.Send(side.Node, new LeafGet(side.PendingId, Pair.Partition, Pair.NVal, _nodes, side.After, PageEntries));
     }
 
     private void OnLeaves(Side side, LeafGetReply reply, Effects effects)
     {
-        side.Asked = default;
+        side.PendingId = default;
         if (reply.Status != TreeStatus.Ready)
         {
             End = reply.Status == TreeStatus.Busy ? SyncEnd.NotReady : SyncEnd.Failed;
@@ -196,7 +194,7 @@ internal sealed class SyncExchange
 
         foreach (var entry in reply.Entries)
         {
-            // Out of order it would be compared wrongly; a node that sends that is not to be gone on with.
+            // The comparison relies on key order, so abort if a replica violates it.
             if (side.After is not null && entry.Key.CompareTo(side.After) <= 0)
             {
                 End = SyncEnd.Failed;
@@ -208,28 +206,28 @@ internal sealed class SyncExchange
         }
 
         side.IsDone = reply.Last || reply.Entries.IsEmpty;
-        Turn(effects);
+        Advance(effects);
     }
 
-    // Compares what both sides have listed, asks for more where a list has run out, and ends when nothing is left.
-    private void Turn(Effects effects)
+    // Compares the listed keys, requests the next page where a list has run out, and ends when nothing is left.
+    private void Advance(Effects effects)
     {
-        while (_differing.Count < MostWaiting && _mine.CanCompare && _theirs.CanCompare
-            && (_mine.Entries.Count > 0 || _theirs.Entries.Count > 0))
+        while (_differing.Count < MaxQueuedKeys && _local.CanCompare && _remote.CanCompare
+            && (_local.Entries.Count > 0 || _remote.Entries.Count > 0))
         {
-            var order = _mine.Entries.Count == 0 ? 1
-                : _theirs.Entries.Count == 0 ? -1
-                : _mine.Entries.Peek().Key.CompareTo(_theirs.Entries.Peek().Key);
-            var mine = order <= 0 ? _mine.Entries.Dequeue() : null;
-            var theirs = order >= 0 ? _theirs.Entries.Dequeue() : null;
-            if (mine?.Versions == theirs?.Versions) continue;
+            var order = _local.Entries.Count == 0 ? 1
+                : _remote.Entries.Count == 0 ? -1
+                : _local.Entries.Peek().Key.CompareTo(_remote.Entries.Peek().Key);
+            var local = order <= 0 ? _local.Entries.Dequeue() : null;
+            var remote = order >= 0 ? _remote.Entries.Dequeue() : null;
+            if (local?.Versions == remote?.Versions) continue;
             Differing++;
-            _differing.Enqueue(new Difference((mine ?? theirs)!.Key, mine is null ? _mine : theirs is null ? _theirs : null));
+            _differing.Enqueue(new Difference((local ?? remote)!.Key, local is null ? _local : remote is null ? _remote : null));
         }
 
-        if (_differing.Count < MostWaiting)
-            foreach (var side in (ReadOnlySpan<Side>)[_mine, _theirs])
-                if (!side.CanCompare && side.Asked == default) AskLeaves(side, effects);
+        if (_differing.Count < MaxQueuedKeys)
+            foreach (var side in (ReadOnlySpan<Side>)[_local, _remote])
+                if (!side.CanCompare && side.PendingId == default) RequestLeaves(side, effects);
         EndWhenNothingIsLeft();
     }
 
@@ -238,47 +236,47 @@ internal sealed class SyncExchange
         var known = reply.Status == StoreReadStatus.Found ? reply.Record : Record.Empty;
         repair.Failed |= reply.Status == StoreReadStatus.Failed;
         Weight = Math.Max(known.Weight, Weight - (Weight / 8));
-        if (from == _self) repair.Mine = known;
-        else repair.Theirs = known;
-        if (--repair.Open > 0) return;
-        var merged = repair.Mine.Merge(repair.Theirs);
+        if (from == _self) repair.Local = known;
+        else repair.Remote = known;
+        if (--repair.PendingCount > 0) return;
+        var merged = repair.Local.Merge(repair.Remote);
         if (!repair.Failed && !merged.Clock.IsEmpty)
         {
-            // A damaged row counts as nothing known, so it is written over as well.
-            Give(_self, repair.Mine, merged, repair, effects);
-            Give(Pair.Peer, repair.Theirs, merged, repair, effects);
+            // A corrupt row counts as empty, so it is overwritten too.
+            SendIfStale(_self, repair.Local, merged, repair, effects);
+            SendIfStale(Pair.Peer, repair.Remote, merged, repair, effects);
         }
 
-        if (repair.Open == 0) EndRepair(repair);
-        Turn(effects);
+        if (repair.PendingCount == 0) EndRepair(repair);
+        Advance(effects);
     }
 
-    private void Give(NodeId to, Record known, Record merged, KeyRepair repair, Effects effects)
+    private void SendIfStale(NodeId to, Record known, Record merged, KeyRepair repair, Effects effects)
     {
         if (known.HasSameVersions(merged)) return;
         var id = _nextId();
         _repairs.Add(id, repair);
-        repair.Open++;
+        repair.PendingCount++;
         effects.Send(to, new ReplicaPut(id, Pair.Partition, repair.Key, merged, default, PutReason.AntiEntropy));
         effects.Observe(new Observation.ExchangeRepaired(to, repair.Key));
     }
 
     private void EndRepair(KeyRepair repair)
     {
-        _underWay--;
+        _inFlight--;
         if (!repair.Failed) Repaired++;
         EndWhenNothingIsLeft();
     }
 
     private void EndWhenNothingIsLeft()
     {
-        if (_mine.IsExhausted && _theirs.IsExhausted && _differing.Count == 0 && _underWay == 0) End = SyncEnd.Done;
+        if (_local.IsExhausted && _remote.IsExhausted && _differing.Count == 0 && _inFlight == 0) End = SyncEnd.Done;
     }
 
     private sealed class Side(NodeId node)
     {
         public NodeId Node { get; } = node;
-        public RequestId Asked { get; set; }
+        public RequestId PendingId { get; set; }
         public ImmutableArray<ulong> Hashes { get; set; }
         public Queue<LeafEntry> Entries { get; } = new();
         public Key? After { get; set; }
@@ -287,36 +285,33 @@ internal sealed class SyncExchange
         public bool IsExhausted => Entries.Count == 0 && IsDone;
     }
 
-    // A key on which the sides differ, and the side that does not list it at all, if one does not.
+    // Lacking is the side that does not have the key at all, if any.
     private readonly record struct Difference(Key Key, Side? Lacking);
 
     private sealed class KeyRepair(Key key)
     {
         public Key Key { get; } = key;
-        public Record Mine { get; set; } = Record.Empty;
-        public Record Theirs { get; set; } = Record.Empty;
-        public int Open { get; set; }
+        public Record Local { get; set; } = Record.Empty;
+        public Record Remote { get; set; } = Record.Empty;
+        public int PendingCount { get; set; }
         public bool Failed { get; set; }
     }
 }
 
-/// <summary>How an exchange ended.</summary>
+/// <summary>The result of an anti-entropy exchange.</summary>
 public enum SyncEnd
 {
-    /// <summary>Everything that differed was looked at.</summary>
+    /// <summary>Every difference was processed.</summary>
     Done,
 
-    /// <summary>A tree was not built yet, or a replica was busy: worth trying again soon.</summary>
+    /// <summary>A tree was not built yet, or a replica was busy. Retry soon.</summary>
     NotReady,
 
-    /// <summary>A side failed or stayed silent.</summary>
+    /// <summary>A replica failed or timed out.</summary>
     Failed,
 }
 
-/// <summary>What one exchange is about: a partition, the n_val whose keys are compared, and the other owner.</summary>
-/// <param name="Partition">The partition.</param>
-/// <param name="NVal">The n_val.</param>
-/// <param name="Peer">An owner of such keys, as this node is.</param>
+/// <summary>The subject of an exchange: a partition, the n_val of the keys to compare, and the other owner.</summary>
 public readonly record struct SyncPair(PartitionId Partition, int NVal, NodeId Peer) : IComparable<SyncPair>
 {
     /// <inheritdoc/>
@@ -328,19 +323,16 @@ public readonly record struct SyncPair(PartitionId Partition, int NVal, NodeId P
         return byN != 0 ? byN : Peer.CompareTo(other.Peer);
     }
 
-    /// <summary>
-    /// Partitions of which a store has rows though its node is no owner, whatever the n_val: left by a change of the ring. None while
-    /// the ring is the founding's.
-    /// </summary>
+    /// <summary>Returns the partitions that a node has rows for but, after a ring change, owns for no n_val.</summary>
     public static ImmutableArray<PartitionId> StraysOf(ClusterView view, INodeStore store)
     {
         if (view.Rings is null or { Settled.Number: 0 }) return [];
-        var most = view.Buckets.NVals.Max;
-        return [.. Held(store).Where(partition => !view.Ring.PreferenceList(partition, most).Contains(view.Self))];
+        var maxNVal = view.Buckets.NVals.Max;
+        return [.. StoredPartitions(store).Where(partition => !view.Ring.PreferenceList(partition, maxNVal).Contains(view.Self))];
     }
 
     // A damaged page fails on every attempt, and anti-entropy of the intact partitions must not stop because of it.
-    private static IEnumerable<PartitionId> Held(INodeStore store)
+    private static IEnumerable<PartitionId> StoredPartitions(INodeStore store)
     {
         try
         {
@@ -352,8 +344,7 @@ public readonly record struct SyncPair(PartitionId Partition, int NVal, NodeId P
         }
     }
 
-    /// <summary>Every pair that a node has a part in: each of its partition replicas with each other owner, for each n_val in use.</summary>
-    /// <param name="view">The ring and the buckets' properties.</param>
+    /// <summary>Returns a pair for each of the node's replicas, each other owner and each n_val in use.</summary>
     public static List<SyncPair> Of(ClusterView view)
     {
         var pairs = new List<SyncPair>();

@@ -1,10 +1,10 @@
 namespace Dynamo.Core;
 
-/// <summary>Decides which exchange comes next, and when: a round over all pairs in its own time, urgent ones before it.</summary>
+/// <summary>The schedule of anti-entropy exchanges: a periodic round over all pairs, and urgent pairs.</summary>
 /// <remarks>
-/// A round takes <see cref="NodeSettings.SyncEvery"/>, its exchanges spread evenly over it. Urgent are all pairs
-/// when an administrator asks for a repair, and those with a node that has come back, a while later, so that
-/// hints have done their work by then. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
+/// A round's exchanges are spread evenly over <see cref="NodeSettings.SyncEvery"/>, and urgent pairs go first. A
+/// requested repair makes all pairs urgent. Pairs with a node that has recovered become urgent after a delay, which
+/// lets hinted handoff finish first. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
 public sealed class SyncSchedule
 {
@@ -15,36 +15,36 @@ public sealed class SyncSchedule
     private List<SyncPair> _pairs = [];
     private Ring? _ring;
     private NValSet _nVals;
-    private Instant _nextOfRound = Instant.Never;
+    private Instant _nextRegularAt = Instant.Never;
     private int _next;
 
-    /// <summary>A schedule that knows no cluster yet.</summary>
+    /// <summary>Creates an empty schedule.</summary>
     public SyncSchedule(NodeSettings settings, Prng random)
     {
         _settings = settings;
         _random = random;
     }
 
-    /// <summary>Pairs of a full round.</summary>
+    /// <summary>The number of pairs in a round.</summary>
     public int Pairs => _pairs.Count;
 
-    /// <summary>Pairs that are to be compared before the round goes on.</summary>
+    /// <summary>The number of urgent pairs.</summary>
     public int Urgent => _urgent.Count;
 
-    /// <summary>When the pause after the last exchange is over.</summary>
+    /// <summary>The end of the pause that follows the last exchange.</summary>
     public Instant NotBefore { get; private set; }
 
-    /// <summary>When the next exchange may begin.</summary>
+    /// <summary>The time at which the next exchange may start.</summary>
     public Instant Next
     {
         get
         {
-            var next = _urgent.Count == 0 ? _nextOfRound : Instant.Min(_urgent.Min.Due, _nextOfRound);
+            var next = _urgent.Count == 0 ? _nextRegularAt : Instant.Min(_urgent.Min.Due, _nextRegularAt);
             return next > NotBefore ? next : NotBefore;
         }
     }
 
-    /// <summary>A new view; the round is drawn up anew when owners or sizes have changed.</summary>
+    /// <summary>Applies a new cluster view, and rebuilds the round if the ring or the n_vals have changed.</summary>
     public void OnView(ClusterView? before, ClusterView view, Instant now)
     {
         if (!ReferenceEquals(_ring, view.Ring) || _nVals != view.Buckets.NVals)
@@ -53,9 +53,9 @@ public sealed class SyncSchedule
             _pairs = SyncPair.Of(view);
             // Nodes that start together should not all begin with the same partition.
             _next = _pairs.Count == 0 ? 0 : _random.Below(_pairs.Count);
-            if (_nextOfRound == Instant.Never) PlanRound(now);
-            // What a change of the ring still asks for is made urgent again by whoever keeps that list.
-            foreach (var gone in _dueOf.Keys.Except(_pairs).ToList()) Forget(gone);
+            if (_nextRegularAt == Instant.Never) ScheduleNextRegular(now);
+            // TransferList reschedules those that a ring change still requires.
+            foreach (var gone in _dueOf.Keys.Except(_pairs).ToList()) RemoveUrgent(gone);
         }
 
         if (_settings.SyncEvery == TimeSpan.Zero) return;
@@ -68,13 +68,13 @@ public sealed class SyncSchedule
     public void Hurry(SyncPair pair, Instant due)
     {
         if (_dueOf.TryGetValue(pair, out var already) && already <= due) return;
-        Forget(pair);
+        RemoveUrgent(pair);
         _dueOf.Add(pair, due);
         _urgent.Add((due, pair));
     }
 
-    /// <summary>A pair is urgent no more; its turn in the round stays.</summary>
-    public void Cancel(SyncPair pair) => Forget(pair);
+    /// <summary>Removes a pair from the urgent queue. It remains in the regular round.</summary>
+    public void Cancel(SyncPair pair) => RemoveUrgent(pair);
 
     /// <summary>Makes all pairs urgent at once.</summary>
     public void HurryAll(Instant now)
@@ -82,18 +82,18 @@ public sealed class SyncSchedule
         foreach (var pair in _pairs) Hurry(pair, now);
     }
 
-    /// <summary>The pair whose turn it is; null when none is due. A peer that cannot be reached loses its turn.</summary>
+    /// <summary>Returns the next pair that is due, or null. Pairs with an unreachable peer are skipped.</summary>
     public SyncPair? Take(ClusterView view, Instant now)
     {
         if (now < Next) return null;
         while (_urgent.Count > 0 && _urgent.Min is var first && first.Due <= now)
         {
-            Forget(first.Pair);
+            RemoveUrgent(first.Pair);
             if (view.IsReachable(first.Pair.Peer)) return first.Pair;
         }
 
-        if (now < _nextOfRound) return null;
-        PlanRound(now);
+        if (now < _nextRegularAt) return null;
+        ScheduleNextRegular(now);
         for (var tried = 0; tried < _pairs.Count; tried++)
         {
             var pair = _pairs[_next];
@@ -104,21 +104,21 @@ public sealed class SyncSchedule
         return null;
     }
 
-    /// <summary>An exchange has ended: the next one waits a little.</summary>
-    /// <param name="now">The time.</param>
-    /// <param name="share">What is left to background work, above 0 and up to 1: the less, the longer it waits.</param>
+    /// <summary>Starts the pause that follows an exchange.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="share">The share available to background work, in (0, 1]. The pause is divided by it.</param>
     /// <param name="hasFoundNothing">
-    /// Whether both sides agreed, or a tree was still to be built. That has cost next to nothing, and a node that joins meets hundreds of such
-    /// pairs first, so a tenth of the pause is enough.
+    /// Whether the replicas matched or a tree was not ready. Such exchanges are cheap, and a joining node runs hundreds
+    /// of them, so the pause is ten times shorter.
     /// </param>
     public void Pause(Instant now, double share, bool hasFoundNothing) =>
         NotBefore = now + (_settings.SyncPause / (hasFoundNothing ? share * 10 : share));
 
-    private void PlanRound(Instant now) => _nextOfRound = _settings.SyncEvery == TimeSpan.Zero || _pairs.Count == 0
+    private void ScheduleNextRegular(Instant now) => _nextRegularAt = _settings.SyncEvery == TimeSpan.Zero || _pairs.Count == 0
         ? Instant.Never
         : now + TimeSpan.FromTicks(Math.Max(_settings.SyncEvery.Ticks / _pairs.Count, TimeSpan.TicksPerMillisecond));
 
-    private void Forget(SyncPair pair)
+    private void RemoveUrgent(SyncPair pair)
     {
         if (_dueOf.Remove(pair, out var due)) _urgent.Remove((due, pair));
     }

@@ -2,53 +2,53 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>A node's anti-entropy: one exchange at a time, chosen by the schedule, its repairs limited in rate and in number.</summary>
+/// <summary>A node's anti-entropy state machine, which runs one rate-limited exchange at a time.</summary>
 /// <remarks>
-/// Replicas that missed writes, lost their rows or hold more than the others are brought together by it without a client's
-/// help. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
+/// It repairs replicas that missed writes or lost rows, without depending on client reads.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
 public sealed class SyncWorker : INodeMachine
 {
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan SilenceOfRepair = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ResponseTimeoutOnRepair = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
     private readonly Func<double> _share;
     private readonly SyncSchedule _schedule;
     private readonly Restoration? _restoration;
-    private readonly SortedSet<SyncPair> _doubts = [];
+    private readonly SortedSet<SyncPair> _suspectPairs = [];
     private readonly SortedDictionary<SyncPair, ImmutableArray<Key>> _keys = [];
     private readonly TransferList _transfers = new();
-    private readonly FillList _fills = new();
+    private readonly FillList _refills = new();
     private readonly LinkWorker _link;
     private ulong _nextId;
     private ClusterView? _view;
     private SyncExchange? _exchange;
-    private Instant _silentAt = Instant.Never;
-    private Instant _allowanceAt;
-    private double _allowance;
-    private long _weight;
-    private Instant _moreAt = Instant.Never;
+    private Instant _timeoutAt = Instant.Never;
+    private Instant _tokensAt;
+    private double _tokens;
+    private long _recordBytes;
+    private Instant _resumeAt = Instant.Never;
     private int _repairPairs;
-    private int _saidLeft;
+    private int _reportedTransfersLeft;
     private bool _isRestoring;
-    private SyncProgress? _repairBegan;
+    private SyncProgress? _totalAtRepairStart;
     private SyncProgress _total = new();
 
-    /// <summary>A worker that knows no cluster yet.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="settings">Times and limits.</param>
-    /// <param name="entropy">Random, so that answers meant for an earlier run of this node fit nothing of this one.</param>
-    /// <param name="backup">The backup that the node is being restored from; null for none.</param>
-    /// <param name="share">What <see cref="BackgroundPace"/> leaves to it; all of the rate when null.</param>
+    /// <summary>Creates a worker, which is idle until it receives a cluster view.</summary>
+    /// <param name="self">The local node.</param>
+    /// <param name="settings">The intervals and limits.</param>
+    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
+    /// <param name="backup">The backup to restore the node from, or null.</param>
+    /// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
     public SyncWorker(
         NodeId self, NodeSettings settings, ulong entropy, INodeStore? backup = null, Func<double>? share = null)
         : this(self, settings, entropy, backup, share, null!, null!)
     {
     }
 
-    // With the node's store, and with what this cluster's contexts are made with, for a linked one.
+    // Cross-cluster replication additionally needs the store and this cluster's context codec.
     internal SyncWorker(
         NodeId self, NodeSettings settings, ulong entropy, INodeStore? backup, Func<double>? share, INodeStore store, Func<ContextCodec> contexts)
     {
@@ -64,22 +64,22 @@ public sealed class SyncWorker : INodeMachine
         _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contexts);
     }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline => Instant.Min(_link.Deadline, Instant.Min(_restoration?.Deadline ?? Instant.Never, NextStep));
 
-    /// <summary>How far it has come with the backup that the node is being restored from; null when there is none.</summary>
+    /// <summary>The progress of the restore from a backup, or null if there is none.</summary>
     public RestoreProgress? Restore => _restoration?.Progress;
 
-    /// <summary>How far a linked cluster is behind; null when there is none.</summary>
+    /// <summary>The cross-cluster replication backlog, or null if there is no link.</summary>
     public LinkProgress? Link => _link.Progress;
 
     private bool IsRestoring => _restoration is { IsOver: false };
 
-    private Instant NextStep => _exchange is not null ? Instant.Min(_silentAt, _moreAt)
+    private Instant NextStep => _exchange is not null ? Instant.Min(_timeoutAt, _resumeAt)
         : _keys.Count > 0 ? _schedule.NotBefore
-        : Instant.Min(_schedule.Next, Instant.Min(_transfers.RetryAt, _fills.RetryAt));
+        : Instant.Min(_schedule.Next, Instant.Min(_transfers.RetryAt, _refills.RetryAt));
 
-    /// <summary>What was done since the process started, and what is left of a repair.</summary>
+    /// <summary>The totals since startup, and the remaining work of a requested repair.</summary>
     public SyncProgress Progress => _total with
     {
         Pairs = _schedule.Pairs,
@@ -88,10 +88,9 @@ public sealed class SyncWorker : INodeMachine
         PairsLeft = _schedule.Urgent + (_exchange is null ? 0 : 1),
     };
 
-    /// <summary>Pairs that a change of the ring asks to be compared, and that are not done yet.</summary>
+    /// <summary>The number of exchanges that a ring change still requires.</summary>
     public int TransfersLeft => _transfers.Left;
 
-    /// <summary>The node's store, for whoever tells it views as they are told to every machine.</summary>
     private INodeStore Store { get; }
 
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects)
@@ -100,37 +99,33 @@ public sealed class SyncWorker : INodeMachine
         OnView(view, Store, now, effects);
     }
 
-    /// <summary>A new view of the cluster.</summary>
-    /// <param name="view">The view.</param>
-    /// <param name="store">The node's store, which is asked for its partitions when another ring has settled.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives word when nothing is to be fetched for a coming ring.</param>
+    /// <summary>Applies a new cluster view. Once a ring settles, checks the store for partitions to hand off.</summary>
     public void OnView(ClusterView view, INodeStore store, Instant now, Effects effects)
     {
-        // First, since a store can fail, and then nothing has changed; and only now, since it takes a look at each partition.
+        // Read the store first, so a failure changes nothing, and only when needed, since it visits each partition.
         var strays = _transfers.CountsLosses(view) ? SyncPair.StraysOf(view, store) : [];
         _schedule.OnView(_view, view, now);
         _view = view;
         _restoration?.OnView(view);
         _transfers.OnView(view, strays, now, effects);
-        _fills.OnView(view, IsRestoring, now);
-        // Nobody waits out the silence of a peer that is known to be away: the others' turns, a transfer's among them, come sooner.
+        _refills.OnView(view, IsRestoring, now);
+        // Do not wait for a timeout from an unreachable peer, which would delay other exchanges and transfers.
         if (_exchange is not null && !view.IsReachable(_exchange.Pair.Peer))
         {
             _exchange.TimeOut();
-            GoOn(now, effects);
+            Advance(now, effects);
         }
 
         ReportProgress(effects);
     }
 
-    /// <summary>Compares everything with everybody now, and repairs what differs; returns how many pairs there are.</summary>
+    /// <summary>Starts a full repair of all replica pairs, and returns their number.</summary>
     public int Repair(Instant now)
     {
-        // Who repairs after a cut does not wait for an answer that was lost in it.
-        if (_exchange is not null) _silentAt = Instant.Min(_silentAt, now + SilenceOfRepair);
+        // A repair often follows a network partition, in which the current exchange's response may have been lost.
+        if (_exchange is not null) _timeoutAt = Instant.Min(_timeoutAt, now + ResponseTimeoutOnRepair);
         _schedule.HurryAll(now);
-        _repairBegan = _total;
+        _totalAtRepairStart = _total;
         return _repairPairs = _schedule.Pairs;
     }
 
@@ -141,10 +136,10 @@ public sealed class SyncWorker : INodeMachine
         return _link.CheckBarrier();
     }
 
-    /// <summary>Whether a record of a key may be held in memory here.</summary>
+    /// <summary>Returns whether an exchange may hold a key's record in memory.</summary>
     public bool IsRepairing(Key key) => _exchange?.IsRepairing(key) == true;
 
-    /// <summary>Takes a replica's answer; late and repeated ones are welcome.</summary>
+    /// <summary>Handles a message, which may be late or a duplicate.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         if (_link.OnMessage(from, message, now, effects)) return;
@@ -158,48 +153,47 @@ public sealed class SyncWorker : INodeMachine
                 return;
         }
 
-        var isOfRestoration = _restoration?.OnMessage(from, message, now, effects) == true;
-        if (isOfRestoration) SeeRestored(now);
-        if (isOfRestoration || _exchange is null) return;
-        _silentAt = now + Silence;
+        var isForRestore = _restoration?.OnMessage(from, message, now, effects) == true;
+        if (isForRestore) CheckRestoreFinished(now);
+        if (isForRestore || _exchange is null) return;
+        _timeoutAt = now + ResponseTimeout;
         _exchange.OnMessage(from, message, effects);
-        GoOn(now, effects);
+        Advance(now, effects);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Handles timeouts and starts the next exchange if one is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (_view is null) return;
         _link.OnTime(now, effects);
         _restoration?.OnTime(now, effects);
-        SeeRestored(now);
+        CheckRestoreFinished(now);
         if (now < NextStep) return;
         _transfers.OnTime(_schedule, now);
-        _fills.OnTime(_view, _schedule, now, effects);
+        _refills.OnTime(_view, _schedule, now, effects);
         if (_exchange is null && Next(_view, now, out var keys) is { } pair)
         {
-            _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys) { Weight = _weight };
-            _silentAt = now + Silence;
+            _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys) { Weight = _recordBytes };
+            _timeoutAt = now + ResponseTimeout;
             _exchange.Start(effects);
         }
-        else if (now >= _silentAt)
+        else if (now >= _timeoutAt)
         {
             _exchange?.TimeOut();
         }
 
-        GoOn(now, effects);
+        Advance(now, effects);
     }
 
-    // What came out of the backup the other owners are to have as well, before this node counts as filled.
-    private void SeeRestored(Instant now)
+    // Refilling starts only after a restore, so that the other owners also receive the restored rows.
+    private void CheckRestoreFinished(Instant now)
     {
         if (!_isRestoring || IsRestoring || _view is null) return;
         _isRestoring = false;
-        _fills.OnView(_view, isRestoring: false, now);
+        _refills.OnView(_view, isRestoring: false, now);
     }
 
-    // Keys that are known to differ go first. They are no comparison of the pair, so they take no turn of the
-    // schedule's.
+    // Keys that are known to differ go first. Repairing them does not count as the pair's scheduled exchange.
     private SyncPair? Next(ClusterView view, Instant now, out ImmutableArray<Key> keys)
     {
         while (_keys.Count > 0)
@@ -213,37 +207,37 @@ public sealed class SyncWorker : INodeMachine
         return _schedule.Take(view, now);
     }
 
-    private void GoOn(Instant now, Effects effects)
+    private void Advance(Instant now, Effects effects)
     {
         if (_exchange is null) return;
-        _moreAt = Instant.Never;
+        _resumeAt = Instant.Never;
         var window = _settings.SyncWindow;
         if (_exchange is { End: null, Waiting: > 0 } && _exchange.HasRoom((window / 2) + 1) && IsAllowed(_exchange.Waiting, now))
-            for (; _exchange is { End: null, Waiting: > 0 } && _exchange.HasRoom(window) && _allowance >= 1; _allowance--)
+            for (; _exchange is { End: null, Waiting: > 0 } && _exchange.HasRoom(window) && _tokens >= 1; _tokens--)
                 _exchange.RepairNext(effects);
-        if (_exchange.End is { } end) Ended(_exchange, end, now, effects);
+        if (_exchange.End is { } end) OnExchangeEnded(_exchange, end, now, effects);
     }
 
-    // A bucket of tokens, filled at the rate allowed; a burst is a window at most, and half a window unless there are no more: one by
-    // one, each key would have its own frames and syncs.
+    // A token bucket that holds one window of keys. Keys are released at least half a window at a time if that many are
+    // waiting, so that they share frames and disk syncs.
     private bool IsAllowed(int waiting, Instant now)
     {
         var rate = Math.Max(1, _settings.SyncKeysPerSecond * _share());
-        var passed = now > _allowanceAt ? (now - _allowanceAt).TotalSeconds : 0;
-        _allowance = Math.Min(_settings.SyncWindow, _allowance + (passed * rate));
-        _allowanceAt = now;
-        var together = Math.Clamp(waiting, 1, Math.Max(1, _settings.SyncWindow / 2));
-        if (_allowance >= together) return true;
-        _moreAt = now + TimeSpan.FromSeconds(Math.Max(0.001, (together - _allowance) / rate));
+        var elapsed = now > _tokensAt ? (now - _tokensAt).TotalSeconds : 0;
+        _tokens = Math.Min(_settings.SyncWindow, _tokens + (elapsed * rate));
+        _tokensAt = now;
+        var batchSize = Math.Clamp(waiting, 1, Math.Max(1, _settings.SyncWindow / 2));
+        if (_tokens >= batchSize) return true;
+        _resumeAt = now + TimeSpan.FromSeconds(Math.Max(0.001, (batchSize - _tokens) / rate));
         return false;
     }
 
-    private void Ended(SyncExchange exchange, SyncEnd end, Instant now, Effects effects)
+    private void OnExchangeEnded(SyncExchange exchange, SyncEnd end, Instant now, Effects effects)
     {
-        (_exchange, _weight) = (null, exchange.Weight);
-        _silentAt = _moreAt = Instant.Never;
+        (_exchange, _recordBytes) = (null, exchange.Weight);
+        _timeoutAt = _resumeAt = Instant.Never;
         _schedule.Pause(now, _share(), hasFoundNothing: exchange.Differing == 0 && end != SyncEnd.Failed);
-        if (end == SyncEnd.NotReady) _schedule.Hurry(exchange.Pair, now + Again);
+        if (end == SyncEnd.NotReady) _schedule.Hurry(exchange.Pair, now + RetryDelay);
         _total = _total with
         {
             Exchanges = _total.Exchanges + (end == SyncEnd.Done ? 1 : 0),
@@ -253,40 +247,40 @@ public sealed class SyncWorker : INodeMachine
         if (end != SyncEnd.NotReady)
             effects.Observe(new Observation.ExchangeEnded(
                 exchange.Pair.Partition, exchange.Pair.Peer, end, exchange.Differing, exchange.Repaired));
-        if (end == SyncEnd.Done) Doubt(exchange, effects);
+        if (end == SyncEnd.Done) RebuildTreesIfSuspect(exchange, effects);
         var nothingLeft = end == SyncEnd.Done && exchange is { IsComparison: true } && exchange.Differing == exchange.Repaired;
-        if (nothingLeft) _fills.OnCompared(exchange.Pair, exchange.IsPeerUnfilled, now);
+        if (nothingLeft) _refills.OnCompared(exchange.Pair, exchange.IsPeerUnfilled, now);
         var isTransfer = _transfers.Contains(exchange.Pair);
-        if (_transfers.OnEnded(_view!, exchange.Pair, nothingLeft, effects)) _schedule.Hurry(exchange.Pair, now + Again);
-        // Hurried once more while it was under way; what is dropped for it must not be fetched back.
+        if (_transfers.OnEnded(_view!, exchange.Pair, nothingLeft, effects)) _schedule.Hurry(exchange.Pair, now + RetryDelay);
+        // The pair may have become urgent again meanwhile. Another exchange could fetch dropped rows back.
         else if (nothingLeft) _schedule.Cancel(exchange.Pair);
         if (exchange.Differing > 0 && !isTransfer) _transfers.OnFetched(_view!, exchange.Pair, now);
         ReportProgress(effects);
     }
 
-    // What is left of a change of the ring, when that has changed, and a repair's end.
+    // Reports a change in the number of remaining transfers, and the end of a requested repair.
     private void ReportProgress(Effects effects)
     {
-        if (_transfers.Left is var left && left != _saidLeft) effects.Observe(new Observation.TransfersLeft(_saidLeft = left));
-        if (_repairBegan is not { } began || _exchange is not null || _schedule.Urgent > 0) return;
-        _repairBegan = null;
+        if (_transfers.Left is var left && left != _reportedTransfersLeft) effects.Observe(new Observation.TransfersLeft(_reportedTransfersLeft = left));
+        if (_totalAtRepairStart is not { } began || _exchange is not null || _schedule.Urgent > 0) return;
+        _totalAtRepairStart = null;
         effects.Observe(new Observation.RepairEnded(_repairPairs, _total.KeysRepaired - began.KeysRepaired, _total.Failed - began.Failed));
     }
 
-    // Leaves that differ though all their keys agree: writes under way look so, but a second time in a row one of the trees
-    // is wrong, and both are built anew.
-    private void Doubt(SyncExchange exchange, Effects effects)
+    // Writes in flight can make leaves differ although all their keys match. If that happens twice in a row, one of the
+    // trees is wrong, so both are rebuilt.
+    private void RebuildTreesIfSuspect(SyncExchange exchange, Effects effects)
     {
         var pair = exchange.Pair;
         if (exchange.Leaves == 0 || exchange.Differing > 0)
         {
-            _doubts.Remove(pair);
+            _suspectPairs.Remove(pair);
             return;
         }
 
-        if (!_doubts.Remove(pair))
+        if (!_suspectPairs.Remove(pair))
         {
-            _doubts.Add(pair);
+            _suspectPairs.Add(pair);
             return;
         }
 
@@ -295,27 +289,27 @@ public sealed class SyncWorker : INodeMachine
     }
 }
 
-/// <summary>What anti-entropy has done on a node since its process started.</summary>
+/// <summary>A node's anti-entropy statistics since startup.</summary>
 public sealed record SyncProgress
 {
-    /// <summary>Pairs of partition replica and other owner that a round compares.</summary>
+    /// <summary>The number of replica pairs that a round compares.</summary>
     public int Pairs { get; init; }
 
-    /// <summary>Pairs that the last repair asked for began with; 0 when none was asked for.</summary>
+    /// <summary>The total number of pairs in the latest requested repair, or 0 if there was none.</summary>
     public int PairsOfRepair { get; init; }
 
-    /// <summary>Pairs that are to be compared before the round goes on: what is left of a repair.</summary>
+    /// <summary>The number of pairs to compare before the regular round resumes, such as those of a repair.</summary>
     public int PairsLeft { get; init; }
 
-    /// <summary>Pairs that a change of the ring asks to be compared, and that are not done yet.</summary>
+    /// <summary>The number of exchanges that a ring change still requires.</summary>
     public int TransfersLeft { get; init; }
 
-    /// <summary>Exchanges that came to their end.</summary>
+    /// <summary>The number of completed exchanges.</summary>
     public long Exchanges { get; init; }
 
-    /// <summary>Exchanges that failed: a side could not read its store or stayed silent.</summary>
+    /// <summary>The number of exchanges in which a replica failed to read its store or timed out.</summary>
     public long Failed { get; init; }
 
-    /// <summary>Keys that differed and on which both sides agreed afterwards.</summary>
+    /// <summary>The number of keys repaired.</summary>
     public long KeysRepaired { get; init; }
 }

@@ -2,39 +2,39 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Finds a new home for hints that cannot be delivered: those for a node that is no member any more, and all of a node that has left.</summary>
+/// <summary>The state machine that reassigns undeliverable hints after a node has left the cluster.</summary>
 /// <remarks>
 /// <code>
-///   a member        hints for who is no member     -> hints here for the present owners, its own row where it is one
-///   who has left    hints for who does not answer  -> the first N members that answer, as a put would choose them
+///   on a member               hints for a former member   -> local hints for the current owners, or the own row
+///   on a node that has left   hints for unreachable nodes -> the first N reachable members, chosen as for a put
 /// </code>
-/// What leaves this node is durable here first, since it may bear a dot of this store (<see cref="HandoffSender"/>); the old
-/// hint is removed only when all of the new places have it durably.
+/// As in <see cref="HandoffSender"/>, a hint is sent only once it is durable locally. It is removed only when all of
+/// its new destinations have stored it durably.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.6 and 4.8.
 /// </remarks>
 public sealed class HintRehoming : INodeMachine
 {
-    private static readonly TimeSpan Every = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    // While hints move: what falls due in this time moves together.
-    private static readonly TimeSpan Together = TimeSpan.FromMilliseconds(25);
+    // The hints due within this interval are moved as one batch.
+    private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(25);
     private readonly NodeSettings _settings;
     private readonly Func<double> _share;
     private readonly INodeStore _store;
-    private readonly SortedDictionary<ulong, Moving> _moving = [];
-    private readonly SortedDictionary<ulong, Moving> _removing = [];
+    private readonly SortedDictionary<ulong, PendingMove> _moving = [];
+    private readonly SortedDictionary<ulong, PendingMove> _removing = [];
     private ImmutableArray<Hint> _page = [];
-    private ulong _pageDurable;
+    private ulong _barrierId;
     private ClusterView? _view;
     private ulong _nextId;
-    private Instant _until, _pageAt;
-    private bool _isRefused;
+    private Instant _batchTimeoutAt, _pageAt;
+    private bool _wasRejected;
 
-    /// <summary>Over a node's hints.</summary>
-    /// <param name="store">The node's store.</param>
-    /// <param name="settings">How many at a time and per second, as for the delivery of hints.</param>
-    /// <param name="entropy">Random, so that answers meant for an earlier run of this node fit nothing of this one.</param>
-    /// <param name="share">What <see cref="BackgroundPace"/> leaves to it; all of the rate when null.</param>
+    /// <summary>Creates the state machine for a node's hints.</summary>
+    /// <param name="store">The local store.</param>
+    /// <param name="settings">The handoff window size and rate limit.</param>
+    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
+    /// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
     public HintRehoming(INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null)
     {
         _settings = settings;
@@ -43,7 +43,7 @@ public sealed class HintRehoming : INodeMachine
         _nextId = (entropy >> 16) | RequestId.HandoffBit;
     }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
 
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects) => OnView(view, now);
@@ -54,47 +54,47 @@ public sealed class HintRehoming : INodeMachine
 
     void INodeMachine.OnWritten(WriteId id, WriteResult result, Instant now, Effects effects) => OnWritten(id, result, effects);
 
-    /// <summary>A new view: members may have gone.</summary>
+    /// <summary>Applies a new cluster view, from which members may have been removed.</summary>
     public void OnView(ClusterView view, Instant now)
     {
         _view = view;
-        Deadline = MayMove && Homeless().Any() ? now : Instant.Never;
+        Deadline = MayMove && UndeliverableOwners().Any() ? now : Instant.Never;
     }
 
-    /// <summary>A hint was stored here, perhaps by a write that began before its owner had gone.</summary>
+    /// <summary>Handles a newly stored hint, whose write may have begun before its owner left.</summary>
     public void OnHint(NodeId owner, Instant now)
     {
-        if (MayMove && IsHomeless(owner)) Deadline = Instant.Min(Deadline, now + Every);
+        if (MayMove && IsUndeliverable(owner)) Deadline = Instant.Min(Deadline, now + CheckInterval);
     }
 
-    /// <summary>Tells the time: some hints are moved.</summary>
+    /// <summary>Starts moving the next batch of hints.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (now < Deadline || _view is null) return;
-        if (now > _until && MayMove)
+        if (now > _batchTimeoutAt && MayMove)
         {
             _moving.Clear();
-            var atATime = AtATime;
+            var batchSize = BatchSize;
             var page = ImmutableArray.CreateBuilder<Hint>();
-            foreach (var owner in Homeless())
-                page.AddRange(_store.ScanHints(owner, null, atATime - Math.Min(atATime, page.Count)));
+            foreach (var owner in UndeliverableOwners())
+                page.AddRange(_store.ScanHints(owner, null, batchSize - Math.Min(batchSize, page.Count)));
             _page = page.DrainToImmutable();
-            _until = now + (Every * 10);
+            _batchTimeoutAt = now + (CheckInterval * 10);
             _pageAt = now;
-            _pageDurable = ++_nextId;
-            if (!_page.IsEmpty) effects.Write(new WriteId(_pageDurable), []);
+            _barrierId = ++_nextId;
+            if (!_page.IsEmpty) effects.Write(new WriteId(_barrierId), []);
         }
 
-        Deadline = MayMove && Homeless().Any() ? now + Every : Instant.Never;
+        Deadline = MayMove && UndeliverableOwners().Any() ? now + CheckInterval : Instant.Never;
     }
 
-    /// <summary>A replica has kept a record, or refused to; answers to others are ignored.</summary>
+    /// <summary>Handles a replica's response, ignoring those to other requests.</summary>
     public void OnReply(ReplicaPutReply reply, Instant now, Effects effects)
     {
-        var isRefused = reply.Refusal != WriteRefusal.None;
-        if (!(reply.Durable || isRefused) || !_moving.Remove(reply.Id.Value, out var moving)) return;
-        _isRefused |= moving.IsRefused |= isRefused;
-        if (--moving.Open == 0 && !moving.IsRefused)
+        var isRejected = reply.Refusal != WriteRefusal.None;
+        if (!(reply.Durable || isRejected) || !_moving.Remove(reply.Id.Value, out var moving)) return;
+        _wasRejected |= moving.IsRejected |= isRejected;
+        if (--moving.PendingCount == 0 && !moving.IsRejected)
         {
             var write = new WriteId(++_nextId);
             _removing.Add(write.Value, moving);
@@ -102,19 +102,17 @@ public sealed class HintRehoming : INodeMachine
         }
 
         if (_moving.Count > 0) return;
-        // The page took at least as long as it may, so the rate holds however soon the next one begins; but whoever has no room for a hint
-        // needs a moment.
-        _until = now;
-        if (!_isRefused) Deadline = Instant.Min(Deadline, _pageAt + Spread > now ? _pageAt + Spread : now);
-        _isRefused = false;
+        // The next batch starts as soon as the rate limit allows. After a rejection, it waits for the regular interval.
+        _batchTimeoutAt = now;
+        if (!_wasRejected) Deadline = Instant.Min(Deadline, _pageAt + BatchDuration > now ? _pageAt + BatchDuration : now);
+        _wasRejected = false;
     }
 
-    /// <summary>
-    /// What was read is durable and may be moved; or a removal is, and if that failed, the hint stays and is moved again, which does no harm.
-    /// </summary>
+    /// <summary>Handles the completion of a batch's write barrier, or of the removal of a moved hint.</summary>
+    /// <remarks>If a removal fails, the hint is moved again, which is harmless.</remarks>
     public void OnWritten(WriteId id, WriteResult result, Effects effects)
     {
-        if (id.Value == _pageDurable)
+        if (id.Value == _barrierId)
         {
             if (result.Ok)
                 foreach (var hint in _page) Move(hint, effects);
@@ -127,31 +125,31 @@ public sealed class HintRehoming : INodeMachine
 
     private double PerSecond => Math.Max(1, _settings.HandoffPerSecond * _share());
 
-    private int AtATime => (int)Math.Clamp(PerSecond * Together.TotalSeconds, 1, _settings.HandoffWindow);
+    private int BatchSize => (int)Math.Clamp(PerSecond * BatchInterval.TotalSeconds, 1, _settings.HandoffWindow);
 
-    // How long a page stands for; a page of one at a low rate for longer than what is moved together.
-    private TimeSpan Spread => TimeSpan.FromSeconds(AtATime / PerSecond);
+    // The time per batch that keeps to the rate limit. At a low rate it exceeds BatchInterval.
+    private TimeSpan BatchDuration => TimeSpan.FromSeconds(BatchSize / PerSecond);
 
-    // A member waits until its ring stands; who has left waits for nothing.
+    // A member waits until the ring has settled. A node that has left does not wait.
     private bool MayMove => _view is { SelfIndex: >= 0, Other: null } || HasLeft;
 
     private bool HasLeft => _view is { SelfIndex: < 0, Rings.IsSealed: true };
 
-    private IEnumerable<NodeId> Homeless() => _store.HintOwners().Where(IsHomeless);
+    private IEnumerable<NodeId> UndeliverableOwners() => _store.HintOwners().Where(IsUndeliverable);
 
-    // What a member who answers waits for the mailbox delivers.
-    private bool IsHomeless(NodeId owner) => HasLeft ? !_view!.IsReachable(owner) : !_view!.Everybody.Contains(owner);
+    // Hints for reachable members are left to HandoffSender.
+    private bool IsUndeliverable(NodeId owner) => HasLeft ? !_view!.IsReachable(owner) : !_view!.Everybody.Contains(owner);
 
     private void Move(Hint hint, Effects effects)
     {
         if (_view is null || !MayMove) return;
         var targets = ReplicaTargets.Choose(_view, hint.Partition, _view.PropertiesOf(hint.Key.Bucket).NVal);
-        // A member keeps them itself, hints for owners who answer not at all included.
-        ImmutableArray<(NodeId To, NodeId For)> places = HasLeft
+        // A member stores the new hints locally, even for owners that are unreachable.
+        ImmutableArray<(NodeId To, NodeId For)> destinations = HasLeft
             ? [.. targets.Targets.Select(static target => (target.Node, target.Owner))]
             : [.. targets.Primaries.Select(owner => (_view.Self, owner))];
-        var moving = new Moving(hint) { Open = places.Length };
-        foreach (var (to, owner) in places)
+        var moving = new PendingMove(hint) { PendingCount = destinations.Length };
+        foreach (var (to, owner) in destinations)
         {
             var id = ++_nextId;
             _moving.Add(id, moving);
@@ -160,10 +158,10 @@ public sealed class HintRehoming : INodeMachine
         }
     }
 
-    private sealed class Moving(Hint hint)
+    private sealed class PendingMove(Hint hint)
     {
         public Hint Hint { get; } = hint;
-        public int Open { get; set; }
-        public bool IsRefused { get; set; }
+        public int PendingCount { get; set; }
+        public bool IsRejected { get; set; }
     }
 }

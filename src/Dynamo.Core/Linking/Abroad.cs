@@ -3,57 +3,56 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>What a node knows of the cluster that its own is linked with, as a node there has said lately.</summary>
+/// <summary>The state of the linked cluster, as recently reported by one of its nodes.</summary>
 /// <remarks>
-/// A node abroad is called by the link's name and its own, <c>frankfurt/n1</c>: names may repeat, and no member's has a slash. The runtime brings
-/// messages across, and says of each which link it came over.
+/// A remote node's name is qualified with the link's, as in <c>frankfurt/n1</c>. Both clusters may use the same node
+/// names, and no member's name contains a slash. The runtime qualifies the sender of each message from a link.
 /// </remarks>
 /// <param name="Link">The link.</param>
-/// <param name="Ring">The ring there, of the names that its nodes have here.</param>
+/// <param name="Ring">The remote ring, with qualified node names.</param>
 /// <param name="RingDigest">The digest of that ring's version.</param>
-/// <param name="Buckets">The properties of buckets there, as far as they must agree.</param>
+/// <param name="Buckets">The remote bucket properties. Only those that must match are reliable.</param>
 internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, PropertyTable Buckets)
 {
-    private const char Border = '/';
+    private const char Separator = '/';
 
-    /// <summary>Whether the ring there does not change, and all its members reach each other.</summary>
+    /// <summary>Whether the remote ring is settled and all of its members are reachable.</summary>
     public bool IsAtRest { get; init; }
 
-    /// <summary>Whether keys go over the link: those of all buckets that agree.</summary>
+    /// <summary>Whether replication is running, for the buckets whose properties match.</summary>
     public bool IsOpen { get; init; }
 
-    /// <summary>Why some keys or all do not go over the link, one sentence; "" when all do. Tombstones wait meanwhile.</summary>
+    /// <summary>The reason why some or all keys are not replicated, or "". A problem also suspends reaping.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>What the contexts that are made there are checked with (<see cref="ContextCodec.Keys"/>).</summary>
+    /// <summary>The keys that authenticate the remote cluster's contexts (<see cref="ContextCodec.Keys"/>).</summary>
     public ReadOnlyMemory<byte> ContextKeys { get; init; }
 
-    /// <summary>Nodes there that do not answer the others.</summary>
+    /// <summary>The nodes that the remote cluster reports as unreachable.</summary>
     public ImmutableArray<NodeId> Away { get; init; } = [];
 
-    /// <summary>What a node there is called here.</summary>
-    public static NodeId NameOf(ClusterLink link, NodeId node) => new($"{link.Name}{Border}{node.Name}");
+    /// <summary>Returns the qualified name of a remote node.</summary>
+    public static NodeId NameOf(ClusterLink link, NodeId node) => new($"{link.Name}{Separator}{node.Name}");
 
-    /// <summary>Whichever node there answers, for a first question.</summary>
-    public static NodeId Anybody(ClusterLink link) => new($"{link.Name}{Border}");
+    /// <summary>Returns the name that addresses any remote node, for use before the remote ring is known.</summary>
+    public static NodeId Anybody(ClusterLink link) => new($"{link.Name}{Separator}");
 
-    /// <summary>Whether a name is of a node abroad.</summary>
-    public static bool IsOne(NodeId node) => node.Name.Contains(Border);
+    /// <summary>Returns whether a name denotes a remote node.</summary>
+    public static bool IsOne(NodeId node) => node.Name.Contains(Separator);
 
-    /// <summary>What a node abroad calls itself; none for <see cref="Anybody"/>.</summary>
+    /// <summary>Returns a remote node's unqualified name, or none for <see cref="Anybody"/>.</summary>
     public static NodeId OwnNameOf(NodeId node) =>
-        node.Name.IndexOf(Border) is var border && border + 1 < node.Name.Length ? new NodeId(node.Name[(border + 1)..]) : default;
+        node.Name.IndexOf(Separator) is var separator && separator + 1 < node.Name.Length ? new NodeId(node.Name[(separator + 1)..]) : default;
 
-    /// <summary>Whether a message may come over a link.</summary>
+    /// <summary>Returns whether a message may cross a link.</summary>
     public static bool MayCross(Message message) => message is AbroadAsk or AbroadIs or LinkKeys or ForwardMerge or ForwardReply or FenceIs
         or TreeGet or TreeGetReply or LeafGet or LeafGetReply or OutlineGet or OutlineGetReply or ReapAsk or ReapReply or ReapRemove or ReapedIs;
 
-    /// <summary>Whether a bucket is there as it is here, in all that must agree.</summary>
+    /// <summary>Returns whether a bucket's properties are compatible in both clusters.</summary>
     public bool Agrees(ClusterView view, string bucket) =>
         ReferenceEquals(Buckets, view.Buckets) || (Agreement.Holds(view.PropertiesOf(bucket), Buckets.PropertiesOf(bucket))
             && Agreement.Has(Buckets, TypedBucket.TypeOf(DataBucket.Bare(bucket))));
 
-    /// <summary>Whether both know the same.</summary>
     public bool Equals(Abroad? other) => other is not null && Link == other.Link && RingDigest == other.RingDigest && IsAtRest == other.IsAtRest
         && Problem == other.Problem && ContextKeys.Span.SequenceEqual(other.ContextKeys.Span) && Away.SequenceEqual(other.Away);
 
@@ -61,82 +60,80 @@ internal sealed record Abroad(ClusterLink Link, Ring Ring, ulong RingDigest, Pro
     public override int GetHashCode() => (int)RingDigest;
 }
 
-/// <summary>What must be the same of linked clusters, and why it is not.</summary>
+/// <summary>The comparison of the settings that must match in linked clusters.</summary>
 /// <remarks>
-/// Hash trees are kept for each n_val, so with another one a bucket's keys would always differ; and a write to a bucket
-/// that resolves by time takes all other versions along. What counts is what is in force, whether a bucket has it of its
-/// own or from its type.
+/// Merkle trees are kept per n_val, so a bucket with different n_vals would never converge. A write to a bucket that
+/// resolves conflicts by timestamp discards all other versions. The effective properties are compared, whether a
+/// bucket sets them or inherits them from its type.
 /// </remarks>
 internal static class Agreement
 {
-    private const string AtHome = "replicate=false", OfItsType = "what its type has";
+    private const string NotReplicated = "replicate=false", Inherited = "the properties of its type";
 
-    /// <summary>A number that is the same where everything agrees.</summary>
+    /// <summary>Returns a hash of all settings that must match.</summary>
     public static ulong DigestOf(ClusterView view)
     {
         var digest = StableHash.Of($"{view.Ring.PartitionCount}");
-        foreach (var (bucket, words) in Of(view.Buckets)) digest = StableHash.Of(Encoding.UTF8.GetBytes($"{bucket}\n{words}"), digest);
+        foreach (var (bucket, description) in Of(view.Buckets)) digest = StableHash.Of(Encoding.UTF8.GetBytes($"{bucket}\n{description}"), digest);
         return digest;
     }
 
-    /// <summary>Whether a bucket with these properties here and those there may be linked.</summary>
-    public static bool Holds(BucketProperties here, BucketProperties there) => here.Replicate == there.Replicate && (!here.Replicate
-        || (here.NVal, here.AllowMult, here.LastWriteWins, here.DataType) == (there.NVal, there.AllowMult, there.LastWriteWins, there.DataType));
+    /// <summary>Returns whether a bucket's local and remote properties are compatible.</summary>
+    public static bool Holds(BucketProperties local, BucketProperties remote) => local.Replicate == remote.Replicate && (!local.Replicate
+        || (local.NVal, local.AllowMult, local.LastWriteWins, local.DataType) == (remote.NVal, remote.AllowMult, remote.LastWriteWins, remote.DataType));
 
-    /// <summary>One sentence when the other cluster has another number of partitions; else "".</summary>
-    public static string ComparePartitions(int partitions, string name, int partitionsThere) => partitionsThere == partitions ? ""
-        : $"{name} has {partitionsThere} partitions and this cluster {partitions}: they were fixed when the clusters were founded.";
+    /// <summary>Returns an error message if the partition counts differ, otherwise "".</summary>
+    public static string ComparePartitions(int partitions, string name, int remotePartitions) => remotePartitions == partitions ? ""
+        : $"{name} has {remotePartitions} partitions and this cluster {partitions}: the count is fixed when a cluster is created.";
 
-    /// <summary>Whether a type's buckets can be used in a cluster.</summary>
+    /// <summary>Returns whether a bucket type is active.</summary>
     public static bool Has(PropertyTable table, string type) => type == TypedBucket.Default || table.Types.GetValueOrDefault(type) is { IsActive: true };
 
-    /// <summary>The first type or bucket that differs, one sentence; "" when none does.</summary>
-    public static string Compare(PropertyTable here, string name, PropertyTable there) =>
-        ReferenceEquals(here, there) ? "" : Differences(Of(here), name, Of(there)).FirstOrDefault("");
+    /// <summary>Returns a message about the first type or bucket that differs, or "" if none does.</summary>
+    public static string Compare(PropertyTable local, string name, PropertyTable remote) =>
+        ReferenceEquals(local, remote) ? "" : Differences(Of(local), name, Of(remote)).FirstOrDefault("");
 
-    /// <summary>A sentence for each difference in what two clusters tell of themselves (<see cref="Of"/>); types first, since buckets follow them.</summary>
-    /// <param name="here">The types and buckets here.</param>
-    /// <param name="name">What the other cluster is called.</param>
-    /// <param name="there">Those there.</param>
-    public static IEnumerable<string> Differences(IReadOnlyDictionary<string, string> here, string name, IReadOnlyDictionary<string, string> there)
+    /// <summary>Returns a message for each difference between two results of <see cref="Of"/>.</summary>
+    /// <remarks>Types come first, because buckets inherit from them.</remarks>
+    public static IEnumerable<string> Differences(IReadOnlyDictionary<string, string> local, string name, IReadOnlyDictionary<string, string> remote)
     {
-        foreach (var what in here.Keys.Union(there.Keys).OrderBy(static what => !IsType(what)).ThenBy(static what => what, StringComparer.Ordinal))
+        foreach (var subject in local.Keys.Union(remote.Keys).OrderBy(static subject => !IsType(subject)).ThenBy(static subject => subject, StringComparer.Ordinal))
         {
-            var (mine, theirs) = (here.GetValueOrDefault(what), there.GetValueOrDefault(what));
-            if (mine == theirs) continue;
-            // What stays at home need not be there at all.
-            if (IsType(what) && (mine ?? theirs) == AtHome && (mine is null || theirs is null)) continue;
-            if (IsType(what) && (mine is null || theirs is null))
+            var (localValue, remoteValue) = (local.GetValueOrDefault(subject), remote.GetValueOrDefault(subject));
+            if (localValue == remoteValue) continue;
+            // A type that is not replicated need not exist in the other cluster.
+            if (IsType(subject) && (localValue ?? remoteValue) == NotReplicated && (localValue is null || remoteValue is null)) continue;
+            if (IsType(subject) && (localValue is null || remoteValue is null))
             {
-                yield return $"The {what} is not active {(mine is null ? "here" : $"in {name}")}: create it with {mine ?? theirs}, and activate it.";
+                yield return $"The {subject} is not active {(localValue is null ? "local" : $"in {name}")}: create it with {localValue ?? remoteValue}, and activate it.";
                 continue;
             }
 
-            // It cannot be taken back.
-            var advice = mine == AtHome || theirs == AtHome ? "set replicate=false on both sides" : "make them the same";
-            yield return $"The {what} has {mine ?? OfItsType} here and {theirs ?? OfItsType} in {name}: {advice}.";
+            // replicate=false cannot be reverted.
+            var advice = localValue == NotReplicated || remoteValue == NotReplicated ? "set replicate=false on both sides" : "make them the same";
+            yield return $"The {subject} has {localValue ?? Inherited} here and {remoteValue ?? Inherited} in {name}: {advice}.";
         }
     }
 
-    /// <summary>What must agree of active types, and of buckets that are not as their type: "type sets", "bucket carts".</summary>
+    /// <summary>Describes each active type and overriding bucket, keyed as "type sets" or "bucket carts".</summary>
     public static ImmutableSortedDictionary<string, string> Of(PropertyTable table)
     {
-        var own = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        var descriptions = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         foreach (var type in table.Types.Keys.Append(TypedBucket.Default).Where(type => Has(table, type)))
-            own[$"type {type}"] = Words(table.PropertiesOf(TypedBucket.OfType(type)));
+            descriptions[$"type {type}"] = Describe(table.PropertiesOf(TypedBucket.OfType(type)));
         foreach (var bucket in table.Entries.Keys)
         {
             if (bucket == ClusterSettings.Bucket || TypedBucket.IsType(bucket) || TypedBucket.IsActivation(bucket)) continue;
-            if (!Holds(table.PropertiesOf(bucket), table.OfType(bucket))) own[$"bucket {TypedBucket.Show(bucket)}"] = Words(table.PropertiesOf(bucket));
+            if (!Holds(table.PropertiesOf(bucket), table.OfType(bucket))) descriptions[$"bucket {TypedBucket.Show(bucket)}"] = Describe(table.PropertiesOf(bucket));
         }
 
-        return own.ToImmutable();
+        return descriptions.ToImmutable();
     }
 
-    private static bool IsType(string what) => what.StartsWith("type ", StringComparison.Ordinal);
+    private static bool IsType(string subject) => subject.StartsWith("type ", StringComparison.Ordinal);
 
-    private static string Words(BucketProperties of) => !of.Replicate ? AtHome
-        : $"n_val={of.NVal}, allow_mult={Word(of.AllowMult)}, last_write_wins={Word(of.LastWriteWins)}{(of.DataType is { } type ? $", datatype={type}" : "")}";
+    private static string Describe(BucketProperties properties) => !properties.Replicate ? NotReplicated
+        : $"n_val={properties.NVal}, allow_mult={Format(properties.AllowMult)}, last_write_wins={Format(properties.LastWriteWins)}{(properties.DataType is { } type ? $", datatype={type}" : "")}";
 
-    private static string Word(bool flag) => flag ? "true" : "false";
+    private static string Format(bool flag) => flag ? "true" : "false";
 }

@@ -1,53 +1,50 @@
 namespace Dynamo.Core;
 
-/// <summary>Another cluster that this one shares its keys with: each has its own nodes and quorums, and every write goes on to the other.</summary>
-/// <param name="Name">What the other cluster is called here, 1 to 32 letters, digits, '-' or '_'.</param>
-/// <param name="ClusterId">Its <see cref="Founding.ClusterId"/>.</param>
-/// <param name="Id">The link's number, drawn at random when it was made: both sides have the same.</param>
-/// <param name="Address">Where nodes of it can be reached, as this side's runtime reads it.</param>
+/// <summary>A link to a remote cluster. Each cluster has its own quorums and replicates writes to the other.</summary>
+/// <param name="Name">The local name of the remote cluster: 1 to 32 letters, digits, '-' or '_'.</param>
+/// <param name="ClusterId">The remote cluster's <see cref="Founding.ClusterId"/>.</param>
+/// <param name="Id">The link's random id, which is the same in both clusters.</param>
+/// <param name="Address">The addresses of the remote nodes, in the local runtime's format.</param>
 public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string Address)
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on clusters can be linked.</summary>
+    /// <summary>The lowest protocol level (<see cref="FormatLevel"/>) that supports links.</summary>
     internal const int Level = 5;
 
-    /// <summary>The most bytes of <see cref="Address"/>.</summary>
     internal const int MaxAddressBytes = 1024;
 
-    /// <summary>The most bytes of <see cref="ClusterId"/>.</summary>
     internal const int MaxIdBytes = 256;
 
     private const int MaxNameLength = 32;
 
-    /// <summary>Whether nothing goes over it for the time being.</summary>
+    /// <summary>Whether replication over the link is paused.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>What a cluster of this name is called by one that is linked with it, unless somebody says otherwise.</summary>
+    /// <summary>Returns the default link name for a cluster name.</summary>
     internal static string NameFor(string cluster)
     {
         var name = string.Concat(cluster.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-'));
         return name.Length is > 0 and <= MaxNameLength ? name : name.Length == 0 ? "other" : name[..MaxNameLength];
     }
 
-    /// <summary>Its name: the number is for nobody's eyes.</summary>
+    /// <summary>Returns the link's name.</summary>
     public override string ToString() => Name;
 
-    /// <summary>Whether a history has had another link with that cluster.</summary>
+    /// <summary>Returns whether a history contains another link to the same cluster.</summary>
     internal static bool WasLinked(MembershipHistory history, ClusterLink with) => history.Commits.Any(
         commit => commit.Changes.Any(change => change is MembershipChange.Link { With: var link } && link.ClusterId == with.ClusterId && link.Id != with.Id));
 
-    /// <summary>What is wrong with a name, one sentence; "" when nothing is.</summary>
+    /// <summary>Returns an error message if a link name is invalid, otherwise "".</summary>
     internal static string CheckName(string? name) =>
         name is { Length: > 0 and <= MaxNameLength } && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_') ? ""
-            : $"A linked cluster's name has 1 to {MaxNameLength} letters, digits, '-' or '_'.";
+            : $"A linked cluster's name must have 1 to {MaxNameLength} letters, digits, '-' or '_'.";
 
-    /// <summary>What is wrong with it, one sentence; "" when nothing is.</summary>
+    /// <summary>Returns an error message if the link is invalid, otherwise "".</summary>
     internal string Check() =>
-        CheckName(Name) is { Length: > 0 } wrong ? wrong
+        CheckName(Name) is { Length: > 0 } error ? error
         : Id == 0 || ClusterId.Length is 0 or > MaxIdBytes ? "The link names no cluster."
         : Address.Length > MaxAddressBytes ? "The link's address is too long."
         : "";
 
-    /// <summary>Appends the binary form.</summary>
     internal void Write(WireWriter to)
     {
         to.Text(Name);
@@ -57,7 +54,7 @@ public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string
         to.Bool(IsPaused);
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; whoever reads it asks <see cref="Check"/>.</summary>
+    /// <summary>Reads a link without validating it. The caller must call <see cref="Check"/>.</summary>
     internal static ClusterLink Read(ref WireReader from) =>
         new(from.Text(MaxNameLength), from.Text(MaxIdBytes), from.Fixed64(), from.Text(MaxAddressBytes)) { IsPaused = from.Bool() };
 }

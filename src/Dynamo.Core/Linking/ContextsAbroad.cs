@@ -1,34 +1,32 @@
 namespace Dynamo.Core;
 
-/// <summary>What a store remembers of how a linked cluster's contexts are checked.</summary>
-/// <remarks>Clients come over with their contexts when that cluster has gone silent, and a node may start after that.</remarks>
+/// <summary>The stored copy of the keys that authenticate the remote cluster's contexts.</summary>
+/// <remarks>Clients fail over with their contexts when that cluster is down, even to a restarted node.</remarks>
 internal static class ContextsAbroad
 {
-    private const string Cell = "link-contexts";
+    private const string EntryName = "link-contexts";
 
-    /// <summary>The change that keeps them.</summary>
-    /// <param name="link">The link.</param>
-    /// <param name="keys">What that cluster has told, see <see cref="ContextCodec.Keys"/>.</param>
+    /// <summary>Returns the change that stores the keys (<see cref="ContextCodec.Keys"/>).</summary>
     public static StoreChange Keep(ClusterLink link, ReadOnlyMemory<byte> keys)
     {
         var writer = new WireWriter();
         writer.Text(link.ClusterId);
         writer.Bytes(keys.Span);
-        return new StoreChange.PutCell(Cell, writer.ToArray());
+        return new StoreChange.PutCell(EntryName, writer.ToArray());
     }
 
-    /// <summary>What reads that cluster's contexts, as far as a store knows; else what does where the cluster has no key of its own.</summary>
+    /// <summary>Returns a codec for the stored keys or, if there are none, the remote cluster's default one.</summary>
     public static ContextCodec Recall(INodeStore store, ClusterLink link)
     {
         try
         {
-            var reader = new WireReader(store.Cell(Cell) is { } cell ? cell.Span : default);
+            var reader = new WireReader(store.Cell(EntryName) is { } entry ? entry.Span : default);
             if (reader.Text(ClusterLink.MaxIdBytes) == link.ClusterId && ContextCodec.OfKeys(reader.Bytes(ContextCodec.MaxKeysBytes)) is { } known)
                 return known;
         }
         catch (StoreFailedException)
         {
-            // The cluster tells it again when it is heard.
+            // The remote cluster sends the keys again with its next status.
         }
 
         return ContextCodec.For(link.ClusterId);

@@ -74,7 +74,7 @@ internal sealed class LinkBarrier
     {
         if (_phase != Phase.Comparing) return false;
         var hasQueued = false;
-        foreach (var comparisons in _comparisons) hasQueued |= comparisons.GoOn(now, effects);
+        foreach (var comparisons in _comparisons) hasQueued |= comparisons.Advance(now, effects);
         if (TreesLeft == 0) (_phase, _drainUpTo) = (Phase.Draining, _sender.LastAdded);
         return hasQueued;
     }

@@ -1,28 +1,28 @@
 namespace Dynamo.Core;
 
-/// <summary>Compares the hash trees of the partitions that a node sees to with those of a linked cluster, one after the other.</summary>
-/// <param name="self">The node.</param>
-/// <param name="peers">The nodes there.</param>
-/// <param name="sender">Takes the keys that differ.</param>
-/// <param name="every">How often a partition is compared for no other reason; zero for never.</param>
-/// <param name="nextId">Numbers questions.</param>
+/// <summary>Sequential Merkle tree comparisons between this node's assigned partitions and a remote cluster.</summary>
+/// <param name="self">The local node.</param>
+/// <param name="peers">The remote nodes.</param>
+/// <param name="sender">Receives the keys that differ.</param>
+/// <param name="every">The interval between routine comparisons of a partition, or zero for none.</param>
+/// <param name="nextId">Generates request ids.</param>
 internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender sender, TimeSpan every, Func<RequestId> nextId)
 {
-    // While so many keys are queued, those that the trees show wait in their exchange.
-    private const int MostQueued = 4096;
+    // Backpressure: while the sender has this many keys queued, further differences wait in the exchange.
+    private const int MaxQueuedKeys = 4096;
     private readonly SortedDictionary<(int Partition, int NVal), Instant> _due = [];
-    private readonly SortedSet<(Instant Due, int Partition, int NVal)> _inOrder = [];
+    private readonly SortedSet<(Instant Due, int Partition, int NVal)> _byDueTime = [];
 
-    // Those that may differ in keys that the sender does not know of.
+    // The trees that may differ in keys that the sender has not queued.
     private readonly SortedSet<(int Partition, int NVal)> _behind = [];
     private SyncExchange? _exchange;
-    private Instant _silentAt;
+    private Instant _timeoutAt;
 
-    /// <summary>How many partitions are still to be compared before the other cluster is known to lack nothing else.</summary>
+    /// <summary>The number of trees that must be compared before the send queue is known to be complete.</summary>
     public int Behind => _behind.Count;
 
-    /// <summary>When to call <see cref="GoOn"/> while the link is open.</summary>
-    public Instant Deadline => _exchange is not null ? _silentAt : _inOrder.Count > 0 ? _inOrder.Min.Due : Instant.Never;
+    /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
+    public Instant Deadline => _exchange is not null ? _timeoutAt : _byDueTime.Count > 0 ? _byDueTime.Min.Due : Instant.Never;
 
     /// <summary>Chooses the remote owner to compare a partition with; by default, the first responsive one.</summary>
     public Func<PartitionId, int, Instant, NodeId> ChoosePeer { get; init; } = peers.Owner;
@@ -43,46 +43,46 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     /// <summary>Sets the trees to compare. Those that are new are compared at once.</summary>
     public void Assign(SortedSet<(int Partition, int NVal)> trees, Instant now)
     {
-        foreach (var pair in _due.Keys.Where(pair => !trees.Contains(pair)).ToList()) Forget(pair);
+        foreach (var pair in _due.Keys.Where(pair => !trees.Contains(pair)).ToList()) Unassign(pair);
         foreach (var pair in trees.Where(pair => !_due.ContainsKey(pair))) Hurry(pair, now);
     }
 
-    /// <summary>Anything may differ.</summary>
+    /// <summary>Schedules all trees for immediate comparison.</summary>
     public void HurryAll(Instant now)
     {
         foreach (var pair in _due.Keys.ToList()) Hurry(pair, now);
     }
 
-    /// <summary>A key of a partition has changed that the sender had no room for.</summary>
+    /// <summary>Schedules a partition for comparison, after the sender's full queue rejected one of its keys.</summary>
     public void Hurry(PartitionId partition, Instant now)
     {
         for (var nVal = 1; nVal <= BucketProperties.MaxNVal; nVal++)
             if (_due.ContainsKey((partition.Index, nVal))) Hurry((partition.Index, nVal), now + LinkPeers.Again);
     }
 
-    /// <summary>Takes an answer of this node's replica, or of one there.</summary>
+    /// <summary>Handles a response from a local or remote replica.</summary>
     public void OnMessage(NodeId from, RequestId id, Message message, Instant now, Effects effects)
     {
         if (_exchange is null || !_exchange.Awaits(from, id)) return;
-        _silentAt = now + LinkPeers.Timeout;
+        _timeoutAt = now + LinkPeers.Timeout;
         _exchange.OnMessage(from, message, effects);
     }
 
-    /// <summary>Hands on what differs, and begins the next comparison that is due; true when it has found keys. The link is open.</summary>
-    public bool GoOn(Instant now, Effects effects)
+    /// <summary>Queues differing keys, starts the next comparison, and returns whether keys were queued.</summary>
+    public bool Advance(Instant now, Effects effects)
     {
-        var hasFound = _exchange is not null && HandOn(_exchange, now, effects);
-        while (_exchange is null && _inOrder.Count > 0 && _inOrder.Min is var (due, partition, nVal) && due <= now)
+        var hasQueued = _exchange is not null && QueueDifferences(_exchange, now, effects);
+        while (_exchange is null && _byDueTime.Count > 0 && _byDueTime.Min is var (due, partition, nVal) && due <= now)
         {
             var peer = ChoosePeer(new PartitionId(partition), nVal, now);
-            Plan((partition, nVal), peer.IsNone ? now + LinkPeers.Again : Instant.Never);
+            Schedule((partition, nVal), peer.IsNone ? now + LinkPeers.Again : Instant.Never);
             if (peer.IsNone) continue;
             _exchange = new SyncExchange(self, new SyncPair(new PartitionId(partition), nVal + ReplicaTrees.OfLinked, peer), nextId);
-            _silentAt = now + LinkPeers.Timeout;
+            _timeoutAt = now + LinkPeers.Timeout;
             _exchange.Start(effects);
         }
 
-        return hasFound;
+        return hasQueued;
     }
 
     private static NodeId FirstOwner(ClusterView view, PartitionId partition, int nVal)
@@ -92,51 +92,51 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
         return default;
     }
 
-    private bool HandOn(SyncExchange exchange, Instant now, Effects effects)
+    private bool QueueDifferences(SyncExchange exchange, Instant now, Effects effects)
     {
-        var hasFound = false;
-        // It is this side that lets the other one wait then.
-        if (exchange.Waiting > 0) _silentAt = now + LinkPeers.Timeout;
-        while (exchange.Waiting > 0 && sender.Queued < MostQueued)
+        var hasQueued = false;
+        // The exchange is waiting for the local sender, so do not let it time out.
+        if (exchange.Waiting > 0) _timeoutAt = now + LinkPeers.Timeout;
+        while (exchange.Waiting > 0 && sender.Queued < MaxQueuedKeys)
         {
-            // What this side does not have at all the other one finds by itself.
+            // A key that exists only in the remote cluster is found by that cluster's own comparison.
             if (exchange.TakeNext(effects) is not { } key) continue;
-            if (sender.TryAdd(new KeyIn(exchange.Pair.Partition, key), now, SendsUnconditionally)) hasFound = true;
+            if (sender.TryAdd(new KeyIn(exchange.Pair.Partition, key), now, SendsUnconditionally)) hasQueued = true;
             else Hurry(exchange.Pair.Partition, now);
         }
 
-        if (now >= _silentAt || peers.IsAway(exchange.Pair.Peer)) exchange.TimeOut();
-        if (exchange.End is { } end) Ended(exchange.Pair, end, now);
-        return hasFound;
+        if (now >= _timeoutAt || peers.IsAway(exchange.Pair.Peer)) exchange.TimeOut();
+        if (exchange.End is { } end) OnExchangeEnded(exchange.Pair, end, now);
+        return hasQueued;
     }
 
-    private void Ended(SyncPair compared, SyncEnd end, Instant now)
+    private void OnExchangeEnded(SyncPair compared, SyncEnd end, Instant now)
     {
         _exchange = null;
         if (end == SyncEnd.Failed) peers.OnSilent(compared.Peer, now);
         var pair = (compared.Partition.Index, compared.NVal - ReplicaTrees.OfLinked);
-        // It is another node's by now, or was hurried meanwhile.
+        // The tree has been reassigned to another node, or rescheduled in the meantime.
         if (!_due.TryGetValue(pair, out var due) || due != Instant.Never) return;
-        Plan(pair, end != SyncEnd.Done ? now + LinkPeers.Again : every > TimeSpan.Zero ? now + every : Instant.Never);
+        Schedule(pair, end != SyncEnd.Done ? now + LinkPeers.Again : every > TimeSpan.Zero ? now + every : Instant.Never);
         if (end == SyncEnd.Done) _behind.Remove(pair);
     }
 
     private void Hurry((int Partition, int NVal) pair, Instant due)
     {
-        Plan(pair, Instant.Min(due, _due.GetValueOrDefault(pair, Instant.Never)));
+        Schedule(pair, Instant.Min(due, _due.GetValueOrDefault(pair, Instant.Never)));
         _behind.Add(pair);
     }
 
-    private void Plan((int Partition, int NVal) pair, Instant due)
+    private void Schedule((int Partition, int NVal) pair, Instant due)
     {
-        if (_due.TryGetValue(pair, out var before)) _inOrder.Remove((before, pair.Partition, pair.NVal));
+        if (_due.TryGetValue(pair, out var before)) _byDueTime.Remove((before, pair.Partition, pair.NVal));
         _due[pair] = due;
-        _inOrder.Add((due, pair.Partition, pair.NVal));
+        _byDueTime.Add((due, pair.Partition, pair.NVal));
     }
 
-    private void Forget((int Partition, int NVal) pair)
+    private void Unassign((int Partition, int NVal) pair)
     {
-        _inOrder.Remove((_due[pair], pair.Partition, pair.NVal));
+        _byDueTime.Remove((_due[pair], pair.Partition, pair.NVal));
         _due.Remove(pair);
         _behind.Remove(pair);
     }

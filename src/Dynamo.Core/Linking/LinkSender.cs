@@ -2,36 +2,38 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>The keys that a linked cluster may not know the latest of, on their way there.</summary>
+/// <summary>The queue of keys to replicate to the remote cluster, and their requests in flight.</summary>
 /// <remarks>
 /// <code>
-///   queued --> asked: OutlineGet --> answered --> sent: ForwardMerge --> done
-///     ^-------------- resting, after any failure --------------'
+///   queued --> queried (OutlineGet) --> ready --> sent (ForwardMerge) --> done
+///     ^------------- delayed, after any failure -----------'
 /// </code>
-/// Nothing but keys waits here. A record is read when it leaves, in the same step: so a reaper need not look for old
-/// values here. A key is at one place at a time. One that changes on its way is queued again when that way ends.
+/// Only keys are queued. A record is read and sent in the same step, so the reaper need not look for old values here.
+/// A key is in one stage at a time. If it changes while in flight, it is queued again afterwards.
 /// </remarks>
-/// <param name="store">The node's store.</param>
-/// <param name="peers">The nodes there.</param>
-/// <param name="bytesPerSecond">The rate at which records leave; 0 for any.</param>
-/// <param name="nextId">Numbers questions.</param>
+/// <param name="store">The local store.</param>
+/// <param name="peers">The remote nodes.</param>
+/// <param name="bytesPerSecond">The rate limit for records, or 0 for none.</param>
+/// <param name="nextId">Generates request ids.</param>
 internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPerSecond, Func<RequestId> nextId)
 {
-    private const int KeysAsked = 256, MostQuestions = 8, MostSent = 512, MostKeys = 200_000, FailuresTold = 3, MostPauses = 8;
-    private static readonly TimeSpan UntilDurable = TimeSpan.FromMilliseconds(20), AfterRefusal = TimeSpan.FromMinutes(1);
+    private const int MaxKeysPerQuery = 256, MaxQueriesInFlight = 8, MaxRecordsInFlight = 512, MaxKeys = 200_000;
+    private const int FailuresBeforeReport = 3, MaxBackoffFactor = 8;
+    private static readonly TimeSpan DurabilityPollDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryAfterRejection = TimeSpan.FromMinutes(1);
 
     // Records in flight queue up on the connection, so the failover timeout allows for 250 kB/s.
     private const int MicrosecondsPerByte = 4;
-    private readonly Dictionary<Key, Waiting> _keys = [];
-    private readonly Queue<Waiting> _queued = new();
-    private readonly Dictionary<RequestId, Question> _asked = [];
-    private readonly Queue<(Waiting Key, NodeId Owner, Record Theirs)> _answered = new();
+    private readonly Dictionary<Key, PendingKey> _keys = [];
+    private readonly Queue<PendingKey> _queued = new();
+    private readonly Dictionary<RequestId, Query> _queries = [];
+    private readonly Queue<(PendingKey Key, NodeId Owner, Record Remote)> _ready = new();
     private readonly Dictionary<RequestId, Sent> _sent = [];
-    private readonly PriorityQueue<Waiting, Instant> _resting = new();
+    private readonly PriorityQueue<PendingKey, Instant> _delayed = new();
 
-    // Buckets that did not agree when a key of theirs was to leave.
-    private readonly SortedSet<string> _passedOver = new(StringComparer.Ordinal);
-    private long _bytesUnderWay;
+    // Buckets whose keys were skipped because their properties differed between the clusters.
+    private readonly SortedSet<string> _skippedBuckets = new(StringComparer.Ordinal);
+    private long _bytesInFlight;
     private double _credit;
     private Instant _creditAt;
     private Instant _nextTimeout = Instant.Never;
@@ -40,29 +42,29 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     public Instant LastAdded { get; private set; }
 
     /// <summary>Whether keys were skipped because their bucket's properties differ between the clusters.</summary>
-    public bool HasSkippedKeys => _passedOver.Count > 0;
+    public bool HasSkippedKeys => _skippedBuckets.Count > 0;
 
-    /// <summary>How many keys wait, wherever they are.</summary>
+    /// <summary>The number of keys in all stages.</summary>
     public int Count => _keys.Count;
 
-    /// <summary>How many of them the other cluster is still to be asked about.</summary>
+    /// <summary>The number of keys whose remote versions have not been queried yet.</summary>
     public int Queued => _queued.Count;
 
-    /// <summary>Since when the first of them waits; <see cref="Instant.Never"/> when none does.</summary>
+    /// <summary>The time of the oldest unreplicated change, or <see cref="Instant.Never"/> if there is none.</summary>
     public Instant Since => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
 
-    /// <summary>What the other cluster has refused of them, or failed to take again and again, and why; "" for nothing.</summary>
-    public string Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresTold || key.IsRefused) is { } failed
-        ? $"a key of the bucket {TypedBucket.Show(failed.In.Key.Bucket)}: {failed.Failure}" : "";
+    /// <summary>A sentence fragment about a key that was rejected or keeps failing, or "" if there is none.</summary>
+    public string Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
+        ? $"a key of the bucket {TypedBucket.Show(failed.Target.Key.Bucket)}: {failed.Failure}" : "";
 
-    /// <summary>When to call <see cref="GoOn"/> while the link is open.</summary>
+    /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
     public Instant Deadline => Instant.Min(
-        Instant.Min(_nextTimeout, _resting.TryPeek(out _, out var due) ? due : Instant.Never),
-        _answered.Count == 0 || HasCredit ? Instant.Never : _creditAt + TimeSpan.FromSeconds(0.001 - (_credit / bytesPerSecond)));
+        Instant.Min(_nextTimeout, _delayed.TryPeek(out _, out var due) ? due : Instant.Never),
+        _ready.Count == 0 || HasCredit ? Instant.Never : _creditAt + TimeSpan.FromSeconds(0.001 - (_credit / bytesPerSecond)));
 
     private bool HasCredit => bytesPerSecond == 0 || _credit > 0;
 
-    /// <summary>A key may have changed; false when too many wait, and the trees will have to find it.</summary>
+    /// <summary>Queues a key. Returns false if the queue is full, leaving the key to a tree comparison.</summary>
     /// <param name="key">The key.</param>
     /// <param name="now">The current time.</param>
     /// <param name="unconditionally">Whether to send the record even if the remote owner reports having it.</param>
@@ -73,38 +75,38 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         {
             known.IsUnconditional |= unconditionally;
             known.ChangedAt = Instant.Min(known.ChangedAt, now);
-            // It may be acceptable now.
-            if (known is { IsRefused: true, IsResting: true }) Queue(known);
+            // The changed record may be accepted.
+            if (known is { IsRejected: true, IsDelayed: true }) Queue(known);
             return true;
         }
 
-        if (_keys.Count >= MostKeys) return false;
-        _keys.Add(key.Key, known = new Waiting(key) { Since = now, IsUnconditional = unconditionally });
+        if (_keys.Count >= MaxKeys) return false;
+        _keys.Add(key.Key, known = new PendingKey(key) { Since = now, IsUnconditional = unconditionally });
         Queue(known);
         return true;
     }
 
-    /// <summary>Whether a bucket whose keys were passed over agrees now, so that the trees must find them again.</summary>
-    public bool TakeAgreed(ClusterView view) => _passedOver.RemoveWhere(bucket => peers.Abroad!.Agrees(view, bucket)) > 0;
+    /// <summary>Returns true, once, when a skipped bucket has become compatible and must be compared again.</summary>
+    public bool TakeAgreed(ClusterView view) => _skippedBuckets.RemoveWhere(bucket => peers.Abroad!.Agrees(view, bucket)) > 0;
 
-    /// <summary>What an owner there knows of the keys that it was asked about, or of the first of them.</summary>
+    /// <summary>Handles a remote owner's version metadata, which may cover only some of the queried keys.</summary>
     public void OnOutlines(OutlineGetReply reply, Instant now)
     {
-        if (!_asked.Remove(reply.Id, out var question)) return;
-        if (reply.Failed) peers.OnSilent(question.Owner, now);
-        for (var i = 0; i < question.Keys.Count; i++)
+        if (!_queries.Remove(reply.Id, out var query)) return;
+        if (reply.Failed) peers.OnSilent(query.Owner, now);
+        for (var i = 0; i < query.Keys.Count; i++)
         {
-            if (reply.Failed) Failed(question.Keys[i], $"{question.Owner} cannot read its store.", isRefused: false, now);
-            else if (i < reply.Outlines.Length) _answered.Enqueue((question.Keys[i], question.Owner, reply.Outlines[i]));
-            else Queue(question.Keys[i]);
+            if (reply.Failed) Failed(query.Keys[i], $"{query.Owner} cannot read its store.", isRejected: false, now);
+            else if (i < reply.Outlines.Length) _ready.Enqueue((query.Keys[i], query.Owner, reply.Outlines[i]));
+            else Queue(query.Keys[i]);
         }
     }
 
-    /// <summary>What became of a record there.</summary>
+    /// <summary>Handles the outcome of a remote merge.</summary>
     public void OnMerged(ForwardReply reply, Instant now)
     {
         if (!_sent.Remove(reply.Id, out var sent)) return;
-        _bytesUnderWay -= sent.Bytes;
+        _bytesInFlight -= sent.Bytes;
         if (reply.Outcome.IsSuccess) Done(sent.Key);
         else Failed(sent.Key, reply.Outcome.Sentence, reply.Outcome is TooLarge or BadRequest, now);
     }
@@ -112,44 +114,44 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>Requeues the keys of requests that timed out or whose destination is unreachable.</summary>
     public void RetryTimedOut(Instant now)
     {
-        var questions = _asked.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
+        var queries = _queries.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
         var records = _sent.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
-        foreach (var (id, question) in questions)
+        foreach (var (id, query) in queries)
         {
-            _asked.Remove(id);
-            peers.OnSilent(question.Owner, now);
-            question.Keys.ForEach(Queue);
+            _queries.Remove(id);
+            peers.OnSilent(query.Owner, now);
+            query.Keys.ForEach(Queue);
         }
 
         foreach (var (id, sent) in records)
         {
             _sent.Remove(id);
-            _bytesUnderWay -= sent.Bytes;
+            _bytesInFlight -= sent.Bytes;
             peers.OnSilent(sent.Owner, now);
             Queue(sent.Key);
         }
 
-        var timeouts = _asked.Values.Select(TimeoutOf).Concat(_sent.Values.Select(TimeoutOf));
+        var timeouts = _queries.Values.Select(TimeoutOf).Concat(_sent.Values.Select(TimeoutOf));
         _nextTimeout = timeouts.DefaultIfEmpty(Instant.Never).Min();
     }
 
-    /// <summary>Sends and asks as much as there is room for; the link is open.</summary>
-    public void GoOn(ClusterView view, Instant now, Effects effects)
+    /// <summary>Sends as many records and queries as the limits allow. The link must be open.</summary>
+    public void Advance(ClusterView view, Instant now, Effects effects)
     {
         if (now >= _nextTimeout) RetryTimedOut(now);
-        while (_resting.TryPeek(out var rested, out var due) && due <= now)
+        while (_delayed.TryPeek(out var delayed, out var due) && due <= now)
         {
-            _resting.Dequeue();
-            if (rested.IsResting) Queue(rested);
+            _delayed.Dequeue();
+            if (delayed.IsDelayed) Queue(delayed);
         }
 
         Refill(now);
-        while (_sent.Count < MostSent && _bytesUnderWay < NodeSettings.BackgroundBytes && HasCredit && _answered.TryDequeue(out var next))
-            Give(next.Key, next.Owner, next.Theirs, view, now, effects);
-        while (_queued.Count > 0 && _asked.Count < MostQuestions && _answered.Count < KeysAsked) Ask(view, now, effects);
+        while (_sent.Count < MaxRecordsInFlight && _bytesInFlight < NodeSettings.BackgroundBytes && HasCredit && _ready.TryDequeue(out var next))
+            ReadAndSend(next.Key, next.Owner, next.Remote, view, now, effects);
+        while (_queued.Count > 0 && _queries.Count < MaxQueriesInFlight && _ready.Count < MaxKeysPerQuery) SendQueries(view, now, effects);
     }
 
-    private Instant TimeoutOf(Question question) => TimeoutOf(question.At, question.CanFailOver);
+    private Instant TimeoutOf(Query query) => TimeoutOf(query.At, query.CanFailOver);
 
     private Instant TimeoutOf(Sent sent) => TimeoutOf(sent.At, sent.CanFailOver);
 
@@ -158,103 +160,102 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     private Instant TimeoutOf(Instant sentAt, bool canFailOver)
     {
         var latest = sentAt + LinkPeers.Timeout;
-        var transfer = TimeSpan.FromMicroseconds(_bytesUnderWay * MicrosecondsPerByte);
+        var transfer = TimeSpan.FromMicroseconds(_bytesInFlight * MicrosecondsPerByte);
         return canFailOver ? Instant.Min(latest, sentAt + peers.FailoverTimeout + transfer) : latest;
     }
 
-    private void Queue(Waiting key)
+    private void Queue(PendingKey key)
     {
-        key.IsResting = false;
+        key.IsDelayed = false;
         _queued.Enqueue(key);
     }
 
-    private void Rest(Waiting key, Instant until)
+    private void Delay(PendingKey key, Instant until)
     {
-        key.IsResting = true;
-        _resting.Enqueue(key, until);
+        key.IsDelayed = true;
+        _delayed.Enqueue(key, until);
     }
 
-    // Each try sends the record again, so the pauses grow.
-    private void Failed(Waiting key, string why, bool isRefused, Instant now)
+    // Every retry resends the record, so the delay grows.
+    private void Failed(PendingKey key, string error, bool isRejected, Instant now)
     {
-        (key.Failure, key.IsRefused) = (why, isRefused);
-        var pause = LinkPeers.Again * Math.Min(++key.Failures, MostPauses);
-        Rest(key, now + (isRefused && key.ChangedAt == Instant.Never ? AfterRefusal : pause));
+        (key.Failure, key.IsRejected) = (error, isRejected);
+        var pause = LinkPeers.Again * Math.Min(++key.Failures, MaxBackoffFactor);
+        Delay(key, now + (isRejected && key.ChangedAt == Instant.Never ? RetryAfterRejection : pause));
     }
 
-    private void Done(Waiting key)
+    private void Done(PendingKey key)
     {
         if (key.ChangedAt == Instant.Never)
         {
-            _keys.Remove(key.In.Key);
+            _keys.Remove(key.Target.Key);
             return;
         }
 
-        (key.Since, key.Failures, key.IsRefused) = (key.ChangedAt, 0, false);
+        (key.Since, key.Failures, key.IsRejected) = (key.ChangedAt, 0, false);
         Queue(key);
     }
 
-    private void Ask(ClusterView view, Instant now, Effects effects)
+    private void SendQueries(ClusterView view, Instant now, Effects effects)
     {
-        var groups = new SortedDictionary<NodeId, List<Waiting>>();
-        for (var taken = 0; taken < KeysAsked && _queued.TryDequeue(out var key); taken++)
+        var groups = new SortedDictionary<NodeId, List<PendingKey>>();
+        for (var taken = 0; taken < MaxKeysPerQuery && _queued.TryDequeue(out var key); taken++)
         {
-            if (IsPassedOver(key, view)) continue;
-            var owner = peers.Owner(key.In.Partition, view.PropertiesOf(key.In.Key.Bucket).NVal, now);
-            if (owner.IsNone) Rest(key, now + LinkPeers.Again);
+            if (DropIfNotReplicable(key, view)) continue;
+            var owner = peers.Owner(key.Target.Partition, view.PropertiesOf(key.Target.Key.Bucket).NVal, now);
+            if (owner.IsNone) Delay(key, now + LinkPeers.Again);
             else if (!groups.TryAdd(owner, [key])) groups[owner].Add(key);
         }
 
         foreach (var (owner, keys) in groups)
         {
             var id = nextId();
-            var question = new Question(owner, keys, now, CanFailOver: !peers.IsSilent(owner, now));
-            _asked.Add(id, question);
-            _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(question));
-            effects.Send(owner, new OutlineGet(id, keys.Select(static key => key.In).ToImmutableArray()));
+            var query = new Query(owner, keys, now, CanFailOver: !peers.IsSilent(owner, now));
+            _queries.Add(id, query);
+            _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(query));
+            effects.Send(owner, new OutlineGet(id, keys.Select(static key => key.Target).ToImmutableArray()));
         }
     }
 
-    private bool IsPassedOver(Waiting key, ClusterView view)
+    private bool DropIfNotReplicable(PendingKey key, ClusterView view)
     {
-        var bucket = key.In.Key.Bucket;
-        var isHome = !view.PropertiesOf(bucket).Replicate;
-        if (!isHome && peers.Abroad!.Agrees(view, bucket)) return false;
-        if (!isHome) _passedOver.Add(bucket);
-        return _keys.Remove(key.In.Key);
+        var bucket = key.Target.Key.Bucket;
+        var isLocalOnly = !view.PropertiesOf(bucket).Replicate;
+        if (!isLocalOnly && peers.Abroad!.Agrees(view, bucket)) return false;
+        if (!isLocalOnly) _skippedBuckets.Add(bucket);
+        return _keys.Remove(key.Target.Key);
     }
 
-    // Read and sent in one step.
-    private void Give(Waiting key, NodeId to, Record theirs, ClusterView view, Instant now, Effects effects)
+    private void ReadAndSend(PendingKey key, NodeId to, Record remote, ClusterView view, Instant now, Effects effects)
     {
-        if (IsPassedOver(key, view)) return;
+        if (DropIfNotReplicable(key, view)) return;
         key.ChangedAt = Instant.Never;
-        var read = Read(key.In, key.IsUnconditional ? Record.Empty : theirs, out var isKnown);
-        if (isKnown) Done(key);
-        else if (read.Stored is not { Record: var record }) Rest(key, now + LinkPeers.Again);
-        // What is not durable may yet vanish, and its dot be issued again.
-        else if (read.Queued) Rest(key, now + UntilDurable);
+        var read = Read(key.Target, key.IsUnconditional ? Record.Empty : remote, out var isUpToDate);
+        if (isUpToDate) Done(key);
+        else if (read.Stored is not { Record: var record }) Delay(key, now + LinkPeers.Again);
+        // A version that is not durable could be lost, and its dot issued again.
+        else if (read.Queued) Delay(key, now + DurabilityPollDelay);
         else Send(key, Destination(key, to, view, now), record, now, effects);
     }
 
-    // The owner that returned the outline may have failed since.
-    private NodeId Destination(Waiting key, NodeId owner, ClusterView view, Instant now)
+    // The owner that returned the version metadata may have failed since.
+    private NodeId Destination(PendingKey key, NodeId owner, ClusterView view, Instant now)
     {
         if (!peers.IsSilent(owner, now)) return owner;
-        var other = peers.Owner(key.In.Partition, view.PropertiesOf(key.In.Key.Bucket).NVal, now);
+        var other = peers.Owner(key.Target.Partition, view.PropertiesOf(key.Target.Key.Bucket).NVal, now);
         return other.IsNone ? owner : other;
     }
 
-    // A long value is read only when the other side lacks it. A store that fails must not end the step: what is noted
-    // here of other keys would stand, and what was said for them be lost.
-    private StoreRead Read(KeyIn key, Record theirs, out bool isKnown)
+    // Large values are read only if the remote owner lacks them. A store failure must not abort the step: the other
+    // keys would remain marked as sent, while their messages would be discarded.
+    private StoreRead Read(KeyIn key, Record remote, out bool isUpToDate)
     {
-        isKnown = false;
+        isUpToDate = false;
         try
         {
             var read = store.ReadOutline(key.Partition, key.Key);
-            isKnown = read.Status == StoreReadStatus.Missing || (read.Stored is { Record: var mine } && theirs.Merge(mine).HasSameVersions(theirs));
-            return read.IsOutline && !isKnown ? store.Read(key.Partition, key.Key) : read;
+            isUpToDate = read.Status == StoreReadStatus.Missing || (read.Stored is { Record: var local } && remote.Merge(local).HasSameVersions(remote));
+            return read.IsOutline && !isUpToDate ? store.Read(key.Partition, key.Key) : read;
         }
         catch (StoreFailedException)
         {
@@ -262,25 +263,25 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
     }
 
-    private void Send(Waiting key, NodeId to, Record record, Instant now, Effects effects)
+    private void Send(PendingKey key, NodeId to, Record record, Instant now, Effects effects)
     {
-        var whole = key.In.Key;
-        if (whole.IsData)
+        var target = key.Target.Key;
+        if (target.IsData)
         {
-            record = Record.Of(DataRows.Of([new DataRow(whole.Path.ToArray(), record)]));
-            whole = whole.Row([]);
+            record = Record.Of(DataRows.Of([new DataRow(target.Path.ToArray(), record)]));
+            target = target.Row([]);
         }
 
         var id = nextId();
         var sent = new Sent(key, to, record.Weight, now, CanFailOver: !peers.IsSilent(to, now));
         _sent.Add(id, sent);
-        _bytesUnderWay += sent.Bytes;
+        _bytesInFlight += sent.Bytes;
         _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(sent));
         _credit -= sent.Bytes;
-        effects.Send(to, new ForwardMerge(id, whole, record));
+        effects.Send(to, new ForwardMerge(id, target, record));
     }
 
-    // A second's worth at most is caught up.
+    // A token bucket that holds one second's worth of bytes.
     private void Refill(Instant now)
     {
         if (now <= _creditAt) return;
@@ -288,30 +289,30 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         _creditAt = now;
     }
 
-    private readonly record struct Question(NodeId Owner, List<Waiting> Keys, Instant At, bool CanFailOver);
+    private readonly record struct Query(NodeId Owner, List<PendingKey> Keys, Instant At, bool CanFailOver);
 
-    private readonly record struct Sent(Waiting Key, NodeId Owner, long Bytes, Instant At, bool CanFailOver);
+    private readonly record struct Sent(PendingKey Key, NodeId Owner, long Bytes, Instant At, bool CanFailOver);
 
-    private sealed class Waiting(KeyIn key)
+    private sealed class PendingKey(KeyIn key)
     {
-        public KeyIn In { get; } = key;
+        public KeyIn Target { get; } = key;
 
-        /// <summary>When the first change was that the other cluster may lack.</summary>
+        /// <summary>The time of the first change that the remote cluster may lack.</summary>
         public Instant Since { get; set; }
 
-        /// <summary>When it first changed after its record was last read; <see cref="Instant.Never"/> when it has not.</summary>
+        /// <summary>The time of the first change since the record was read, or <see cref="Instant.Never"/>.</summary>
         public Instant ChangedAt { get; set; } = Instant.Never;
 
-        /// <summary>How often in a row the other cluster has not taken it.</summary>
+        /// <summary>The number of consecutive failed attempts.</summary>
         public int Failures { get; set; }
 
-        /// <summary>Why not, the last time.</summary>
+        /// <summary>The error of the last failed attempt.</summary>
         public string Failure { get; set; } = "";
 
-        /// <summary>Whether it would not again, as long as the record and its settings are the same.</summary>
-        public bool IsRefused { get; set; }
+        /// <summary>Whether the failure will recur until the record or the remote settings change.</summary>
+        public bool IsRejected { get; set; }
 
-        public bool IsResting { get; set; }
+        public bool IsDelayed { get; set; }
 
         /// <summary>Whether the record is sent even if the remote owner reports having it.</summary>
         public bool IsUnconditional { get; set; }

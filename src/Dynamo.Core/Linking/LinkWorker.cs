@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 /// <remarks>
 /// <code>
 ///   a local row changes (LinkStandby) -----.
-///   Merkle trees differ (LinkComparisons) -+--> keys (LinkSender) --> remote owner's outline --> ForwardMerge
+///   Merkle trees differ (LinkComparisons) -+--> keys (LinkSender) --> remote version metadata --> ForwardMerge
 ///   the reaper finds a difference ---------'
 /// </code>
 /// A partition's first reachable owner is its sender. A node that becomes the sender compares the Merkle trees at once.
@@ -14,7 +14,7 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class LinkWorker
 {
-    // In the numbers of its questions, beside that of anti-entropy, whose mailbox it shares.
+    // Distinguishes this worker's request ids from those of anti-entropy, whose mailbox it shares.
     private const ulong LinkBit = 1UL << 60;
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
@@ -29,33 +29,27 @@ internal sealed class LinkWorker
     private ulong _nextId;
     private ClusterView? _view;
     private ClusterLink? _link;
-    private PropertyTable? _digested;
-    private ulong _agreement;
-    private Instant _askAt, _heardAt;
+    private PropertyTable? _digestedBuckets;
+    private ulong _settingsDigest;
+    private Instant _pollAt, _heardAt;
 
-    /// <summary>A worker that knows no cluster yet.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="settings">Times and limits.</param>
-    /// <param name="random">Chooses whom to ask, and where its numbers begin.</param>
-    /// <param name="store">The node's store.</param>
-    /// <param name="contexts">Answers what makes this cluster's contexts now.</param>
     public LinkWorker(NodeId self, NodeSettings settings, Prng random, INodeStore store, Func<ContextCodec> contexts)
     {
         (_self, _settings, _random, _store, _contexts) = (self, settings, random, store, contexts);
         _nextId = (random.Next() >> 16) | RequestId.SyncBit | LinkBit;
-        (_sender, _comparisons, _standby) = Begin();
+        (_sender, _comparisons, _standby) = CreateQueues();
     }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline =>
-        _link is null ? Instant.Never : Instant.Min(Instant.Min(_askAt, _standby.Deadline), SendingDeadline);
+        _link is null ? Instant.Never : Instant.Min(Instant.Min(_pollAt, _standby.Deadline), SendingDeadline);
 
-    /// <summary>How far the other cluster is behind, as far as this node sees to it; null when there is no link.</summary>
+    /// <summary>This node's replication backlog, or null if there is no link.</summary>
     public LinkProgress? Progress => _link is null ? null : new LinkProgress(_link.Name)
     {
-        Problem = _peers.Abroad is not { } abroad ? $"No node of {_link.Name} answers."
-            : abroad.Problem.Length > 0 ? abroad.Problem
-            : _sender.Failure is { Length: > 0 } failure ? $"{_link.Name} does not take {failure}"
+        Problem = _peers.Abroad is not { } remote ? $"No node of {_link.Name} is responding."
+            : remote.Problem.Length > 0 ? remote.Problem
+            : _sender.Failure is { Length: > 0 } failure ? $"{_link.Name} does not accept {failure}"
             : "",
         Keys = _sender.Count,
         Pairs = _comparisons.Behind,
@@ -67,28 +61,27 @@ internal sealed class LinkWorker
     private Instant SendingDeadline => !IsOpen ? Instant.Never
         : Instant.Min(Instant.Min(_sender.Deadline, _comparisons.Deadline), _barrier?.Deadline ?? Instant.Never);
 
-    /// <summary>Whether a question has a number of this worker.</summary>
+    /// <summary>Returns whether a request id belongs to this worker.</summary>
     public static bool IsOwn(RequestId id) => id.IsSync && (id.Value & LinkBit) != 0;
 
-    /// <summary>A new view of the cluster.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
-        // What waits outlasts a pause, but not the link.
-        if (view.Rings?.AnyLink?.Id != _view?.Rings?.AnyLink?.Id) (_sender, _comparisons, _standby) = Begin();
+        // The queues survive a pause, but not the removal of the link.
+        if (view.Rings?.AnyLink?.Id != _view?.Rings?.AnyLink?.Id) (_sender, _comparisons, _standby) = CreateQueues();
         var link = view.Rings?.Link;
         if (_barrier is not null && (link != _link || HasMovedKeys(_view!, view))) _barrier = null;
         _view = view;
         if (link != _link)
         {
-            (_link, _askAt) = (link, now);
-            See(null, effects);
+            (_link, _pollAt) = (link, now);
+            SetRemoteCluster(null, effects);
         }
 
         if (_link is not null) _comparisons.TakeOver(view, now);
-        GoOn(now, effects);
+        Advance(now, effects);
     }
 
-    /// <summary>Takes a message; false when it is for somebody else.</summary>
+    /// <summary>Handles a message, or returns false if it is not for this worker.</summary>
     public bool OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message)
@@ -96,8 +89,8 @@ internal sealed class LinkWorker
             case AbroadAsk ask:
                 if (_view is not null) effects.Send(from, Describe(ask, _view, now));
                 return true;
-            case AbroadIs answer:
-                OnAnswer(from, answer, now, effects);
+            case AbroadIs status:
+                OnStatus(from, status, now, effects);
                 break;
             case LinkKeys keys:
                 if (_view?.Rings?.AnyLink is null) return true;
@@ -124,31 +117,31 @@ internal sealed class LinkWorker
                 return false;
         }
 
-        GoOn(now, effects);
+        Advance(now, effects);
         return true;
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Polls the remote cluster's status and runs the work that is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (_link is null || _view is null || now < Deadline) return;
-        if (now >= _askAt)
+        if (now >= _pollAt)
         {
-            _askAt = now + _settings.GossipEvery;
-            if (now > _heardAt + LinkPeers.Silence) See(null, effects);
-            var asked = _peers.Any(_random, now) ?? Abroad.Anybody(_link);
-            effects.Send(asked, new AbroadAsk(NextId(), _peers.Abroad?.RingDigest ?? 0, AgreementOf(_view), now));
+            _pollAt = now + _settings.GossipEvery;
+            if (now > _heardAt + LinkPeers.Silence) SetRemoteCluster(null, effects);
+            var target = _peers.Any(_random, now) ?? Abroad.Anybody(_link);
+            effects.Send(target, new AbroadAsk(NextId(), _peers.Abroad?.RingDigest ?? 0, SettingsDigestOf(_view), now));
             _sender.RetryTimedOut(now);
         }
 
-        GoOn(now, effects);
+        Advance(now, effects);
     }
 
     /// <summary>Starts a new <see cref="LinkBarrier"/>, unless the state of either cluster prevents it.</summary>
     public void StartBarrier(Instant now, Effects effects)
     {
         _barrier = BarrierObstacle() is null ? new LinkBarrier(_view!, _peers, _sender, NextId, now) : null;
-        GoOn(now, effects);
+        Advance(now, effects);
     }
 
     /// <summary>Returns the status of the most recently started barrier.</summary>
@@ -176,7 +169,7 @@ internal sealed class LinkWorker
         if (view.Everybody.FirstOrDefault(node => !view.IsReachable(node)) is { IsNone: false } unreachable)
             return $"{unreachable} is unreachable, and may hold writes that no other node has.";
         if (!IsSettled(view)) return "A membership change is in progress.";
-        if (remote.Away is [var away, ..]) return $"{Abroad.OwnNameOf(away)} of {_link.Name} is unreachable.";
+        if (remote.Away is [var unreachableRemote, ..]) return $"{Abroad.OwnNameOf(unreachableRemote)} of {_link.Name} is unreachable.";
         if (!remote.IsAtRest) return $"A membership change is in progress in {_link.Name}.";
         return _sender.HasSkippedKeys ? $"The properties of a bucket differ in {_link.Name}." : null;
     }
@@ -184,7 +177,7 @@ internal sealed class LinkWorker
     private static bool IsSettled(ClusterView view) =>
         view.Rings is { Next: null, Leaving.IsEmpty: true, Newcomers.IsEmpty: true };
 
-    private (LinkSender, LinkComparisons, LinkStandby) Begin()
+    private (LinkSender, LinkComparisons, LinkStandby) CreateQueues()
     {
         var sender = new LinkSender(_store, _peers, _settings.LinkBytesPerSecond, NextId);
         var comparisons = new LinkComparisons(_self, _peers, sender, _settings.SyncEvery, NextId);
@@ -204,25 +197,25 @@ internal sealed class LinkWorker
         _barrier?.OnMessage(from, id, reply, now, effects);
     }
 
-    private void GoOn(Instant now, Effects effects)
+    private void Advance(Instant now, Effects effects)
     {
         if (_link is not null) _standby.Advance(_view!, now, effects);
         if (IsOpen)
         {
-            _sender.GoOn(_view!, now, effects);
-            var hasQueued = _comparisons.GoOn(now, effects);
+            _sender.Advance(_view!, now, effects);
+            var hasQueued = _comparisons.Advance(now, effects);
             hasQueued |= _barrier?.Advance(now, effects) == true;
-            if (hasQueued) _sender.GoOn(_view!, now, effects);
+            if (hasQueued) _sender.Advance(_view!, now, effects);
         }
 
         // What a barrier has compared so far is valid only while the owners stay the same and no key is skipped.
         if (_barrier is { IsComplete: false } && BarrierObstacle() is not null) _barrier = null;
     }
 
-    private ulong AgreementOf(ClusterView view)
+    private ulong SettingsDigestOf(ClusterView view)
     {
-        if (!ReferenceEquals(_digested, view.Buckets)) (_digested, _agreement) = (view.Buckets, Agreement.DigestOf(view));
-        return _agreement;
+        if (!ReferenceEquals(_digestedBuckets, view.Buckets)) (_digestedBuckets, _settingsDigest) = (view.Buckets, Agreement.DigestOf(view));
+        return _settingsDigest;
     }
 
     private AbroadIs Describe(AbroadAsk ask, ClusterView view, Instant now)
@@ -235,64 +228,64 @@ internal sealed class LinkWorker
         {
             IsSettled = IsSettled(view),
             Partitions = view.Ring.PartitionCount,
-            Properties = ask.Agreement == AgreementOf(view) ? null : view.Properties,
+            Properties = ask.Agreement == SettingsDigestOf(view) ? null : view.Properties,
             ContextKeys = _contexts().Keys(),
             Asked = ask.Shown,
             Shown = now,
         };
     }
 
-    private void OnAnswer(NodeId from, AbroadIs answer, Instant now, Effects effects)
+    private void OnStatus(NodeId from, AbroadIs status, Instant now, Effects effects)
     {
         if (_link is not { } link || _view is not { } view) return;
         if (!from.Name.StartsWith(Abroad.Anybody(link).Name, StringComparison.Ordinal)) return;
         _heardAt = now;
-        _peers.OnHeard(from, now - answer.Asked);
+        _peers.OnHeard(from, now - status.Asked);
         var known = _peers.Abroad;
-        var ring = known?.RingDigest == answer.RingDigest ? known.Ring : RingOf(link, answer);
-        // It was asked when another ring was known.
+        var ring = known?.RingDigest == status.RingDigest ? known.Ring : RingOf(link, status);
+        // The ring is invalid, or was omitted because the request named a ring that is no longer cached.
         if (ring is null) return;
-        var buckets = answer.Properties is { } entries ? PropertyTable.Of(entries) : view.Buckets;
-        var stop = link.IsPaused ? $"It is paused: 'dynamo link resume {link.Name}' lets it go on."
-            : Agreement.ComparePartitions(view.Ring.PartitionCount, link.Name, answer.Partitions) is { Length: > 0 } differ ? differ
-            : ClocksDiffer(answer, now);
-        var abroad = new Abroad(link, ring, answer.RingDigest, buckets)
+        var buckets = status.Properties is { } entries ? PropertyTable.Of(entries) : view.Buckets;
+        var obstacle = link.IsPaused ? $"The link is paused: run 'dynamo link resume {link.Name}' to resume it."
+            : Agreement.ComparePartitions(view.Ring.PartitionCount, link.Name, status.Partitions) is { Length: > 0 } mismatch ? mismatch
+            : CheckClockSkew(status, now);
+        var remote = new Abroad(link, ring, status.RingDigest, buckets)
         {
-            IsAtRest = answer.IsSettled && answer.Away.IsEmpty,
-            Away = [.. answer.Away.Select(node => Abroad.NameOf(link, node))],
-            ContextKeys = answer.ContextKeys,
-            IsOpen = stop.Length == 0,
-            Problem = stop.Length > 0 ? stop : Agreement.Compare(view.Buckets, link.Name, buckets),
+            IsAtRest = status.IsSettled && status.Away.IsEmpty,
+            Away = [.. status.Away.Select(node => Abroad.NameOf(link, node))],
+            ContextKeys = status.ContextKeys,
+            IsOpen = obstacle.Length == 0,
+            Problem = obstacle.Length > 0 ? obstacle : Agreement.Compare(view.Buckets, link.Name, buckets),
         };
-        if (known?.ContextKeys.Span.SequenceEqual(answer.ContextKeys.Span) != true)
-            effects.Write(new WriteId(++_nextId), [ContextsAbroad.Keep(link, answer.ContextKeys)]);
-        See(abroad, effects);
-        if (!_sender.TakeAgreed(view) && known?.RingDigest == answer.RingDigest) return;
+        if (known?.ContextKeys.Span.SequenceEqual(status.ContextKeys.Span) != true)
+            effects.Write(new WriteId(++_nextId), [ContextsAbroad.Keep(link, status.ContextKeys)]);
+        SetRemoteCluster(remote, effects);
+        if (!_sender.TakeAgreed(view) && known?.RingDigest == status.RingDigest) return;
         _comparisons.HurryAll(now);
         _barrier = null;
     }
 
-    private string ClocksDiffer(AbroadIs answer, Instant now)
+    private string CheckClockSkew(AbroadIs status, Instant now)
     {
-        // As much as question and answer took may be the way of one of them.
-        var way = (now - answer.Asked) / 2;
-        var difference = (answer.Shown - answer.Asked - way).Duration();
-        return difference <= _settings.MaxClockSkew + way ? ""
-            : $"The clocks here and there differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} are allowed.";
+        // The estimate can be off by half the round-trip time.
+        var oneWay = (now - status.Asked) / 2;
+        var difference = (status.Shown - status.Asked - oneWay).Duration();
+        return difference <= _settings.MaxClockSkew + oneWay ? ""
+            : $"The clocks of the two clusters differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} s are allowed.";
     }
 
-    private static Ring? RingOf(ClusterLink link, AbroadIs answer)
+    private static Ring? RingOf(ClusterLink link, AbroadIs status)
     {
-        if (answer.Owners.IsEmpty || !PartitionId.IsValidCount(answer.Owners.Length)) return null;
-        if (answer.Owners.Any(owner => owner >= answer.Members.Length)) return null;
-        ImmutableArray<NodeId> names = [.. answer.Members.Select(node => Abroad.NameOf(link, node))];
-        return new Ring(names.Select(static node => new RingMember(node)), [.. answer.Owners.Select(owner => names[owner])]);
+        if (status.Owners.IsEmpty || !PartitionId.IsValidCount(status.Owners.Length)) return null;
+        if (status.Owners.Any(owner => owner >= status.Members.Length)) return null;
+        ImmutableArray<NodeId> names = [.. status.Members.Select(node => Abroad.NameOf(link, node))];
+        return new Ring(names.Select(static node => new RingMember(node)), [.. status.Owners.Select(owner => names[owner])]);
     }
 
-    private void See(Abroad? abroad, Effects effects)
+    private void SetRemoteCluster(Abroad? remote, Effects effects)
     {
-        var isSame = Equals(abroad, _peers.Abroad);
-        _peers.Abroad = abroad;
-        if (!isSame) effects.Send(_self, new AbroadSeen(abroad));
+        var isSame = Equals(remote, _peers.Abroad);
+        _peers.Abroad = remote;
+        if (!isSame) effects.Send(_self, new AbroadSeen(remote));
     }
 }

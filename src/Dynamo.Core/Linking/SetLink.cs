@@ -1,28 +1,28 @@
 namespace Dynamo.Core;
 
-/// <summary>A link that a node's settings ask for: it is made once, and from then on it is the operator's as any other.</summary>
-/// <remarks>So a link that was paused or removed stays so when nodes start again with the same settings.</remarks>
-/// <param name="name">What the other cluster is called here.</param>
-/// <param name="id">The link's number.</param>
-/// <param name="address">Where the other cluster is.</param>
+/// <summary>A link declared in a node's settings, which is created once and then managed like any other.</summary>
+/// <remarks>A link that an operator paused or removed therefore stays that way after a restart.</remarks>
+/// <param name="name">The local name of the remote cluster.</param>
+/// <param name="id">The link id.</param>
+/// <param name="address">The remote cluster's address.</param>
 internal sealed class SetLink(string name, ulong id, string address)
 {
-    // Members take turns, since a second commit of the same would only be one more change for all to agree on.
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(3);
+    // Members try in turn, to avoid committing the same membership change several times.
+    private static readonly TimeSpan DelayPerMember = TimeSpan.FromSeconds(3);
     private Instant _possibleSince = Instant.Never;
 
-    /// <summary>Makes it if it can be made now.</summary>
-    /// <param name="ring">What this node knows of its cluster.</param>
-    /// <param name="there">The other cluster and its format level, as a node there has told; null when none has.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives what is to be done.</param>
-    /// <returns>Null when the cluster has it, or has had it; else why not, one sentence, or "" when it is another member's turn.</returns>
-    public string? GoOn(RingKeeper ring, (Founding Founding, int FormatLevel)? there, Instant now, Effects effects)
+    /// <summary>Attempts to create the link.</summary>
+    /// <param name="ring">The local membership state.</param>
+    /// <param name="remote">The remote bootstrap configuration and protocol level, or null if unknown.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="effects">Receives the effects.</param>
+    /// <returns>Null if the link was ever created, "" until this node's turn, or else an error message.</returns>
+    public string? GoOn(RingKeeper ring, (Founding Founding, int FormatLevel)? remote, Instant now, Effects effects)
     {
         var history = ring.Membership.History;
         if (history.Commits.Any(commit => commit.Changes.Any(change => change is MembershipChange.Link link && link.With.Id == id))) return null;
-        if (ring.View is not { SelfIndex: >= 0 } view) return "This node is no member yet.";
-        if (there is not var (founding, level)) return $"No node of {name} answers.";
+        if (ring.View is not { SelfIndex: >= 0 } view) return "This node is not a member yet.";
+        if (remote is not var (founding, level)) return $"No node of {name} is responding.";
         if (Obstacle(ring, view, founding, level) is { Length: > 0 } obstacle)
         {
             _possibleSince = Instant.Never;
@@ -30,19 +30,19 @@ internal sealed class SetLink(string name, ulong id, string address)
         }
 
         _possibleSince = Instant.Min(_possibleSince, now);
-        if (now < _possibleSince + (Turn * view.SelfIndex)) return "";
+        if (now < _possibleSince + (DelayPerMember * view.SelfIndex)) return "";
         var change = new MembershipChange.Link(new ClusterLink(name, founding.ClusterId, id, address), new ChangeOrigin(view.Self, "settings", now));
-        var refusal = ring.Stage(change, force: false);
-        if (refusal.Length == 0) refusal = ring.Commit(ring.Plan(), effects);
+        var error = ring.Stage(change, force: false);
+        if (error.Length == 0) error = ring.Commit(ring.Plan(), effects);
         ring.Membership.Staged.Clear();
-        return refusal.Length == 0 ? null : refusal;
+        return error.Length == 0 ? null : error;
     }
 
-    private string Obstacle(RingKeeper ring, ClusterView view, Founding there, int level) =>
-        level < ClusterLink.Level ? $"Not all nodes of {name} are known to run a version that knows of links."
-        : Agreement.ComparePartitions(view.Ring.PartitionCount, name, there.PartitionCount) is { Length: > 0 } differ ? differ
-        // One that is away may know that the link was made, and has ended.
+    private string Obstacle(RingKeeper ring, ClusterView view, Founding remote, int level) =>
+        level < ClusterLink.Level ? $"Not all nodes of {name} are known to run a version that supports links."
+        : Agreement.ComparePartitions(view.Ring.PartitionCount, name, remote.PartitionCount) is { Length: > 0 } mismatch ? mismatch
+        // An unreachable member may know that the link was already created and then removed.
         : view.Everybody.Any(node => !view.IsReachable(node)) ? "Not every member can be reached."
-        : !ring.Membership.Staged.Changes.IsEmpty ? $"Changes of the membership are staged at {view.Self}: commit or clear them first."
+        : !ring.Membership.Staged.Changes.IsEmpty ? $"Membership changes are staged on {view.Self}: commit or clear them first."
         : "";
 }

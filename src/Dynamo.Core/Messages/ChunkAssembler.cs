@@ -1,34 +1,32 @@
 namespace Dynamo.Core;
 
-/// <summary>Puts together again what travelled in chunks, for many senders at once, within bounds.</summary>
+/// <summary>A reassembler of chunked messages from many senders, with bounded memory.</summary>
 /// <remarks>
 /// <code>
 ///   chunk:  transfer (number)  total (count)  offset (count)  bytes (the rest)
 /// </code>
-/// A sender sends the chunks of one transfer in order and begins the next when it is through, so each sender has
-/// one transfer under way: a gap means that a chunk was lost, and the transfer is forgotten, as any message may be.
-/// What is kept is in proportion to what came in, never to what was announced. Single-threaded.
+/// Each sender has one transfer in flight and sends its chunks in order. A gap means that a chunk was lost, and the
+/// transfer is dropped like any lost message. Memory use follows the bytes received, not the announced total.
+/// Not thread-safe.
 /// </remarks>
-/// <typeparam name="TSender">What tells senders apart.</typeparam>
-/// <param name="maxBytes">The most bytes of one transfer.</param>
-/// <param name="maxTotalBytes">The most bytes kept for all senders together.</param>
-/// <param name="patience">How long a transfer may wait for its next chunk.</param>
+/// <typeparam name="TSender">The type that identifies a sender.</typeparam>
+/// <param name="maxBytes">The maximum size of one transfer.</param>
+/// <param name="maxTotalBytes">The maximum number of bytes buffered for all senders.</param>
+/// <param name="patience">The timeout for the next chunk of a transfer.</param>
 public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, TimeSpan patience)
     where TSender : notnull
 {
     private readonly Dictionary<TSender, Transfer> _transfers = [];
 
-    /// <summary>Bytes kept for transfers that are not complete.</summary>
+    /// <summary>The number of bytes buffered for incomplete transfers.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Takes a chunk.</summary>
-    /// <param name="sender">Who sent it.</param>
-    /// <param name="chunk">What <see cref="Chunks.Split"/> made.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="whole">The whole, when this was its last chunk; else null.</param>
-    /// <param name="error">
-    /// Why the chunk was refused and its transfer forgotten, one sentence; "" when it was not.
-    /// </param>
+    /// <summary>Adds a chunk to its sender's transfer.</summary>
+    /// <param name="sender">The sender.</param>
+    /// <param name="chunk">A chunk from <see cref="Chunks.Split"/>.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="whole">The reassembled bytes if this was the last chunk, otherwise null.</param>
+    /// <param name="error">The reason why the chunk was rejected and its transfer dropped, or "".</param>
     public void Add(TSender sender, ReadOnlySpan<byte> chunk, Instant now, out byte[]? whole, out string error)
     {
         Expire(now);
@@ -41,12 +39,12 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
         error = reader.Error ?? "";
         if (error.Length > 0)
         {
-            Forget(sender);
+            Drop(sender);
             return;
         }
 
-        // A first chunk ends whatever its sender had begun before.
-        if (offset == 0) Forget(sender);
+        // A first chunk aborts the sender's previous transfer.
+        if (offset == 0) Drop(sender);
         var transfer = _transfers.GetValueOrDefault(sender) ?? new Transfer(number, total);
         if (transfer.Number != number || transfer.Total != total || transfer.Received != offset)
             error = "A chunk is missing before this one.";
@@ -56,29 +54,29 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
             error = $"More than {maxTotalBytes} bytes of unfinished transfers are waiting.";
         if (error.Length > 0)
         {
-            Forget(sender);
+            Drop(sender);
             return;
         }
 
         transfer.Parts.Add(Copy.Of(bytes));
         transfer.Received += bytes.Length;
-        transfer.Until = now + patience;
+        transfer.Deadline = now + patience;
         _transfers[sender] = transfer;
         Bytes += bytes.Length;
         if (transfer.Received < total) return;
-        whole = transfer.Whole();
-        Forget(sender);
+        whole = transfer.Assemble();
+        Drop(sender);
     }
 
-    /// <summary>Forgets transfers that have waited too long for their next chunk.</summary>
+    /// <summary>Drops the transfers that have timed out.</summary>
     public void Expire(Instant now)
     {
         if (_transfers.Count == 0) return;
-        foreach (var sender in _transfers.Where(t => t.Value.Until <= now).Select(static t => t.Key).ToList())
-            Forget(sender);
+        foreach (var sender in _transfers.Where(t => t.Value.Deadline <= now).Select(static t => t.Key).ToList())
+            Drop(sender);
     }
 
-    private void Forget(TSender sender)
+    private void Drop(TSender sender)
     {
         if (_transfers.Remove(sender, out var transfer)) Bytes -= transfer.Received;
     }
@@ -88,10 +86,10 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
         public ulong Number { get; } = number;
         public int Total { get; } = total;
         public int Received { get; set; }
-        public Instant Until { get; set; }
+        public Instant Deadline { get; set; }
         public List<byte[]> Parts { get; } = [];
 
-        public byte[] Whole()
+        public byte[] Assemble()
         {
             var whole = GC.AllocateUninitializedArray<byte>(Total);
             var at = 0;
@@ -106,37 +104,33 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
     }
 }
 
-/// <summary>
-/// Cuts what is too large for one frame into chunks; <see cref="ChunkAssembler{TSender}"/> puts it together again.
-/// </summary>
+/// <summary>The splitting of large payloads into chunks for a <see cref="ChunkAssembler{TSender}"/>.</summary>
 public static class Chunks
 {
-    /// <summary>
-    /// The most bytes of a chunk with its head: 64 KiB, so that heartbeats on the same connection pass between two.
-    /// </summary>
+    /// <summary>The maximum size of a chunk with its header, so that heartbeats are not delayed for long.</summary>
     public const int MaxBytes = 64 * 1024;
 
     // Three numbers of at most ten bytes each.
-    private const int HeadBytes = 30;
+    private const int HeaderBytes = 30;
 
-    /// <summary>The chunks of <paramref name="whole"/>, to be sent in order; none when it is empty.</summary>
-    /// <param name="transfer">The sender's number for it, another one each time.</param>
-    /// <param name="whole">The bytes; not changed until the last chunk is taken.</param>
-    /// <param name="room">How many bytes whoever carries the chunk adds to it, 0..32 KiB.</param>
+    /// <summary>Returns the chunks of a payload, which must be sent in order. An empty payload has none.</summary>
+    /// <param name="transfer">A number that is unique among the sender's transfers.</param>
+    /// <param name="whole">The payload, which must not change until the enumeration ends.</param>
+    /// <param name="room">The bytes to reserve in each chunk for the transport's overhead, 0..32 KiB.</param>
     public static IEnumerable<byte[]> Split(ulong transfer, ReadOnlyMemory<byte> whole, int room)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(room, MaxBytes / 2);
-        var step = MaxBytes - HeadBytes - room;
+        var step = MaxBytes - HeaderBytes - room;
         for (var offset = 0; offset < whole.Length; offset += step)
         {
             var part = whole.Slice(offset, Math.Min(step, whole.Length - offset));
-            var head = new WireWriter(HeadBytes);
-            head.Number(transfer);
-            head.Count(whole.Length);
-            head.Count(offset);
-            var chunk = GC.AllocateUninitializedArray<byte>(head.Length + part.Length);
-            head.Written.CopyTo(chunk);
-            part.Span.CopyTo(chunk.AsSpan(head.Length));
+            var header = new WireWriter(HeaderBytes);
+            header.Number(transfer);
+            header.Count(whole.Length);
+            header.Count(offset);
+            var chunk = GC.AllocateUninitializedArray<byte>(header.Length + part.Length);
+            header.Written.CopyTo(chunk);
+            part.Span.CopyTo(chunk.AsSpan(header.Length));
             yield return chunk;
         }
     }

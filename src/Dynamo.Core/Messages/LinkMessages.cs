@@ -2,51 +2,50 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Asks a node of a linked cluster how that stands.</summary>
-/// <param name="Id">Number of the question.</param>
-/// <param name="RingDigest">The ring there that is known already; 0 for none.</param>
-/// <param name="Agreement">The digest of what must agree (<see cref="Core.Agreement"/>).</param>
-/// <param name="Shown">What the asking node's clock shows.</param>
+/// <summary>A request for the remote cluster's status.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="RingDigest">The digest of the remote ring that the sender already has, or 0.</param>
+/// <param name="Agreement">The digest of the settings that must match (<see cref="Core.Agreement"/>).</param>
+/// <param name="Shown">The time on the sender's clock.</param>
 internal sealed record AbroadAsk(RequestId Id, ulong RingDigest, ulong Agreement, Instant Shown) : Message;
 
-/// <summary>How a node sees its cluster, told to one of a linked cluster.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="RingDigest">The digest of the ring that it works by.</param>
+/// <summary>The response to <see cref="AbroadAsk"/>: the sender's view of its own cluster.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="RingDigest">The digest of the sender's current ring.</param>
 /// <param name="Members">The members, in order.</param>
-/// <param name="Owners">The owner of each partition, by its place among them; empty when the ring is known.</param>
-/// <param name="Away">Members that do not answer it.</param>
+/// <param name="Owners">Each partition's owner as a member index. Empty if the requester already has this ring.</param>
+/// <param name="Away">The members that the sender cannot reach.</param>
 internal sealed record AbroadIs(
     RequestId Id, ulong RingDigest, ImmutableArray<NodeId> Members, ImmutableArray<ushort> Owners, ImmutableArray<NodeId> Away) : Message
 {
-    /// <summary>Whether no other ring is coming and nobody leaves.</summary>
+    /// <summary>Whether no membership change is in progress.</summary>
     public bool IsSettled { get; init; }
 
-    /// <summary>How many partitions there are.</summary>
+    /// <summary>The number of partitions.</summary>
     public int Partitions { get; init; }
 
-    /// <summary>The properties of its buckets, where they do not agree with those asked with; else null.</summary>
+    /// <summary>The bucket properties, or null if they match the digest in the request.</summary>
     public ImmutableSortedDictionary<string, PropertyEntry>? Properties { get; init; }
 
-    /// <summary>What its cluster's contexts are checked with (<see cref="ContextCodec.Keys"/>).</summary>
+    /// <summary>The keys that authenticate the cluster's contexts (<see cref="ContextCodec.Keys"/>).</summary>
     public ReadOnlyMemory<byte> ContextKeys { get; init; }
 
-    /// <summary>What the asking node's clock showed.</summary>
+    /// <summary>The requester's time, echoed from the request.</summary>
     public Instant Asked { get; init; }
 
-    /// <summary>What its clock showed then.</summary>
+    /// <summary>The time on the responder's clock.</summary>
     public Instant Shown { get; init; }
 }
 
-/// <summary>Tells a node's link worker that these keys may differ from what the linked cluster has.</summary>
-/// <param name="Keys">The keys.</param>
+/// <summary>A notification to a <see cref="LinkWorker"/> that these keys may differ in the remote cluster.</summary>
 internal sealed record LinkKeys(ImmutableArray<KeyIn> Keys) : Message;
 
-/// <summary>Hands versions to a node of a linked cluster, which has its owners merge them; answered with <see cref="ForwardReply"/>.</summary>
-/// <param name="Id">Number of the question.</param>
-/// <param name="Key">The key; of a data type without a path.</param>
-/// <param name="Record">The versions; of a data type, its rows.</param>
-/// <param name="Fence">The receiver's mark.</param>
+/// <summary>A record for the remote cluster's owners to merge. The response is a <see cref="ForwardReply"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Key">The key. For a CRDT, it has no row path.</param>
+/// <param name="Record">The record, or the rows of a CRDT.</param>
+/// <param name="Fence">The receiver's fencing token.</param>
 internal sealed record ForwardMerge(RequestId Id, Key Key, Record Record, Fence Fence = default) : Message;
 
-/// <summary>What this node's link worker has learnt of the linked cluster; null when it hears nothing. It never leaves its node.</summary>
+/// <summary>A node-local notification of the remote cluster's status, which is null if it is unreachable.</summary>
 internal sealed record AbroadSeen(Abroad? Abroad) : Message;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>What one node says to another. A closed set: the wire codec names each case.</summary>
-/// <remarks>Any message may be lost, late, doubled or out of order; machines are written for that.</remarks>
+/// <summary>A message between nodes. The set of subtypes is closed, and the wire codec handles each one.</summary>
+/// <remarks>State machines must tolerate lost, delayed, duplicated and reordered messages.</remarks>
 public abstract record Message
 {
     private protected Message()
@@ -11,105 +11,93 @@ public abstract record Message
     }
 }
 
-/// <summary>Asks a replica for its record of a key.</summary>
-/// <param name="Id">The asking coordinator's number for this request.</param>
-/// <param name="Partition">The key's partition.</param>
-/// <param name="Key">The key.</param>
+/// <summary>A request for a replica's record of a key.</summary>
 public sealed record ReplicaGet(RequestId Id, PartitionId Partition, Key Key) : Message
 {
     /// <summary>
-    /// Whether a <see cref="ReplicaDigestReply"/> will do where the record is a long one, because another is asked for its own.
+    /// Whether a large record may be returned as a <see cref="ReplicaDigestReply"/>, because the coordinator is
+    /// fetching the full record from another replica.
     /// </summary>
     public bool MayBeDigest { get; init; }
 }
 
-/// <summary>A replica's answer to <see cref="ReplicaGet"/>.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Status">Found, Missing, Corrupt or Failed.</param>
-/// <param name="Record">The record when found, else <see cref="Core.Record.Empty"/>.</param>
+/// <summary>The response to <see cref="ReplicaGet"/>. The record is empty unless the status is Found.</summary>
 public sealed record ReplicaGetReply(RequestId Id, StoreReadStatus Status, Record Record) : Message
 {
     /// <summary>
-    /// Whether more may lie with other owners: the replica's store began empty and is being filled (<see cref="RingState.IsUnfilled"/>), or rows of a data
-    /// type are damaged.
+    /// Whether the response may be incomplete, because the replica's store started empty and is still refilling
+    /// (<see cref="RingState.IsUnfilled"/>) or because rows of a CRDT are corrupt.
     /// </summary>
     public bool IsUnfilled { get; init; }
 }
 
-/// <summary>Asks a replica which versions it holds of a key, and not for them: a digest read.</summary>
-/// <param name="Id">The asking coordinator's number for this request.</param>
-/// <param name="Partition">The key's partition.</param>
-/// <param name="Key">The key.</param>
+/// <summary>A digest read: a request for a hash of a key's versions instead of its record.</summary>
 public sealed record ReplicaDigest(RequestId Id, PartitionId Partition, Key Key) : Message;
 
-/// <summary>A replica's answer to <see cref="ReplicaDigest"/>.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Status">Found, Missing, Corrupt or Failed.</param>
-/// <param name="Digest">The record's <see cref="RecordCodec.DigestOf(Core.Record)"/> when found, else 0.</param>
+/// <summary>The response to <see cref="ReplicaDigest"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Status">The result of the read.</param>
+/// <param name="Digest">The record's <see cref="RecordCodec.DigestOf(Core.Record)"/>, or 0 if none was found.</param>
 public sealed record ReplicaDigestReply(RequestId Id, StoreReadStatus Status, ulong Digest) : Message;
 
-/// <summary>Asks this node's own replica to issue the dot of a write and store it: the coordinator's own copy.</summary>
-/// <remarks>It never leaves its node.</remarks>
-/// <param name="Id">The coordinator's number for this request.</param>
+/// <summary>A node-local request that the coordinator's replica issue a dot for a write and store it.</summary>
+/// <param name="Id">The request id.</param>
 /// <param name="Partition">The key's partition.</param>
 /// <param name="Key">The key.</param>
-/// <param name="Context">The siblings to replace.</param>
-/// <param name="Value">The value; null for a tombstone.</param>
-/// <param name="LastWriteWins">Whether everything held is replaced.</param>
-/// <param name="IntendedFor">The owner that this node stands in for when it is a fallback; <c>default</c> for its own copy.</param>
-/// <param name="After">A timestamp that the new version's must be above: the highest its client has read.</param>
+/// <param name="Context">The causal context, which covers the siblings to replace.</param>
+/// <param name="Value">The value, or null for a tombstone.</param>
+/// <param name="LastWriteWins">Whether the write replaces all stored siblings.</param>
+/// <param name="IntendedFor">The owner for which this node is a fallback, or <c>default</c> if it is an owner.</param>
+/// <param name="After">The highest timestamp that the client has read, which the new version's must exceed.</param>
 /// <param name="Increment">
-/// What to add to the counter; then the replica itself finds value and context, and those given say nothing. Null for a
-/// put or delete.
+/// The amount to add to a counter, or null for a put or delete. If set, the replica computes the value to write.
 /// </param>
 public sealed record CoordinateWrite(
     RequestId Id, PartitionId Partition, Key Key, VersionVector Context, Value? Value, bool LastWriteWins, NodeId IntendedFor,
     long After = 0, long? Increment = null) : Message
 {
-    /// <summary>How long the value lives from now on; null for ever.</summary>
+    /// <summary>The value's time to live, or null if it never expires.</summary>
     public TimeSpan? Ttl { get; init; }
 
-    /// <summary>What is written of a data type, in the place of a value; null for any other write.</summary>
+    /// <summary>The CRDT update to apply instead of a value, or null for any other write.</summary>
     internal DataUpdate? Update { get; init; }
 }
 
-/// <summary>
-/// The own replica's answer to <see cref="CoordinateWrite"/>: when its copy is durable, and before that at once where the record may leave
-/// already.
-/// </summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Record">The record after the write; <see cref="Core.Record.Empty"/> when refused.</param>
-/// <param name="Written">The context given and the new write's claim; covers nothing else.</param>
-/// <param name="Refusal">Why it was not written; None when it was.</param>
-/// <param name="Reason">One sentence when refused, else "".</param>
+/// <summary>The response to <see cref="CoordinateWrite"/>, sent when the local copy is durable.</summary>
+/// <remarks>An earlier response precedes it if the record can safely be replicated before then.</remarks>
+/// <param name="Id">The request id.</param>
+/// <param name="Record">The record after the write, or <see cref="Core.Record.Empty"/> if it was rejected.</param>
+/// <param name="Written">The request's context plus the range of dots that the write claims, and nothing else.</param>
+/// <param name="Refusal">The reason for rejecting the write, or None.</param>
+/// <param name="Reason">The error message, or "" if the write was accepted.</param>
 /// <param name="WasHandedOver">
-/// Whether the store had been given the write before it failed: a disk that fails may keep what it says it has not.
+/// Whether the write reached the store before it failed. A failing disk may persist a write that it reports as failed.
 /// </param>
-/// <param name="Copy">What has become of the copy; another answer follows until it is durable.</param>
+/// <param name="Copy">The state of the local copy. Unless it is Durable, another response follows.</param>
 public sealed record CoordinateWriteReply(
     RequestId Id, Record Record, VersionVector Written, WriteRefusal Refusal, string Reason, bool WasHandedOver = false,
     CopyState Copy = CopyState.Durable) : Message;
 
-/// <summary>What has become of the copy that a put's own replica keeps.</summary>
+/// <summary>The durability of the coordinator's local copy of a write.</summary>
 public enum CopyState
 {
-    /// <summary>It waits for the disk and counts for nothing, but the record may go to the others.</summary>
+    /// <summary>Not on disk yet. It counts towards no quorum, but the record may be replicated.</summary>
     Issued,
 
-    /// <summary>It is in a buffer, and counts for W and PW.</summary>
+    /// <summary>Held in a write buffer. It counts towards W and PW.</summary>
     Applied,
 
-    /// <summary>It is durable.</summary>
+    /// <summary>Synced to disk.</summary>
     Durable,
 }
 
-/// <summary>Why a replica did not write.</summary>
+/// <summary>The reason why a replica rejected a write.</summary>
 public enum WriteRefusal
 {
-    /// <summary>It did.</summary>
+    /// <summary>The write was accepted.</summary>
     None,
 
-    /// <summary>Its store failed.</summary>
+    /// <summary>The replica's store failed.</summary>
     StoreFailed,
 
     /// <summary>The key has as many siblings as the limit allows.</summary>
@@ -118,26 +106,26 @@ public enum WriteRefusal
     /// <summary>The record would be too large.</summary>
     TooLarge,
 
-    /// <summary>It holds as many hints for that owner as the limit allows.</summary>
+    /// <summary>The node has reached its limit of hints for that owner.</summary>
     HintsFull,
 
-    /// <summary>The sender does not know where this node's fence stands; it has been told, and may try again at once.</summary>
+    /// <summary>The fencing token was outdated. The sender has been sent the current one and may retry.</summary>
     Fenced,
 
-    /// <summary>All nodes have agreed that what the record holds is replaced.</summary>
+    /// <summary>The record holds a value that a reaper has established as superseded on all nodes.</summary>
     Outdated,
 
-    /// <summary>It was a member and is none any more, and hands over what it has.</summary>
+    /// <summary>The node has left the cluster and is handing off its data.</summary>
     Departed,
 
-    /// <summary>Its store has fallen behind, and nothing was given to it.</summary>
+    /// <summary>The store's backlog is too long, so the write was not attempted.</summary>
     Overloaded,
 
-    /// <summary>Its clock is wrong, and the version would bear the time of that.</summary>
+    /// <summary>The node's clock is skewed, so the version would get a wrong timestamp.</summary>
     WrongClock,
 }
 
-/// <summary>Why a record is sent to a replica.</summary>
+/// <summary>The reason for sending a record to a replica.</summary>
 public enum PutReason
 {
     /// <summary>A client's put or delete.</summary>
@@ -153,95 +141,93 @@ public enum PutReason
     AntiEntropy,
 }
 
-/// <summary>Gives a replica a record to merge with its own.</summary>
-/// <param name="Id">The sender's number for it.</param>
+/// <summary>A request that a replica merge a record into its own.</summary>
+/// <param name="Id">The request id.</param>
 /// <param name="Partition">The key's partition.</param>
 /// <param name="Key">The key.</param>
-/// <param name="Record">The record.</param>
-/// <param name="IntendedFor">The owner to keep it for as a hint; <c>default</c> when the receiver is to keep it as its own.</param>
-/// <param name="Reason">Why.</param>
-/// <param name="Fence">The receiver's mark as the sender knows it; put on by <see cref="FenceGate"/> when it leaves its node.</param>
+/// <param name="Record">The record to merge.</param>
+/// <param name="IntendedFor">The owner to store a hint for, or <c>default</c> if the receiver is the owner.</param>
+/// <param name="Reason">The reason for sending it.</param>
+/// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
 public sealed record ReplicaPut(
     RequestId Id, PartitionId Partition, Key Key, Record Record, NodeId IntendedFor, PutReason Reason, Fence Fence = default)
     : Message;
 
-/// <summary>A replica's answer to <see cref="ReplicaPut"/>.</summary>
-/// <param name="Id">The number sent with it.</param>
-/// <param name="Durable">Whether the merged record is durable there; false when it is applied only, and another answer follows.</param>
-/// <param name="Refusal">Why it was not written; None when it was.</param>
-/// <param name="IntendedFor">As it was sent: one node may be asked to keep a record for several owners at once.</param>
+/// <summary>The response to <see cref="ReplicaPut"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Durable">Whether the merged record is durable. If it is only buffered, another reply follows.</param>
+/// <param name="Refusal">The reason for rejecting the write, or None.</param>
+/// <param name="IntendedFor">Echoed from the request, since one node may store hints for several owners.</param>
 public sealed record ReplicaPutReply(RequestId Id, bool Durable, WriteRefusal Refusal, NodeId IntendedFor) : Message;
 
-/// <summary>Hands a put or delete to a node that may coordinate it.</summary>
-/// <param name="Id">The receiving node's number for the client's request.</param>
-/// <param name="Request">The request; its context was read by the receiver and is read again here.</param>
-/// <param name="Remaining">How much of the client's time is left.</param>
-/// <param name="Fence">The receiver's mark as the sender knows it; put on by <see cref="FenceGate"/> when it leaves its node.</param>
+/// <summary>A put or delete that is forwarded to a node that can coordinate it.</summary>
+/// <param name="Id">The id that the forwarding node gave the client's request.</param>
+/// <param name="Request">The request. Both nodes decode its context.</param>
+/// <param name="Remaining">The time left until the client's deadline.</param>
+/// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
 public sealed record ForwardPut(RequestId Id, PutRequest Request, TimeSpan Remaining, Fence Fence = default) : Message;
 
-/// <summary>Hands an increment to a node that may coordinate it: first a question for a ticket, then the increment itself.</summary>
+/// <summary>An increment that is forwarded in two steps, so that it is applied at most once.</summary>
 /// <remarks>
 /// <code>
-///   ForwardIncrement, ticket 0   ->        may you coordinate? nothing is written yet, so the next node may be asked
-///                                &lt;-        IncrementTicket
-///   ForwardIncrement, ticket     ->        taken once, by the run of the node that gave the ticket; after this no other
-///                                &lt;-        ForwardReply                                               node is asked
+///   ForwardIncrement, ticket 0   ->   requests a ticket; nothing is written, so another node may still be tried
+///                                &lt;-   IncrementTicket
+///   ForwardIncrement, ticket     ->   accepted once, by the process that issued the ticket; no other node is tried
+///                                &lt;-   ForwardReply
 /// </code>
 /// </remarks>
-/// <param name="Id">The receiving node's number for the client's request.</param>
-/// <param name="Ticket">What the node has answered with; 0 asks for it.</param>
-/// <param name="Request">The request.</param>
-/// <param name="Remaining">How much of the client's time is left.</param>
+/// <param name="Id">The id that the forwarding node gave the client's request.</param>
+/// <param name="Ticket">The ticket that the receiver issued, or 0 to request one.</param>
+/// <param name="Request">The increment.</param>
+/// <param name="Remaining">The time left until the client's deadline.</param>
 public sealed record ForwardIncrement(RequestId Id, ulong Ticket, IncrementRequest Request, TimeSpan Remaining) : Message;
 
-/// <summary>Lets a node hand an increment over, once.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Ticket">Good for one handing over; never 0.</param>
+/// <summary>A single-use ticket, never 0, that permits a node to forward an increment.</summary>
 public sealed record IncrementTicket(RequestId Id, ulong Ticket) : Message;
 
-/// <summary>Says that a forwarded put is being coordinated, so that nobody else is asked.</summary>
+/// <summary>Confirmation that a forwarded put is being coordinated, so no other node needs to be tried.</summary>
 public sealed record ForwardAccepted(RequestId Id) : Message;
 
 /// <summary>The outcome of a forwarded put.</summary>
 public sealed record ForwardReply(RequestId Id, Outcome Outcome) : Message;
 
-/// <summary>Asks whether the node is alive.</summary>
+/// <summary>A liveness probe.</summary>
 public sealed record Ping(ulong Number) : Message;
 
-/// <summary>It is.</summary>
+/// <summary>The response to <see cref="Ping"/>.</summary>
 public sealed record Pong(ulong Number) : Message;
 
-/// <summary>Says what state of the cluster the sender holds [section 4.8.1].</summary>
-/// <param name="ClusterId">The cluster; another one is refused.</param>
-/// <param name="Digest">A hash of the state: equal digests need no exchange.</param>
+/// <summary>A digest of the sender's gossiped cluster state [section 4.8.1].</summary>
+/// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
+/// <param name="Digest">A hash of the state. If the receiver's is equal, no state is sent.</param>
 public sealed record GossipDigest(string ClusterId, ulong Digest) : Message;
 
-/// <summary>Says what properties the sender holds, to nodes that compare them in parts.</summary>
-/// <param name="ClusterId">The cluster; another one is refused.</param>
-/// <param name="Digests">One of all, or one of each part (<see cref="Gossip"/>).</param>
-/// <param name="WantsReply">Whether the sender asks for the receiver's digests in return; with one of all it does in any case.</param>
+/// <summary>Digests of the sender's bucket properties, for nodes that compare them part by part.</summary>
+/// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
+/// <param name="Digests">Either one overall digest or one per part (see <see cref="Gossip"/>).</param>
+/// <param name="WantsReply">Whether the receiver should send its digests. An overall digest implies this.</param>
 public sealed record PropertyDigests(string ClusterId, ImmutableArray<ulong> Digests, bool WantsReply) : Message;
 
-/// <summary>The sender's cluster state, or some of it, to be merged.</summary>
-/// <param name="ClusterId">The cluster; another one is refused.</param>
-/// <param name="Properties">Buckets' properties as they were last set.</param>
-/// <param name="WantsReply">Whether the sender asks for the receiver's state in return.</param>
+/// <summary>All or part of the sender's cluster state, for the receiver to merge.</summary>
+/// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
+/// <param name="Properties">The latest properties of each bucket.</param>
+/// <param name="WantsReply">Whether the receiver should send its state in return.</param>
 public sealed record GossipState(
     string ClusterId, ImmutableSortedDictionary<string, PropertyEntry> Properties, bool WantsReply) : Message;
 
-/// <summary>Asks for one page of the keys that a node holds in some partitions.</summary>
-/// <param name="Id">The asking coordinator's number.</param>
-/// <param name="Partitions">The partitions asked for, in order.</param>
-/// <param name="Bucket">Only this bucket's keys; null asks for the distinct buckets.</param>
-/// <param name="After">Where the last page of the first partition ended; null at its beginning.</param>
+/// <summary>A request for one page of the keys that a node stores in the given partitions.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Partitions">The partitions to list, in order.</param>
+/// <param name="Bucket">The bucket whose keys to list, or null to list buckets.</param>
+/// <param name="After">The cursor in the first partition, or null to start at its beginning.</param>
 public sealed record ListPage(
     RequestId Id, ImmutableArray<PartitionId> Partitions, string? Bucket, Key? After) : Message;
 
 /// <summary>A page of keys.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Keys">Live keys, or one key of each bucket found.</param>
-/// <param name="Rest">The partitions not finished yet, the current one first; empty when the node is done.</param>
-/// <param name="After">What to pass on with the next page.</param>
+/// <param name="Id">The request id.</param>
+/// <param name="Keys">Live keys or, when listing buckets, one key per bucket.</param>
+/// <param name="Rest">The unfinished partitions, starting with the current one. Empty after the last page.</param>
+/// <param name="After">The cursor for the next page.</param>
 /// <param name="Failed">Whether the store could not be read.</param>
 public sealed record ListPageReply(
     RequestId Id, ImmutableArray<Key> Keys, ImmutableArray<PartitionId> Rest, Key? After, bool Failed) : Message
@@ -250,66 +236,59 @@ public sealed record ListPageReply(
     public bool IsUnfilled { get; init; }
 }
 
-/// <summary>
-/// Asks an owner's replica what the version is to be called that another node is about to write: its dot, its time and
-/// its end. Nothing is written yet.
-/// </summary>
+/// <summary>A request that an owner issue the dot, timestamp and expiry time for another node's write.</summary>
 /// <remarks>
-/// The node that was asked by the client carries the write out itself, under this name, and nobody else does. So one
-/// request is one version, however often its messages are sent, and however late an owner that stood still reads them.
-/// An answer that comes too late, when another owner was asked, names a version that nobody writes.
+/// The owner stores no version; only the node that received the client's request does. One request therefore creates
+/// one version, however often its messages are duplicated or delayed. If a response arrives after the coordinator has
+/// moved on to another owner, its dot is never used.
 /// </remarks>
-/// <param name="Id">The asking coordinator's number for the request.</param>
+/// <param name="Id">The request id.</param>
 /// <param name="Partition">The key's partition.</param>
 /// <param name="Key">The key.</param>
-/// <param name="Context">The siblings to replace.</param>
-/// <param name="After">A timestamp that the version's must be above.</param>
+/// <param name="Context">The causal context, which covers the siblings to replace.</param>
+/// <param name="After">A timestamp that the new version's must exceed.</param>
 public sealed record VersionAsk(RequestId Id, PartitionId Partition, Key Key, VersionVector Context, long After) : Message
 {
-    /// <summary>The format level (<see cref="FormatLevel"/>) from which on nodes know it.</summary>
+    /// <summary>The lowest protocol level (<see cref="FormatLevel"/>) that supports this message.</summary>
     public const int Level = 3;
 
-    /// <summary>How long the value lives from now on; null for ever.</summary>
+    /// <summary>The value's time to live, or null if it never expires.</summary>
     public TimeSpan? Ttl { get; init; }
 
-    /// <summary>Bytes of the value, for the limits; 0 for a tombstone.</summary>
+    /// <summary>The size of the value in bytes, for checking limits; 0 for a tombstone.</summary>
     public int Bytes { get; init; }
 
-    /// <summary>Whether everything held is replaced.</summary>
+    /// <summary>Whether the write replaces all stored siblings.</summary>
     public bool LastWriteWins { get; init; }
 
-    /// <summary>Whether the answer is to tell what is held.</summary>
+    /// <summary>Whether the response should include the stored record.</summary>
     public bool Shows { get; init; }
 
-    /// <summary>The update of a data type, whose rows the answer then holds; null for anything else.</summary>
+    /// <summary>The encoded CRDT update, or null for other writes. The response holds the resulting rows.</summary>
     public Value? Update { get; init; }
 }
 
-/// <summary>A replica's answer to <see cref="VersionAsk"/>.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Name">What the version is to be called; null when refused, and for a data type.</param>
-/// <param name="Record">
-/// For a data type the rows to write. Else what is held, when that was asked for, or <see cref="Core.Record.Empty"/>.
-/// </param>
-/// <param name="Refusal">Why the write should not be; None when it may.</param>
-/// <param name="Reason">One sentence when refused, else "".</param>
+/// <summary>The response to <see cref="VersionAsk"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Name">The new version's identity, or null for a rejection or a CRDT update.</param>
+/// <param name="Record">For a CRDT, the rows to write. Otherwise the stored record if requested, or empty.</param>
+/// <param name="Refusal">The reason for rejecting the write, or None.</param>
+/// <param name="Reason">The error message, or "" if the write was accepted.</param>
 public sealed record VersionReply(RequestId Id, VersionName? Name, Record Record, WriteRefusal Refusal, string Reason) : Message;
 
-/// <summary>What makes a version, but for its value.</summary>
-/// <param name="Claim">
-/// The range that ends in the version's dot. The replica that issued the dot issued no other one of the range for this key.
-/// </param>
-/// <param name="Replaced">What the version replaces beside the context of its client: all that is held, where the last write wins.</param>
-/// <param name="Timestamp">Its time, above that of all that the replica held.</param>
-/// <param name="ExpiresAt">When it ends, in microseconds since the epoch; 0 for never.</param>
+/// <summary>The identity and metadata of a new version: everything except its value.</summary>
+/// <param name="Claim">The range that ends in the version's dot. No other dot in it was issued for this key.</param>
+/// <param name="Replaced">The stored clock if the last write wins. It is added to the client's context.</param>
+/// <param name="Timestamp">The timestamp, which exceeds those of all siblings that the replica held.</param>
+/// <param name="ExpiresAt">The expiry time in microseconds since the Unix epoch, or 0 for never.</param>
 public sealed record VersionName(DotRange Claim, VersionVector Replaced, long Timestamp, long ExpiresAt)
 {
     /// <summary>The version's dot.</summary>
     public Dot Dot => new(Claim.Replica, Claim.Last);
 
-    /// <summary>The version as a record of its own.</summary>
-    /// <param name="context">What its client had read.</param>
-    /// <param name="value">The value; null for a tombstone.</param>
+    /// <summary>Returns a record that holds only this version.</summary>
+    /// <param name="context">The client's causal context.</param>
+    /// <param name="value">The value, or null for a tombstone.</param>
     public Record Of(VersionVector context, Value? value) => Record.Empty.Put(
         context.Merge(Replaced), new Sibling(Dot, Timestamp, value) { ExpiresAt = ExpiresAt }, Claim);
 }

@@ -2,47 +2,47 @@ using System.Diagnostics;
 
 namespace Dynamo.Core;
 
-/// <summary>Which of a node's machines a message is for.</summary>
+/// <summary>The destination of a message within a node: the state machine that handles it.</summary>
 public enum MessageRoom
 {
-    /// <summary>The replica of the partition that the message names.</summary>
+    /// <summary>The replica of the message's partition.</summary>
     Replica,
 
-    /// <summary>The coordinator's table of requests.</summary>
+    /// <summary>The request coordinator.</summary>
     Coordinator,
 
-    /// <summary>The handoff sender of the node it came from.</summary>
+    /// <summary>The handoff sender for the node that sent the message.</summary>
     Handoff,
 
     /// <summary>The anti-entropy worker.</summary>
     Sync,
 
-    /// <summary>The gate that frames of other nodes come through.</summary>
+    /// <summary>The <see cref="FenceGate"/>, which checks all messages from other nodes.</summary>
     Gate,
 
-    /// <summary>The reaper of tombstones.</summary>
+    /// <summary>The tombstone reaper.</summary>
     Reaper,
 
-    /// <summary>The cluster's state.</summary>
+    /// <summary>The gossip of bucket properties.</summary>
     Gossip,
 
-    /// <summary>The membership.</summary>
+    /// <summary>The membership state machine.</summary>
     Membership,
 
-    /// <summary>Whoever answers pages of listings and of indexes out of the store.</summary>
+    /// <summary>The reader that serves pages of key listings and index queries.</summary>
     Lister,
 
-    /// <summary>The failure detector: a ping to be answered, or a pong, which has done its work by arriving.</summary>
+    /// <summary>The failure detector. A ping gets a response, while a pong only has to arrive.</summary>
     FailureDetector,
 
-    /// <summary>The watch over clocks.</summary>
+    /// <summary>The clock skew monitor.</summary>
     Clocks,
 }
 
-/// <summary>Where messages belong; every runtime asks here.</summary>
+/// <summary>The routing of messages to state machines, shared by all runtimes.</summary>
 public static class MessageRooms
 {
-    /// <summary>The room of a message, and the partition when it is a replica's.</summary>
+    /// <summary>Returns a message's destination and, if that is a replica, its partition.</summary>
     public static MessageRoom RoomOf(this Message message, out PartitionId partition)
     {
         partition = default;
@@ -126,7 +126,7 @@ public static class MessageRooms
             case Ping or Pong:
                 return MessageRoom.FailureDetector;
             default:
-                throw new UnreachableException($"No room is known for {message.GetType().Name}.");
+                throw new UnreachableException($"No destination is defined for {message.GetType().Name}.");
         }
     }
 }

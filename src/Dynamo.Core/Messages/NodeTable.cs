@@ -4,8 +4,8 @@ using Utf8Encoding = System.Text.Unicode.Utf8;
 
 namespace Dynamo.Core;
 
-/// <summary>The nodes mentioned so far while one record is written or read, so that each name travels once.</summary>
-/// <remarks>A struct, handed on by reference: each record needs one, and most mention three nodes or fewer.</remarks>
+/// <summary>The nodes seen so far while encoding or decoding a record, so that each name is written once.</summary>
+/// <remarks>A struct, passed by reference: every record needs one, and most mention at most three nodes.</remarks>
 internal struct NodeTable
 {
     private FirstNodes _first;
@@ -55,18 +55,18 @@ internal struct NodeTable
     }
 }
 
-/// <summary>A short text that comes again and again: a bucket, a node, a content type.</summary>
+/// <summary>An interned string that recurs on the wire, such as a bucket, a node name or a content type.</summary>
 /// <remarks>
-/// The last ones read are remembered in a table of fixed size, so that reading one again makes no new string and two
-/// mentions of a node compare as references. The table is shared by all threads without a lock: an entry never
-/// changes, a slot is one reference, and a write that is lost costs one more miss. No result depends on a hit.
+/// Recent names are cached in a fixed-size table, so decoding one again allocates nothing and node names compare by
+/// reference. All threads share the table without a lock: entries are immutable, a slot is a single reference, and a
+/// lost write only costs a cache miss. No result depends on a hit.
 /// </remarks>
 internal sealed class KnownName
 {
     private const int Slots = 1024;
 
-    // Longer names are rare, and this bounds what the table can hold on to: 1,024 times some 300 bytes.
-    private const int LongestRemembered = 64;
+    // Longer names are rare. The limit bounds the cache at 1,024 entries of about 300 bytes.
+    private const int MaxCachedBytes = 64;
 
     private static readonly KnownName?[] Recent = new KnownName?[Slots];
 
@@ -77,28 +77,27 @@ internal sealed class KnownName
         IsNode = NodeId.TryParse(text, out _);
     }
 
-    /// <summary>The UTF-8 bytes; shared, never to be changed.</summary>
+    /// <summary>The UTF-8 bytes, which are shared and must not be modified.</summary>
     public byte[] Utf8 { get; }
 
-    /// <summary>The text.</summary>
     public string Text { get; }
 
-    /// <summary>Whether the text can name a node.</summary>
+    /// <summary>Whether the text is a valid node name.</summary>
     public bool IsNode { get; }
 
-    /// <summary>The name with these bytes; null when they are not UTF-8.</summary>
+    /// <summary>Returns the name with these bytes, or null if they are not valid UTF-8.</summary>
     public static KnownName? Of(ReadOnlySpan<byte> utf8)
     {
-        if (utf8.Length > LongestRemembered || utf8 is [>= DataBucket.MarkByte, ..]) return Make(utf8);
+        if (utf8.Length > MaxCachedBytes || utf8 is [>= DataBucket.MarkByte, ..]) return Create(utf8);
         ref var slot = ref Recent[Slot(utf8)];
         var known = slot;
         if (known is not null && utf8.SequenceEqual(known.Utf8)) return known;
-        known = Make(utf8);
+        known = Create(utf8);
         if (known is not null) slot = known;
         return known;
     }
 
-    /// <summary>The bucket with these bytes, one of a type among them (<see cref="TypedBucket"/>); null when they are none.</summary>
+    /// <summary>Returns the bucket name, possibly a <see cref="TypedBucket"/>, or null if it is invalid.</summary>
     public static KnownName? OfBucket(ReadOnlySpan<byte> utf8)
     {
         if (utf8 is not [>= DataBucket.MarkByte, ..]) return Of(utf8);
@@ -106,22 +105,19 @@ internal sealed class KnownName
         if (slot is { } known && utf8.SequenceEqual(known.Utf8)) return known;
         if (TypedBucket.Read(utf8) is not { } text) return null;
         known = new KnownName(utf8.ToArray(), text);
-        if (utf8.Length <= LongestRemembered) slot = known;
+        if (utf8.Length <= MaxCachedBytes) slot = known;
         return known;
     }
 
-    private static KnownName? Make(ReadOnlySpan<byte> utf8) =>
+    private static KnownName? Create(ReadOnlySpan<byte> utf8) =>
         Utf8Encoding.IsValid(utf8) ? new KnownName(utf8.ToArray(), Encoding.UTF8.GetString(utf8)) : null;
 
     private static int Slot(ReadOnlySpan<byte> utf8) => (int)(QuickHash.Of(utf8) >> (64 - 10));
 }
 
-/// <summary>Copies of bytes.</summary>
 internal static class Copy
 {
-    /// <summary>
-    /// An array with the same bytes. Unlike that of <c>ToArray</c> it is not cleared first, which takes as long as the copy of a long value.
-    /// </summary>
+    /// <summary>Copies bytes to a new array without zeroing it first, which would take as long as the copy.</summary>
     public static byte[] Of(ReadOnlySpan<byte> bytes)
     {
         if (bytes.IsEmpty) return [];

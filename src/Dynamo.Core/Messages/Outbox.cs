@@ -1,46 +1,42 @@
 namespace Dynamo.Core;
 
-/// <summary>What gathers for one receiver and leaves together, because the number of remote messages is their cost.</summary>
-/// <param name="mostEntries">How many entries may leave together.</param>
-internal sealed class Outbox(int mostEntries)
+/// <summary>A batch of encoded entries for one receiver, which amortizes the cost of a remote message.</summary>
+internal sealed class Outbox(int maxEntries)
 {
-    /// <summary>From this size on nothing more is waited for.</summary>
+    /// <summary>The size at which a batch is full.</summary>
     public const int FullBytes = 48 * 1024;
 
-    private int _last;
+    private int _lastOffset;
 
-    /// <summary>Where an entry is written; <see cref="Add"/> follows.</summary>
+    /// <summary>The buffer for encoded entries. Call <see cref="Add"/> after writing each one.</summary>
     public WireWriter Entries { get; } = new(4096);
 
-    /// <summary>How many entries wait.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Whether what waits should leave now.</summary>
-    public bool IsFull => Entries.Length >= FullBytes || Count == mostEntries;
+    /// <summary>Whether the batch should be flushed now.</summary>
+    public bool IsFull => Entries.Length >= FullBytes || Count == maxEntries;
 
-    /// <summary>An entry has been written.</summary>
-    /// <param name="at">Where it begins.</param>
+    /// <summary>Records that an entry was written at offset <paramref name="at"/>.</summary>
     public void Add(int at)
     {
         Count++;
-        _last = at;
+        _lastOffset = at;
     }
 
-    /// <summary>Hands over what waits, and forgets it.</summary>
-    /// <param name="send">Sends it: all at once, or a long entry by itself after what waits beside it, which need not wait for all of that.</param>
-    /// <returns>How many entries have left, from the first on.</returns>
+    /// <summary>Sends and clears the batch, and returns the number of leading entries that were sent.</summary>
+    /// <remarks>A large last entry is sent separately, so that it does not delay the entries before it.</remarks>
     public int Flush(SendEntries send)
     {
         if (Count == 0) return 0;
-        var isLongLast = IsFull && _last > 0 && Entries.Length - _last > FullBytes / 2;
-        var (before, left) = (isLongLast ? Count - 1 : 0, 0);
-        if (!isLongLast || send(before, Entries.Written[.._last]))
-            left = send(Count - before, Entries.Written[(isLongLast ? _last : 0)..]) ? Count : before;
+        var isLastLarge = IsFull && _lastOffset > 0 && Entries.Length - _lastOffset > FullBytes / 2;
+        var (before, sent) = (isLastLarge ? Count - 1 : 0, 0);
+        if (!isLastLarge || send(before, Entries.Written[.._lastOffset]))
+            sent = send(Count - before, Entries.Written[(isLastLarge ? _lastOffset : 0)..]) ? Count : before;
         Entries.Clear();
-        (Count, _last) = (0, 0);
-        return left;
+        (Count, _lastOffset) = (0, 0);
+        return sent;
     }
 }
 
-/// <summary>Sends some entries together; false when they have not left.</summary>
+/// <summary>Sends a batch of entries and returns whether it was sent.</summary>
 internal delegate bool SendEntries(int count, ReadOnlySpan<byte> entries);

@@ -3,13 +3,13 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-// Index fields, read out of a record's bytes without the values.
+// Reads secondary index fields from an encoded record without decoding its values.
 public static partial class RecordCodec
 {
-    /// <summary>The terms of a record's live versions, each once; null when it has none, as most have.</summary>
+    /// <summary>Returns the distinct index terms of a record's live siblings, or null if there are none.</summary>
     internal static List<IndexedTerm>? TermsOf(ReadOnlySpan<byte> record)
     {
-        if (IsOfRows(record)) return null;
+        if (IsRowSet(record)) return null;
         var from = new WireReader(record);
         SkipRanges(ref from);
         List<IndexedTerm>? found = null;
@@ -21,32 +21,32 @@ public static partial class RecordCodec
             if (kind is not (Plain or Expiring)) continue;
             if (ReadIndexEntries(ref from) is not { } entries) continue;
             found ??= [];
-            Add(entries, expiresAt == 0 ? long.MaxValue : expiresAt, found);
+            AddTerms(entries, expiresAt == 0 ? long.MaxValue : expiresAt, found);
         }
 
-        return found is { Count: > 0 } ? EachOnce(found) : null;
+        return found is { Count: > 0 } ? Deduplicate(found) : null;
     }
 
-    /// <summary><see cref="IndexedTerm.Ends"/> of one term, without reading the others; null when no live version has it.</summary>
+    /// <summary>Returns one term's <see cref="IndexedTerm.Ends"/>, or null if no live sibling has the term.</summary>
     internal static long? EndOfTerm(ReadOnlySpan<byte> record, string field, ReadOnlySpan<byte> term)
     {
-        if (IsOfRows(record)) return null;
+        if (IsRowSet(record)) return null;
         var from = new WireReader(record);
         SkipRanges(ref from);
-        long? ends = null;
+        long? expiry = null;
         for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
         {
             SkipDot(ref from);
             from.Number();
             if (ReadKind(ref from, out var expiresAt) is not (Plain or Expiring) || ReadIndexEntries(ref from) is not { } entries) continue;
             if (IndexText.Has(entry => entries.Find(one => one.Name == entry).Text, field, term))
-                ends = Math.Max(ends ?? 0, expiresAt == 0 ? long.MaxValue : expiresAt);
+                expiry = Math.Max(expiry ?? 0, expiresAt == 0 ? long.MaxValue : expiresAt);
         }
 
-        return ends;
+        return expiry;
     }
 
-    /// <summary>How many versions a record has, tombstones among them.</summary>
+    /// <summary>Returns the number of siblings, including tombstones.</summary>
     internal static int SiblingsOf(ReadOnlySpan<byte> record)
     {
         var from = new WireReader(record);
@@ -54,8 +54,8 @@ public static partial class RecordCodec
         return from.Count(MaxSiblings);
     }
 
-    // A term that several versions have ends with the last of them.
-    private static List<IndexedTerm> EachOnce(List<IndexedTerm> found)
+    // A term that occurs in several siblings keeps the latest expiry time.
+    private static List<IndexedTerm> Deduplicate(List<IndexedTerm> found)
     {
         if (found.Count == 1) return found;
         found.Sort(static (x, y) => IndexedTerm.Compare(x, y) is var order and not 0 ? order : y.Ends.CompareTo(x.Ends));
@@ -66,43 +66,43 @@ public static partial class RecordCodec
         return found;
     }
 
-    private static void Add(List<(string Name, string Text)> entries, long ends, List<IndexedTerm> found)
+    private static void AddTerms(List<(string Name, string Text)> entries, long expiry, List<IndexedTerm> found)
     {
         var latin = entries.Find(static entry => entry.Name == IndexText.Latin).Text?.Split('\n') ?? [];
         foreach (var (name, text) in entries)
             foreach (var written in IndexText.TermsOf(name, text, latin.Contains(name), out var field))
             {
                 if (IndexField.IsOfAll(field) || IndexField.Check(field).Length > 0 || !IndexField.TryRead(field, written, out var term)) continue;
-                found.Add(new IndexedTerm(field, term, ends));
+                found.Add(new IndexedTerm(field, term, expiry));
             }
     }
 
-    // Over a value; its index fields and what belongs to them, null when there are none.
+    // Consumes a value. Returns its index metadata, including the list of Latin-1 headers, or null if it has no index.
     private static List<(string Name, string Text)>? ReadIndexEntries(ref WireReader from)
     {
         from.Bytes(Value.MaxContentTypeLength * 3);
         from.Bytes(Value.MaxContentTypeLength * 3);
-        var (has, entries) = (false, (List<(string, string)>?)null);
+        var (hasIndex, entries) = (false, (List<(string, string)>?)null);
         for (var left = from.Count(Value.MaxMetadataEntries); left > 0 && !from.Failed; left--)
         {
             var name = from.Bytes(Value.MaxMetadataBytes);
             var text = from.Bytes(Value.MaxMetadataBytes);
             var isEntry = IndexText.IsEntry(name);
-            has |= isEntry;
+            hasIndex |= isEntry;
             if (isEntry || name.SequenceEqual("header:latin-1"u8))
                 (entries ??= []).Add((Encoding.UTF8.GetString(name), Encoding.UTF8.GetString(text)));
         }
 
         from.Bytes(MaxBodyBytes);
-        return has ? entries : null;
+        return hasIndex ? entries : null;
     }
 
-    // A value with nothing but its index fields, in place of the one that is read over.
+    // Consumes a value and writes a copy that has only its index fields.
     private static void WriteOutline(WireWriter to, ref WireReader from)
     {
         if (ReadIndexEntries(ref from) is not { } entries)
         {
-            Write(to, Nothing);
+            Write(to, EmptyValue);
             return;
         }
 

@@ -2,14 +2,13 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Rows of data types, which travel as one record.</summary>
+/// <content>The rows of a CRDT, which are sent as one record.</content>
 public static partial class RecordCodec
 {
-    // No vector has so many ranges. Only who knows of data types is sent one, see DataTypes.Level.
-    private const int RowsMark = 0x3FFF;
+    // Takes the place of the range count, which is never this high. Requires protocol level DataTypes.Level.
+    private const int RowSetMarker = 0x3FFF;
     private const int MinRowBytes = 4;
 
-    /// <summary>Writes rows.</summary>
     internal static void WriteRows(WireWriter to, ImmutableArray<DataRow> rows)
     {
         WriteRowsHead(to, rows.Length);
@@ -20,14 +19,14 @@ public static partial class RecordCodec
         }
     }
 
-    /// <summary>Reads what goes before rows: how many follow.</summary>
+    /// <summary>Reads the header of a row set and returns the row count.</summary>
     internal static int ReadRowsHead(ref WireReader from)
     {
         from.Number();
         return from.Count(MaxBodyBytes);
     }
 
-    /// <summary>The bytes of so many rows, of which each part has some.</summary>
+    /// <summary>Concatenates a header and pages of encoded rows, <paramref name="count"/> rows in total.</summary>
     internal static byte[] JoinRows(int count, List<byte[]> parts, ReadOnlySpan<byte> last)
     {
         var head = new WireWriter(8);
@@ -45,7 +44,7 @@ public static partial class RecordCodec
         return all;
     }
 
-    /// <summary>The rows of bytes that are known to be of some.</summary>
+    /// <summary>Decodes a row set that is known to be valid.</summary>
     internal static ImmutableArray<DataRow> RowsOf(byte[] bytes)
     {
         var from = new WireReader(bytes);
@@ -61,7 +60,7 @@ public static partial class RecordCodec
         return rows.MoveToImmutable();
     }
 
-    /// <summary>Reads over the clock of the record that comes next, and keeps its ranges.</summary>
+    /// <summary>Reads the next record's clock and appends its ranges to a list.</summary>
     internal static void ReadRanges(ref WireReader from, List<DotRange> ranges)
     {
         var nodes = default(NodeTable);
@@ -73,14 +72,13 @@ public static partial class RecordCodec
         }
     }
 
-    /// <summary>Reads over the siblings that come next, behind their record's clock.</summary>
+    /// <summary>Skips the siblings that follow a clock, and returns the number that are not tombstones.</summary>
     /// <param name="from">The reader.</param>
-    /// <param name="latest">The highest of their timestamps.</param>
-    /// <param name="body">The body of the last that is no tombstone.</param>
-    /// <returns>How many are no tombstones.</returns>
+    /// <param name="latest">The highest timestamp of any sibling.</param>
+    /// <param name="body">The body of the last sibling that is not a tombstone.</param>
     internal static int SkipSiblings(ref WireReader from, out long latest, out ReadOnlySpan<byte> body)
     {
-        var living = 0;
+        var liveCount = 0;
         latest = long.MinValue;
         body = default;
         for (var left = from.Count(MaxSiblings); left > 0 && !from.Failed; left--)
@@ -89,23 +87,22 @@ public static partial class RecordCodec
             latest = Math.Max(latest, from.Signed());
             if (ReadKind(ref from, out _) is not (Plain or Expiring)) continue;
             body = SkipValue(ref from);
-            living++;
+            liveCount++;
         }
 
-        return living;
+        return liveCount;
     }
 
-    /// <summary>Reads over the clock of the record that comes next.</summary>
     internal static void SkipClock(ref WireReader from) => SkipRanges(ref from);
 
-    /// <summary>One more row for the digest of all; that of none is their number.</summary>
+    /// <summary>Adds a row's path and digest to a row set's digest, whose initial value is the row count.</summary>
     internal static ulong AddToDigest(ulong digest, ReadOnlySpan<byte> path, ulong record) => VersionsHash.Mix(Hash(path, digest) ^ record);
 
-    private static bool IsOfRows(ReadOnlySpan<byte> bytes) => bytes is [(RowsMark & 0x7F) | 0x80, RowsMark >> 7, ..];
+    private static bool IsRowSet(ReadOnlySpan<byte> bytes) => bytes is [(RowSetMarker & 0x7F) | 0x80, RowSetMarker >> 7, ..];
 
     private static void WriteRowsHead(WireWriter to, int count)
     {
-        to.Count(RowsMark);
+        to.Count(RowSetMarker);
         to.Count(count);
     }
 
@@ -114,7 +111,7 @@ public static partial class RecordCodec
         for (var rows = ReadRowsHead(ref from); rows > 0 && !from.Failed; rows--)
         {
             from.Bytes(Key.MaxNameBytes);
-            if (IsOfRows(from.Rest)) from.Fail("A row has rows.");
+            if (IsRowSet(from.Rest)) from.Fail("A CRDT row contains nested rows.");
             else Skip(ref from);
         }
     }
@@ -128,8 +125,8 @@ public static partial class RecordCodec
         for (; count > 0 && !from.Failed; count--)
         {
             var path = from.Bytes(Key.MaxNameBytes);
-            if (!DataPath.TryRead(path, out _)) from.Fail("A row has no path.");
-            if (IsOfRows(from.Rest)) from.Fail("A row has rows.");
+            if (!DataPath.TryRead(path, out _)) from.Fail("A CRDT row has an invalid path.");
+            if (IsRowSet(from.Rest)) from.Fail("A CRDT row contains nested rows.");
             rows.Add(new DataRow(path.ToArray(), from.Failed ? Record.Empty : ReadRecord(ref from)));
         }
 

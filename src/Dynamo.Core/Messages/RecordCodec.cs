@@ -9,26 +9,26 @@ namespace Dynamo.Core;
 /// <remarks>
 /// <code>
 ///   vector:  count, then per range: node (text), generation (8 bytes), first, last - first
-///   sibling: node, generation, counter, timestamp, 0 = tombstone | 1 = value | 2 = value that expires | 3 = one that was let go of,
-///            with 2 and 3 then when it expires (microseconds since the epoch),
-///            with 1 and 2 then content type, content encoding, metadata count, (name, text)*, body
+///   sibling: node, generation, counter, timestamp, kind (0 tombstone, 1 value, 2 expiring value, 3 expired value),
+///            for kinds 2 and 3: expiry time (microseconds since the Unix epoch),
+///            for kinds 1 and 2: content type, content encoding, metadata count, (name, text)*, body
 ///   record:  vector, sibling count, sibling*
-///   rows of a data type, on the wire alone:  16383, count, (path, record)*
+///   CRDT rows (wire only): 16383, count, (path, record)*
 /// </code>
-/// A node is written in full at its first mention in a record and as a back reference afterwards: 0 says "a new
-/// text follows", k says "the k-th node mentioned". Formats change by a version byte of whoever embeds them; a record keeps
-/// the bytes it was read from and goes on as them, so whoever reads an earlier form must not leave them with it.
-/// The first release knows 0 and 1 alone, so the others begin with <see cref="FormatLevel"/> 1.
+/// A node is written as 0 and its name when a record first mentions it, and afterwards as k, meaning the k-th node
+/// mentioned. The enclosing format supplies the version byte. A record caches the bytes that it was decoded from and
+/// writes them out unchanged, so a decoder of an older format must not leave its input cached in the record.
+/// Kinds 2 and 3 require <see cref="FormatLevel"/> 1.
 /// </remarks>
 public static partial class RecordCodec
 {
-    /// <summary>The most ranges a vector may have, siblings a record, and bytes a body: the outermost bounds.</summary>
+    /// <summary>The hard limits on ranges per vector, siblings per record and bytes per body.</summary>
     public const int MaxRanges = 4096, MaxSiblings = 4096, MaxBodyBytes = 16 << 20;
 
-    // The fewest bytes a range and a sibling can have: a back reference, 8 bytes and one for each number or flag.
+    // Minimum encoded sizes: a back reference, the 8-byte generation, and one byte for each other field.
     private const int MinRangeBytes = 11, MinSiblingBytes = 12;
 
-    private const byte Tombstone = 0, Plain = 1, Expiring = 2, LetGo = 3;
+    private const byte Tombstone = 0, Plain = 1, Expiring = 2, Expired = 3;
 
     /// <summary>Appends a version vector.</summary>
     public static void Write(WireWriter to, VersionVector vector)
@@ -57,14 +57,11 @@ public static partial class RecordCodec
         Write(to, record.Siblings, ref nodes);
     }
 
-    /// <summary>
-    /// Appends siblings without a clock, in the order given: for whoever is shown them, and so without what replicas alone need to know, when
-    /// they expire.
-    /// </summary>
+    /// <summary>Appends siblings for a client: in the given order, without a clock and without expiry times.</summary>
     public static void Write(WireWriter to, ImmutableArray<Sibling> siblings)
     {
         var nodes = default(NodeTable);
-        Write(to, siblings, ref nodes, isShown: true);
+        Write(to, siblings, ref nodes, omitExpiry: true);
     }
 
     /// <summary>Appends a value.</summary>
@@ -82,14 +79,14 @@ public static partial class RecordCodec
         to.Bytes(value.Body.Span);
     }
 
-    /// <summary>Reads a version vector; the reader fails when it is not one in normal form.</summary>
+    /// <summary>Reads a version vector, and fails the reader if it is not in normal form.</summary>
     public static VersionVector ReadVector(ref WireReader from)
     {
         var nodes = default(NodeTable);
         return ReadVector(ref from, ref nodes);
     }
 
-    /// <summary>Reads a record; the reader fails when it is not a sound one.</summary>
+    /// <summary>Reads a record, and fails the reader if it is invalid.</summary>
     public static Record ReadRecord(ref WireReader from)
     {
         var rest = from.Rest;
@@ -101,7 +98,7 @@ public static partial class RecordCodec
         return Record.Empty;
     }
 
-    /// <summary>Reads siblings without a clock; their order is the writer's.</summary>
+    /// <summary>Reads siblings without a clock, in the order in which they were written.</summary>
     public static ImmutableArray<Sibling> ReadSiblings(ref WireReader from)
     {
         var nodes = default(NodeTable);
@@ -134,7 +131,7 @@ public static partial class RecordCodec
         };
     }
 
-    // Where the bytes are kept anyway, the body is a part of them.
+    // If the record retains its source bytes anyway, the body is a slice of them instead of a copy.
     private static ReadOnlyMemory<byte> ReadBody(ref WireReader from, byte[]? source)
     {
         if (source is null) return from.Kept(MaxBodyBytes);
@@ -142,12 +139,12 @@ public static partial class RecordCodec
         return source.AsMemory(from.Position - body.Length, body.Length);
     }
 
-    /// <summary>A record as bytes of its own, which it keeps and nobody may change.</summary>
+    /// <summary>Returns a record's encoding. The record caches the array, so it must not be modified.</summary>
     /// <param name="record">The record.</param>
-    /// <param name="scratch">Emptied and written to, when it has no bytes yet; null for a new one.</param>
+    /// <param name="scratch">A writer to clear and reuse if the record must be encoded, or null.</param>
     public static byte[] ToBytes(Record record, WireWriter? scratch = null)
     {
-        if (record.Bytes is { } kept) return kept;
+        if (record.Bytes is { } cached) return cached;
         if (record.Rows is { } rows) return rows.ToBytes();
         scratch ??= new WireWriter();
         scratch.Clear();
@@ -155,15 +152,15 @@ public static partial class RecordCodec
         return record.Bytes = scratch.ToArray();
     }
 
-    /// <summary>The record of bytes that <see cref="ToBytes"/> has made, or that <see cref="TryRead(byte[], out Record)"/> has read; they are not looked at now.</summary>
+    /// <summary>Wraps an encoding that is known to be valid in a record, which decodes it lazily.</summary>
     public static Record OfBytes(byte[] bytes) => Record.OfBytes(bytes);
 
-    /// <summary>A record out of bytes of its own, which it keeps; false when they are not one.</summary>
+    /// <summary>Attempts to decode and validate a record, which retains <paramref name="bytes"/>.</summary>
     public static bool TryRead(byte[] bytes, out Record record) => TryRead(bytes, out record, out _);
 
     private static bool TryRead(byte[] bytes, out Record record, out string error)
     {
-        if (IsOfRows(bytes)) return TryReadRows(bytes, out record, out error);
+        if (IsRowSet(bytes)) return TryReadRows(bytes, out record, out error);
         var reader = new WireReader(bytes);
         record = Record.Empty;
         Read(ref reader, bytes, out var clock, out var siblings);
@@ -176,15 +173,15 @@ public static partial class RecordCodec
         return false;
     }
 
-    /// <summary>The parts of bytes that are known to be a record's.</summary>
+    /// <summary>Decodes the clock and siblings of an encoding that is known to be valid.</summary>
     internal static void ReadParts(byte[] bytes, out VersionVector clock, out ImmutableArray<Sibling> siblings)
     {
         var reader = new WireReader(bytes);
         Read(ref reader, bytes, out clock, out siblings);
-        if (reader.Failed) throw new UnreachableException($"A record that was kept cannot be read: {reader.Error}");
+        if (reader.Failed) throw new UnreachableException($"A validated record cannot be decoded: {reader.Error}");
     }
 
-    /// <summary>Whether bytes that are known to be a record's are those of one that knows nothing.</summary>
+    /// <summary>Returns whether a valid encoded record has an empty clock.</summary>
     internal static bool IsOfNothing(byte[]? bytes) => new WireReader(bytes).Number() == 0;
 
     private static void Read(ref WireReader from, byte[] source, out VersionVector clock, out ImmutableArray<Sibling> siblings)
@@ -194,10 +191,10 @@ public static partial class RecordCodec
         siblings = ReadSiblings(ref from, ref nodes, source);
     }
 
-    // Over a record, without a look at what is in it: only its lengths and counts.
+    // Skips a record, validating only its lengths and counts.
     private static void Skip(ref WireReader from)
     {
-        if (IsOfRows(from.Rest))
+        if (IsRowSet(from.Rest))
         {
             SkipRows(ref from);
             return;
@@ -207,7 +204,7 @@ public static partial class RecordCodec
         for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
         {
             SkipDot(ref from);
-            SkipRest(ref from);
+            SkipAfterDot(ref from);
         }
     }
 
@@ -229,8 +226,8 @@ public static partial class RecordCodec
         from.Number();
     }
 
-    // A sibling's timestamp and value, behind its dot; when it expires, 0 for never.
-    private static long SkipRest(ref WireReader from)
+    // Skips the rest of a sibling after its dot. Returns its expiry time, or 0 if it has none.
+    private static long SkipAfterDot(ref WireReader from)
     {
         from.Number();
         var kind = ReadKind(ref from, out var expiresAt);
@@ -242,10 +239,10 @@ public static partial class RecordCodec
     {
         var kind = from.Byte();
         expiresAt = 0;
-        if (kind > LetGo) from.Fail($"A sibling is of kind {kind}.");
-        if (kind is not (Expiring or LetGo)) return kind;
+        if (kind > Expired) from.Fail($"A sibling has the unknown kind {kind}.");
+        if (kind is not (Expiring or Expired)) return kind;
         expiresAt = (long)from.Number();
-        if (expiresAt <= 0) from.Fail("A value expires at no time.");
+        if (expiresAt <= 0) from.Fail("A value has an invalid expiry time.");
         return kind;
     }
 
@@ -254,7 +251,7 @@ public static partial class RecordCodec
         if (from.Number() == 0) from.Bytes(NodeId.MaxLength);
     }
 
-    // Its body.
+    // Returns the value's body.
     private static ReadOnlySpan<byte> SkipValue(ref WireReader from)
     {
         from.Bytes(Value.MaxContentTypeLength * 3);
@@ -293,7 +290,7 @@ public static partial class RecordCodec
         return VersionVector.Empty;
     }
 
-    private static void Write(WireWriter to, ImmutableArray<Sibling> siblings, ref NodeTable nodes, bool isShown = false)
+    private static void Write(WireWriter to, ImmutableArray<Sibling> siblings, ref NodeTable nodes, bool omitExpiry = false)
     {
         to.Count(siblings.Length);
         foreach (var sibling in siblings)
@@ -302,8 +299,8 @@ public static partial class RecordCodec
             to.Fixed64(sibling.Dot.Replica.Generation);
             to.Number(sibling.Dot.Counter);
             to.Signed(sibling.Timestamp);
-            var expires = sibling.ExpiresAt != 0 && !isShown;
-            to.Byte(sibling.IsTombstone ? (expires ? LetGo : Tombstone) : expires ? Expiring : Plain);
+            var expires = sibling.ExpiresAt != 0 && !omitExpiry;
+            to.Byte(sibling.IsTombstone ? (expires ? Expired : Tombstone) : expires ? Expiring : Plain);
             if (expires) to.Number((ulong)sibling.ExpiresAt);
             if (sibling.Value is not null) Write(to, sibling.Value);
         }
@@ -326,16 +323,11 @@ public static partial class RecordCodec
         return from.Failed ? [] : ImmutableCollectionsMarshal.AsImmutableArray(siblings);
     }
 
-    // What names a record's versions in a few bytes.
-
-    /// <summary>
-    /// A number for what a record knows and keeps, out of its bytes: of its clock and its siblings' dots, which name
-    /// their values. Records with the same number have the same versions, but for one chance in 2^64; the same versions
-    /// have the same number when one program wrote both.
-    /// </summary>
+    /// <summary>Returns a hash of a record's clock, dots and expiry times, computed from its encoding.</summary>
     /// <remarks>
-    /// Values are left out, so nothing in it is of a client's choice. Unlike <see cref="VersionsHash"/> it does not
-    /// have the record read.
+    /// Equal digests imply equal versions, with a collision probability of 2^-64. Equal versions have equal digests if
+    /// the same release encoded both. Values are excluded, so a client cannot choose the input. Unlike
+    /// <see cref="VersionsHash"/>, this does not decode the record.
     /// </remarks>
     public static ulong DigestOf(Record record)
     {
@@ -343,7 +335,7 @@ public static partial class RecordCodec
         return record.Rows is null ? DigestOfNext(ref from) : DigestOfRows(ref from);
     }
 
-    /// <summary>The digest of the record that comes next, which is read over.</summary>
+    /// <summary>Consumes the next record and returns its digest.</summary>
     internal static ulong DigestOfNext(ref WireReader from)
     {
         var rest = from.Rest;
@@ -354,7 +346,7 @@ public static partial class RecordCodec
             rest = from.Rest;
             SkipDot(ref from);
             hash = Hash(rest[..^from.Remaining], hash);
-            if (SkipRest(ref from) is > 0 and var expiresAt) hash = VersionsHash.Mix(hash ^ (ulong)expiresAt);
+            if (SkipAfterDot(ref from) is > 0 and var expiresAt) hash = VersionsHash.Mix(hash ^ (ulong)expiresAt);
         }
 
         return hash;
@@ -369,14 +361,10 @@ public static partial class RecordCodec
         return VersionsHash.Mix(hash ^ last);
     }
 
-    // Records without their values.
+    private static readonly Value EmptyValue = new() { ContentType = "" };
 
-    private static readonly Value Nothing = new() { ContentType = "" };
-
-    /// <summary>
-    /// The record with empty values in place of its own, which have its index fields: the same clock, dots, times and tombstones, so the
-    /// same <see cref="VersionsHash"/> and <see cref="DigestOf"/>, in few bytes however long the values are.
-    /// </summary>
+    /// <summary>Returns a record's version metadata: a copy whose values are empty except for index fields.</summary>
+    /// <remarks>The copy has the same <see cref="VersionsHash"/> and <see cref="DigestOf"/> as the original.</remarks>
     public static Record OutlineOf(Record record)
     {
         var bytes = ToBytes(record);

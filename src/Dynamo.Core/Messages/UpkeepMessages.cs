@@ -2,135 +2,131 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Says what membership the sender holds [section 4.8.1]; equal digests need no exchange.</summary>
-/// <param name="ClusterId">The cluster; another one is refused.</param>
-/// <param name="Digest">A hash of the history and of how far every node has come with it.</param>
+/// <summary>A digest of the sender's membership state [section 4.8.1]. If it matches, no state is sent.</summary>
+/// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
+/// <param name="Digest">A hash of the membership history and of every member's status.</param>
 public sealed record MembershipDigest(string ClusterId, ulong Digest) : Message;
 
-/// <summary>The sender's whole membership, to be merged.</summary>
-/// <param name="History">Everything ever committed.</param>
-/// <param name="Standings">How far each node has come, as the sender knows.</param>
-/// <param name="WantsReply">Whether the sender asks for the receiver's membership in return.</param>
+/// <summary>The sender's full membership state, for the receiver to merge.</summary>
+/// <param name="History">All committed membership changes.</param>
+/// <param name="Standings">Each member's status, as known to the sender.</param>
+/// <param name="WantsReply">Whether the receiver should send its state in return.</param>
 /// <param name="Settled">
-/// The ring that the sender has settled on, placed, for a receiver that would have to place all rings before it; null where
-/// that is the founding's, or one that the receiver is known to have.
+/// The owners of the sender's settled ring, which saves the receiver from computing every earlier ring. Null for the
+/// initial ring, or if the receiver is known to have it.
 /// </param>
 public sealed record MembershipState(
     MembershipHistory History, ImmutableArray<Standing> Standings, bool WantsReply, RingOwners? Settled = null) : Message;
 
-/// <summary>This node holds everything that it gains under a ring. It never leaves its node.</summary>
+/// <summary>A node-local notification that this node has received every partition that a ring assigns it.</summary>
 /// <param name="Digest">The ring's <see cref="RingVersion.Digest"/>.</param>
-/// <param name="NVals">The n_vals whose replicas it holds.</param>
+/// <param name="NVals">The n_vals whose replicas were transferred.</param>
 public sealed record GainsHeld(ulong Digest, NValSet NVals) : Message;
 
-/// <summary>This node's store, which began empty, has been compared with the other owners. It never leaves its node.</summary>
+/// <summary>A node-local notification that this node's store has finished refilling from the other owners.</summary>
 public sealed record StoreFilled : Message;
 
-/// <summary>No get or put is under way that began before a stamp of this node's standing. It never leaves its node.</summary>
-/// <param name="Stamp">The stamp.</param>
+/// <summary>A node-local notification that all requests begun before a member status update have ended.</summary>
+/// <param name="Stamp">The stamp of that update of this node's status.</param>
 public sealed record RequestsEnded(ulong Stamp) : Message;
 
-/// <summary>This node's rows of a partition have been compared with its present owners and may go. It never leaves its node.</summary>
-/// <param name="Partition">The partition.</param>
+/// <summary>A node-local request to drop a partition's rows, which its current owners now have.</summary>
 public sealed record DropRows(PartitionId Partition) : Message;
 
-/// <summary>How a replica answers a question about its tree.</summary>
+/// <summary>The status of a replica's response to a Merkle tree request.</summary>
 public enum TreeStatus
 {
-    /// <summary>With what was asked for.</summary>
+    /// <summary>The response contains the requested data.</summary>
     Ready,
 
-    /// <summary>The tree is being built; worth asking again soon.</summary>
+    /// <summary>The tree is being built. Retry soon.</summary>
     Building,
 
-    /// <summary>Others are being answered; worth asking again soon.</summary>
+    /// <summary>The replica is serving too many other requests. Retry soon.</summary>
     Busy,
 
-    /// <summary>The store could not be read, or the question makes no sense.</summary>
+    /// <summary>The store could not be read, or the request is invalid.</summary>
     Failed,
 }
 
-/// <summary>Asks a replica for the sums of the children of some nodes of its tree [section 4.7].</summary>
-/// <param name="Id">The exchange's number for it.</param>
+/// <summary>A request for the hashes of the children of some Merkle tree nodes [section 4.7].</summary>
+/// <param name="Id">The request id.</param>
 /// <param name="Partition">The partition.</param>
-/// <param name="NVal">Which of its trees: the one over keys with this n_val.</param>
-/// <param name="Level">The nodes' level, 0 for the root, below <see cref="MerkleTree.Levels"/>.</param>
-/// <param name="Nodes">The nodes of that level.</param>
+/// <param name="NVal">The n_val, which selects one of the partition's trees.</param>
+/// <param name="Level">The tree nodes' level: 0 for the root, and less than <see cref="MerkleTree.Levels"/>.</param>
+/// <param name="Nodes">The indexes of the tree nodes within that level.</param>
 public sealed record TreeGet(RequestId Id, PartitionId Partition, int NVal, int Level, ImmutableArray<int> Nodes) : Message;
 
-/// <summary>A replica's answer to <see cref="TreeGet"/>.</summary>
-/// <param name="Id">The number asked with.</param>
+/// <summary>The response to <see cref="TreeGet"/>.</summary>
+/// <param name="Id">The request id.</param>
 /// <param name="Status">Ready, Building or Failed.</param>
-/// <param name="Hashes">Sixteen sums for each node asked for, in that order; empty unless Ready.</param>
+/// <param name="Hashes">Sixteen hashes per requested node, in request order. Empty unless Ready.</param>
 public sealed record TreeGetReply(RequestId Id, TreeStatus Status, ImmutableArray<ulong> Hashes) : Message
 {
     /// <inheritdoc cref="ReplicaGetReply.IsUnfilled"/>
     public bool IsUnfilled { get; init; }
 }
 
-/// <summary>Asks a replica which keys fall into some leaves, and with which versions, a page at a time.</summary>
-/// <param name="Id">The exchange's number for it.</param>
+/// <summary>A request for a page of the keys in some Merkle tree leaves, with the hashes of their versions.</summary>
+/// <param name="Id">The request id.</param>
 /// <param name="Partition">The partition.</param>
-/// <param name="NVal">Only keys with this n_val.</param>
-/// <param name="Leaves">The leaves.</param>
-/// <param name="After">The last key of the page before; null for the first page.</param>
-/// <param name="Limit">The most entries wanted, 1..<see cref="ReplicaTrees.MaxPage"/>.</param>
+/// <param name="NVal">The n_val of the keys to list.</param>
+/// <param name="Leaves">The indexes of the leaves.</param>
+/// <param name="After">The last key of the previous page, or null for the first page.</param>
+/// <param name="Limit">The maximum number of entries, 1..<see cref="ReplicaTrees.MaxPage"/>.</param>
 public sealed record LeafGet(
     RequestId Id, PartitionId Partition, int NVal, ImmutableArray<int> Leaves, Key? After, int Limit) : Message;
 
 /// <summary>A page of keys and their versions, in key order.</summary>
-/// <param name="Id">The number asked with.</param>
+/// <param name="Id">The request id.</param>
 /// <param name="Status">Ready, Busy or Failed.</param>
 /// <param name="Entries">The keys; empty unless Ready.</param>
-/// <param name="Last">Whether there are no more.</param>
+/// <param name="Last">Whether this is the last page.</param>
 public sealed record LeafGetReply(RequestId Id, TreeStatus Status, ImmutableArray<LeafEntry> Entries, bool Last) : Message;
 
-/// <summary>One key in a leaf.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Versions">The <see cref="VersionsHash"/> of its record.</param>
+/// <summary>A key in a Merkle tree leaf, with the <see cref="VersionsHash"/> of its record.</summary>
 public sealed record LeafEntry(Key Key, ulong Versions);
 
-/// <summary>Tells a replica that its tree says other than its rows do, so that it is built anew.</summary>
-/// <param name="Partition">The partition.</param>
+/// <summary>A request to rebuild a partition's Merkle trees, which are suspected not to match its rows.</summary>
 public sealed record TreeDoubt(PartitionId Partition) : Message;
 
-/// <summary>The steps in which all nodes agree that nothing older than a record is left anywhere.</summary>
+/// <summary>The stages of the protocol that confirms that no node holds anything older than a record.</summary>
 public enum ReapStage
 {
-    /// <summary>Asks the owners' replicas: do you hold exactly this record, durably?</summary>
+    /// <summary>Each owner confirms that it durably holds exactly this record.</summary>
     Agree,
 
-    /// <summary>Asks every node's replica of the partition: refuse from now on what this record has replaced; and have you no hint for the key?</summary>
+    /// <summary>Each node starts rejecting superseded values, and confirms that it has no hint for the key.</summary>
     Guard,
 
-    /// <summary>Asks every node's coordinator: is no request for the key under way?</summary>
+    /// <summary>Each node's coordinator confirms that no request for the key is in flight.</summary>
     Idle,
 
-    /// <summary>Asks every node's anti-entropy worker: is the key not being repaired?</summary>
+    /// <summary>Each node's anti-entropy worker confirms that it is not repairing the key.</summary>
     IdleSync,
 
-    /// <summary>Asks every node to move its fence, and where it stood.</summary>
+    /// <summary>Each node reports its fencing token and then advances it.</summary>
     Fence,
 
-    /// <summary>Asks as Agree and Guard did, to be sure that nobody has lost his record or his guard meanwhile.</summary>
+    /// <summary>Each node confirms that it still has its guard, and no hint or other record for the key.</summary>
     Verify,
 
-    /// <summary>Tells the owners' replicas to remove the record, or to shorten its clock, by <see cref="ReapRemove"/>.</summary>
+    /// <summary>The owners remove the record or prune its clock (see <see cref="ReapRemove"/>).</summary>
     Remove,
 
-    /// <summary>Tells every node that the guards are not needed any more.</summary>
+    /// <summary>Each node removes its guards.</summary>
     Release,
 }
 
-/// <summary>A record that all owners are to let go of, or to shorten.</summary>
+/// <summary>A record that all owners are to remove, or whose clock they are to prune.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="NVal">Its bucket's n_val.</param>
 /// <param name="Versions">The <see cref="VersionsHash"/> of the record.</param>
-/// <param name="Clock">What it knows.</param>
-/// <param name="Live">The dots of its siblings; empty when it is deleted.</param>
+/// <param name="Clock">The record's clock.</param>
+/// <param name="Live">The dots of its siblings, or empty if the key is deleted.</param>
 public sealed record ReapItem(Key Key, int NVal, ulong Versions, VersionVector Clock, VersionVector Live)
 {
-    /// <summary>Whether another record holds a value that this one knows to be replaced.</summary>
+    /// <summary>Returns whether <paramref name="record"/> holds a value that this item supersedes.</summary>
     public bool Outdates(Record record)
     {
         foreach (var sibling in record.Siblings)
@@ -139,14 +135,14 @@ public sealed record ReapItem(Key Key, int NVal, ulong Versions, VersionVector C
     }
 }
 
-/// <summary>One question of a reaper; asked again until it is answered, so each is fit to be asked twice.</summary>
-/// <param name="Id">The reaper's number for it.</param>
-/// <param name="Stage">The question.</param>
+/// <summary>A reaper's request for one stage. It is retried until it gets a response, so it is idempotent.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Stage">The stage.</param>
 /// <param name="Partition">The partition of the items.</param>
-/// <param name="Items">The records it is about; none for <see cref="ReapStage.Fence"/>.</param>
+/// <param name="Items">The records to reap. Empty for <see cref="ReapStage.Fence"/>.</param>
 public sealed record ReapAsk(RequestId Id, ReapStage Stage, PartitionId Partition, ImmutableArray<ReapItem> Items) : Message
 {
-    /// <summary>The answer of who has no run to speak of: no for the keys that <paramref name="isBusy"/> names.</summary>
+    /// <summary>Returns a response, with no run id, that vetoes the keys matching <paramref name="isBusy"/>.</summary>
     public ReapReply Refuse(Func<Key, bool> isBusy)
     {
         var no = ImmutableArray.CreateBuilder<int>();
@@ -156,73 +152,61 @@ public sealed record ReapAsk(RequestId Id, ReapStage Stage, PartitionId Partitio
     }
 }
 
-/// <summary>The answer to <see cref="ReapAsk"/>.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Run">A random number that changes when the answering part of the node has lost its memory.</param>
+/// <summary>The response to <see cref="ReapAsk"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Run">A random id that changes whenever the responder loses its in-memory state.</param>
 /// <param name="Number">
-/// The fence's number at <see cref="ReapStage.Fence"/>, the <see cref="ReapMark.Term"/> at <see cref="ReapStage.Verify"/>, the digest of the ring that
-/// the node works by at <see cref="ReapStage.Guard"/>, 0 while that changes; else 0.
+/// At Guard, the digest of the node's ring, or 0 during a ring change. At Fence, the fencing token's number.
+/// At Verify, the <see cref="ReapMark.Term"/>. Otherwise 0.
 /// </param>
-/// <param name="No">Which of the items, by index, the answer is no for.</param>
+/// <param name="No">The indexes of the items that the responder vetoes.</param>
 public sealed record ReapReply(RequestId Id, ulong Run, long Number, ImmutableArray<int> No) : Message;
 
-/// <summary>Says where the sender's fence stands.</summary>
+/// <summary>An announcement of the sender's current fencing token.</summary>
 public sealed record FenceIs(Fence Fence) : Message;
 
-/// <summary>Asks this node's own replica which of its records are fit to be reaped. It never leaves its node.</summary>
+/// <summary>A node-local request for a replica's records that are ready to be reaped.</summary>
 public sealed record ReapCandidates(RequestId Id, PartitionId Partition) : Message;
 
-/// <summary>The own replica's answer. It never leaves its node.</summary>
+/// <summary>The node-local response to <see cref="ReapCandidates"/>.</summary>
 public sealed record ReapCandidatesReply(RequestId Id, PartitionId Partition, ImmutableArray<ReapItem> Items) : Message;
 
-/// <summary>Asks this node's anti-entropy worker to repair some keys that a pair does not agree on. It never leaves its node.</summary>
+/// <summary>A node-local request that anti-entropy repair keys on which two replicas differ.</summary>
 public sealed record SyncKeys(SyncPair Pair, ImmutableArray<Key> Keys) : Message;
 
-/// <summary>Tells an owner's replica to remove records, or to shorten their clocks: the stage <see cref="ReapStage.Remove"/> of a reaper.</summary>
-/// <param name="Id">The reaper's number for it.</param>
+/// <summary>A request that an owner remove records or prune their clocks (<see cref="ReapStage.Remove"/>).</summary>
+/// <param name="Id">The request id.</param>
 /// <param name="Partition">The partition of the items.</param>
-/// <param name="Items">The records it is about.</param>
-/// <param name="Term">The <see cref="ReapMark.Term"/> that the owner named at <see cref="ReapStage.Verify"/>: with another one nothing is removed.</param>
-/// <param name="Number">The number of the removal.</param>
+/// <param name="Items">The records to reap.</param>
+/// <param name="Term">The owner's <see cref="ReapMark.Term"/> at Verify. If it has changed, nothing is removed.</param>
+/// <param name="Number">The removal's sequence number.</param>
 public sealed record ReapRemove(
     RequestId Id, PartitionId Partition, ImmutableArray<ReapItem> Items, ulong Term, ulong Number) : Message;
 
-/// <summary>Tells every node that a removal has taken place, so that it knows which backups are older. Nobody answers.</summary>
-/// <param name="Partition">The partition.</param>
-/// <param name="Number">The number of the removal.</param>
+/// <summary>A one-way announcement of a removal's sequence number, used to recognize backups that predate it.</summary>
 public sealed record ReapedIs(PartitionId Partition, ulong Number) : Message;
 
-/// <summary>
-/// Asks a node, for the sake of a backup that is being restored, for the last removal it knows of; who answers carries out no
-/// removal any more that was agreed on before.
-/// </summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Partition">The partition.</param>
+/// <summary>A restoring node's request for the latest removal in a partition that the receiver knows of.</summary>
+/// <remarks>By responding, the receiver promises not to execute any removal that was agreed on earlier.</remarks>
 public sealed record ReapedAsk(RequestId Id, PartitionId Partition) : Message;
 
-/// <summary>The answer to <see cref="ReapedAsk"/>, once the promise is durable.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Reaped">The <see cref="ReapMark.Reaped"/> of who answers.</param>
+/// <summary>The responder's <see cref="ReapMark.Reaped"/>, sent once its promise is durable.</summary>
 public sealed record ReapedReply(RequestId Id, ulong Reaped) : Message;
 
-/// <summary>Asks another owner for the highest dot it has seen of one store generation of the sender.</summary>
-/// <param name="Id">The sender's number for it.</param>
-/// <param name="Partition">The partition.</param>
-/// <param name="Generation">The generation.</param>
+/// <summary>A request for the highest dot that another owner has seen from one of the sender's generations.</summary>
 public sealed record LeaseAsk(RequestId Id, PartitionId Partition, ulong Generation) : Message;
 
-/// <summary>The answer to <see cref="LeaseAsk"/>.</summary>
-/// <param name="Id">The number asked with.</param>
-/// <param name="Partition">The partition, so that it finds the replica that asked.</param>
-/// <param name="Highest">The highest counter seen; 0 when none was.</param>
-/// <param name="HasLooked">Whether every row here has been looked at since the process started.</param>
+/// <summary>The response to <see cref="LeaseAsk"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Partition">The partition, which routes the response to the requesting replica.</param>
+/// <param name="Highest">The highest counter seen, or 0.</param>
+/// <param name="HasLooked">Whether the responder has scanned all its rows since startup and is not refilling.</param>
 public sealed record LeaseReply(RequestId Id, PartitionId Partition, ulong Highest, bool HasLooked) : Message;
 
-/// <summary>Asks what a node's clock shows.</summary>
-/// <param name="At">What the asking node's clock shows.</param>
+/// <summary>A request for a node's current time, which carries the sender's. It is used to detect clock skew.</summary>
 public sealed record ClockAsk(Instant At) : Message;
 
-/// <summary>What a node's clock shows.</summary>
-/// <param name="Asked">The time asked with.</param>
-/// <param name="Shown">What it showed when the question came.</param>
+/// <summary>The response to <see cref="ClockAsk"/>.</summary>
+/// <param name="Asked">The requester's time, echoed from the request.</param>
+/// <param name="Shown">The responder's time when the request arrived.</param>
 public sealed record ClockIs(Instant Asked, Instant Shown) : Message;

@@ -3,40 +3,39 @@ using System.Diagnostics;
 
 namespace Dynamo.Core;
 
-// Messages about indexes, and the parts that they share with requests.
+// Secondary index messages, and the fields that they share with client requests.
 public static partial class WireCodec
 {
-    // A term and a name, each with a length; with a partition, versions and an end.
-    private const int MinPlaceBytes = 2, MinRowBytes = MinPlaceBytes + 1 + 8 + 1;
+    // A position is a length-prefixed term and key name. A row adds a partition, a versions hash and an expiry time.
+    private const int MinPositionBytes = 2, MinRowBytes = MinPositionBytes + 1 + 8 + 1;
 
-    // What is never.
-    private const ulong Never = 0;
+    private const ulong NeverExpires = 0;
 
     private static void WriteIndex(WireWriter to, Message message)
     {
         switch (message)
         {
             case IndexPage m:
-                Head(to, MessageTag.IndexPage, m.Id);
+                Header(to, MessageTag.IndexPage, m.Id);
                 Partitions(to, m.Partitions);
                 Range(to, m.Range);
                 to.Text(m.Pattern);
                 to.Count(m.Limit);
                 break;
             case IndexPageReply m:
-                Head(to, MessageTag.IndexPageReply, m.Id, m.IsUnfilled);
+                Header(to, MessageTag.IndexPageReply, m.Id, m.IsUnfilled);
                 to.Count(m.Rows.Length);
                 foreach (var row in m.Rows) Row(to, row);
-                OptionalPlace(to, m.After);
+                OptionalPosition(to, m.After);
                 to.Number((ulong)m.KeysLeft);
                 to.Bool(m.Failed);
                 break;
             case OutlineGet m:
-                Head(to, MessageTag.OutlineGet, m.Id);
+                Header(to, MessageTag.OutlineGet, m.Id);
                 KeysIn(to, m.Keys);
                 break;
             case OutlineGetReply m:
-                Head(to, MessageTag.OutlineGetReply, m.Id);
+                Header(to, MessageTag.OutlineGetReply, m.Id);
                 to.Count(m.Outlines.Length);
                 foreach (var outline in m.Outlines) RecordCodec.Write(to, outline);
                 to.Bool(m.Failed);
@@ -59,7 +58,7 @@ public static partial class WireCodec
                     Id(ref from), Partitions(ref from), Range(ref from), from.Text(Core.FindRequest.MaxTermBytes), from.Count(MaxListed));
             case MessageTag.IndexPageReply:
                 return new IndexPageReply(
-                    Id(ref from, out var isUnfilled), Rows(ref from), OptionalPlace(ref from), (long)from.Number(), from.Bool())
+                    Id(ref from, out var isUnfilled), Rows(ref from), OptionalPosition(ref from), (long)from.Number(), from.Bool())
                 { IsUnfilled = isUnfilled };
             case MessageTag.OutlineGet:
                 return new OutlineGet(Id(ref from), KeysIn(ref from));
@@ -76,45 +75,45 @@ public static partial class WireCodec
         to.Text(range.Field);
         to.Bytes(range.From.Span);
         to.Bytes(range.To.Span);
-        OptionalPlace(to, range.After);
+        OptionalPosition(to, range.After);
     }
 
     private static IndexRange Range(ref WireReader from) =>
-        new(from.Bucket()?.Text ?? "", from.Text(Core.FindRequest.MaxTermBytes), Term(ref from), Term(ref from)) { After = OptionalPlace(ref from) };
+        new(from.Bucket()?.Text ?? "", from.Text(Core.FindRequest.MaxTermBytes), Term(ref from), Term(ref from)) { After = OptionalPosition(ref from) };
 
     private static byte[] Term(ref WireReader from) => from.Bytes(Core.FindRequest.MaxTermBytes).ToArray();
 
-    private static void Place(WireWriter to, IndexPlace place)
+    private static void Position(WireWriter to, IndexPlace place)
     {
         to.Bytes(place.Term.Span);
         to.Bytes(place.Name.Span);
     }
 
-    private static IndexPlace Place(ref WireReader from) => new(Term(ref from), from.Bytes(Core.Key.MaxNameBytes).ToArray());
+    private static IndexPlace Position(ref WireReader from) => new(Term(ref from), from.Bytes(Core.Key.MaxNameBytes).ToArray());
 
-    private static void OptionalPlace(WireWriter to, IndexPlace? place)
+    private static void OptionalPosition(WireWriter to, IndexPlace? place)
     {
         to.Bool(place is not null);
-        if (place is { } there) Place(to, there);
+        if (place is { } value) Position(to, value);
     }
 
-    private static IndexPlace? OptionalPlace(ref WireReader from) => from.Bool() ? Place(ref from) : null;
+    private static IndexPlace? OptionalPosition(ref WireReader from) => from.Bool() ? Position(ref from) : null;
 
-    private static ImmutableArray<IndexPlace> Places(ref WireReader from, int most)
+    private static ImmutableArray<IndexPlace> Positions(ref WireReader from, int max)
     {
-        var count = from.Count(most);
-        if (count == 0 || !from.HasRoomFor(count, MinPlaceBytes)) return [];
+        var count = from.Count(max);
+        if (count == 0 || !from.HasRoomFor(count, MinPositionBytes)) return [];
         var places = ImmutableArray.CreateBuilder<IndexPlace>(count);
-        for (var i = 0; i < count && !from.Failed; i++) places.Add(Place(ref from));
+        for (var i = 0; i < count && !from.Failed; i++) places.Add(Position(ref from));
         return places.DrainToImmutable();
     }
 
     private static void Row(WireWriter to, IndexRow row)
     {
-        Place(to, row.Place);
+        Position(to, row.Place);
         Partition(to, row.Partition);
         to.Fixed64(row.Versions);
-        to.Number(row.Ends == long.MaxValue ? Never : (ulong)row.Ends);
+        to.Number(row.Ends == long.MaxValue ? NeverExpires : (ulong)row.Ends);
     }
 
     private static ImmutableArray<IndexRow> Rows(ref WireReader from)
@@ -123,7 +122,7 @@ public static partial class WireCodec
         if (count == 0 || !from.HasRoomFor(count, MinRowBytes)) return [];
         var rows = ImmutableArray.CreateBuilder<IndexRow>(count);
         for (var i = 0; i < count && !from.Failed; i++)
-            rows.Add(new IndexRow(Place(ref from), Partition(ref from), from.Fixed64(), from.Number() is var ends && ends == Never ? long.MaxValue : (long)ends));
+            rows.Add(new IndexRow(Position(ref from), Partition(ref from), from.Fixed64(), from.Number() is var ends && ends == NeverExpires ? long.MaxValue : (long)ends));
         return rows.DrainToImmutable();
     }
 

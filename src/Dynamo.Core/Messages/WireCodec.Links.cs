@@ -11,13 +11,13 @@ public static partial class WireCodec
         switch (message)
         {
             case AbroadAsk m:
-                Head(to, MessageTag.AbroadAsk, m.Id);
+                Header(to, MessageTag.AbroadAsk, m.Id);
                 to.Fixed64(m.RingDigest);
                 to.Fixed64(m.Agreement);
                 Time(to, m.Shown);
                 break;
             case AbroadIs m:
-                Head(to, MessageTag.AbroadIs, m.Id);
+                Header(to, MessageTag.AbroadIs, m.Id);
                 to.Fixed64(m.RingDigest);
                 Nodes(to, m.Members);
                 to.Count(m.Owners.Length);
@@ -36,7 +36,7 @@ public static partial class WireCodec
                 KeysIn(to, m.Keys);
                 break;
             case ForwardMerge m:
-                Head(to, MessageTag.ForwardMerge, m.Id);
+                Header(to, MessageTag.ForwardMerge, m.Id);
                 Key(to, m.Key);
                 RecordCodec.Write(to, m.Record);
                 Fence(to, m.Fence);

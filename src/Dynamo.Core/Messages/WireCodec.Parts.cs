@@ -3,20 +3,19 @@ using System.Runtime.CompilerServices;
 
 namespace Dynamo.Core;
 
-// The parts that messages, requests and outcomes share. Writer and reader of a part bear the same name.
+// Fields shared by messages, requests and outcomes. Each field's writer and reader are overloads of one name.
 public static partial class WireCodec
 {
-    /// <summary>The most keys, names or buckets in one message; memory follows what was sent, not this.</summary>
+    /// <summary>The maximum number of keys, names or buckets in one message.</summary>
     public const int MaxListed = 1 << 20;
 
     private const int MaxClusterIdBytes = 256;
     private const int MaxReasonLength = 1000, MaxReasonBytes = 3 * MaxReasonLength;
 
-    // Twice what a context may have: the node answers BadContext to a token that is somewhat too long, rather
-    // than drop the frame it came in.
+    // Twice the real limit, so that a slightly oversized context gets BadContext instead of invalidating its frame.
     private const int MaxContextBytes = 2 * DataContext.MaxTokenBytes;
 
-    // The fewest bytes of a key (bucket and name, each with a length), and of a bucket with its properties.
+    // Minimum encoded sizes of a key (length-prefixed bucket and name) and of a bucket's property entry.
     private const int MinKeyBytes = 4, MinEntryBytes = 5;
 
     private static RequestId Id(ref WireReader from) => new(from.Number());
@@ -48,7 +47,7 @@ public static partial class WireCodec
         to.Bytes(key.Name);
     }
 
-    // The null that comes back when reading failed is never seen: whoever asked checks Failed before he uses it.
+    // Returns null on failure, which is safe because callers check Failed before they use the result.
     private static Key Key(ref WireReader from)
     {
         var bucket = from.Bucket();
@@ -57,14 +56,14 @@ public static partial class WireCodec
         return from.Failed ? null! : Core.Key.OfChecked(bucket!, name);
     }
 
-    private static void PlacedKey(WireWriter to, Key key)
+    private static void KeyWithPosition(WireWriter to, Key key)
     {
         Key(to, key);
         to.Fixed64((ulong)(key.Position.Value >> 64));
         to.Fixed64((ulong)key.Position.Value);
     }
 
-    private static Key PlacedKey(ref WireReader from)
+    private static Key KeyWithPosition(ref WireReader from)
     {
         var bucket = from.Bucket();
         var name = from.Bytes(Core.Key.MaxNameBytes);
@@ -73,7 +72,7 @@ public static partial class WireCodec
         return from.Failed ? null! : Core.Key.OfPlaced(bucket!, name, position);
     }
 
-    // What ends with the mark is a type, which has no keys.
+    // A name that ends with the marker byte denotes a bucket type, which has no keys.
     private static bool IsKey(KnownName bucket, ReadOnlySpan<byte> name) =>
         bucket.Utf8 is not ([] or [.., TypedBucket.MarkByte]) && Core.Key.IsName(bucket.Utf8, name);
 
@@ -127,7 +126,7 @@ public static partial class WireCodec
 
     private static void Time(WireWriter to, Instant time) => to.Fixed64((ulong)time.Microseconds);
 
-    // No clock shows a time before 1970, or one so late that adding to it would overflow.
+    // Rejects times before 1970, and times so late that arithmetic on them could overflow.
     private static Instant Time(ref WireReader from)
     {
         var time = from.Fixed64();
@@ -152,7 +151,7 @@ public static partial class WireCodec
     private static bool? OptionalBool(ref WireReader from)
     {
         var code = from.Byte();
-        if (code > 2) from.Fail("An optional truth value is none of 0, 1 and 2.");
+        if (code > 2) from.Fail($"An optional Boolean is {code}; expected 0, 1 or 2.");
         return code == 0 ? null : code == 2;
     }
 
@@ -200,13 +199,13 @@ public static partial class WireCodec
             if (bucket.Length == 0) from.Fail("A bucket with properties has no name.");
             var own = OwnProperties.All;
             var entry = new PropertyEntry(from.Number(), from.Node(), from.Bool() ? BucketProperties(ref from, out own) : null) { Own = own };
-            if (!properties.TryAdd(bucket, entry)) from.Fail("A bucket's properties come twice.");
+            if (!properties.TryAdd(bucket, entry)) from.Fail("A bucket's properties occur twice.");
         }
 
         return properties.ToImmutable();
     }
 
-    /// <summary>A hash of what an entry says, its stamp left out.</summary>
+    /// <summary>Returns a hash of an entry's properties, excluding its Lamport timestamp and author.</summary>
     internal static ulong DigestOf(PropertyEntry entry)
     {
         if (entry.Properties is null) return 0;
@@ -226,28 +225,28 @@ public static partial class WireCodec
         to.Bool(properties.NotFoundOk);
         to.Bool(properties.BasicQuorum);
         to.Bool(properties.AllowMult);
-        // 1 = last write wins; since format level 1: 2 = a time to live follows, 4 = rw follows, 8 = which of them are the bucket's own; since
-        // level 2: 16 = a data type follows, 32 = which sizes are the word one; since level 5: 64 = nothing goes on to a linked cluster.
-        var words = Words(properties);
+        // Flags: 1 = last write wins. From protocol level 1: 2 = TTL follows, 4 = rw follows, 8 = mask of overridden
+        // properties follows. Level 2: 16 = data type follows, 32 = mask of "one" follows. Level 5: 64 = local only.
+        var oneMask = SymbolicOneMask(properties);
         to.Byte((byte)((properties.LastWriteWins ? 1 : 0) | (properties.Ttl is null ? 0 : 2) | (properties.RW.IsDefault ? 0 : 4)
-            | (own == OwnProperties.All ? 0 : 8) | (properties.DataType is null ? 0 : 16) | (words == 0 ? 0 : 32)
+            | (own == OwnProperties.All ? 0 : 8) | (properties.DataType is null ? 0 : 16) | (oneMask == 0 ? 0 : 32)
             | (properties.Replicate ? 0 : 64)));
         if (properties.Ttl is { } ttl) to.Signed(ttl.Ticks);
         if (!properties.RW.IsDefault) Size(to, properties.RW);
         if (own != OwnProperties.All) to.Count((int)own);
         if (properties.DataType is { } kind) to.Byte((byte)kind);
-        if (words != 0) to.Byte(words);
+        if (oneMask != 0) to.Byte(oneMask);
     }
 
-    private static byte Words(BucketProperties of) => (byte)((of.R.IsWordOne ? 1 : 0) | (of.W.IsWordOne ? 2 : 0)
-        | (of.PR.IsWordOne ? 4 : 0) | (of.PW.IsWordOne ? 8 : 0) | (of.DW.IsWordOne ? 16 : 0) | (of.RW.IsWordOne ? 32 : 0));
+    private static byte SymbolicOneMask(BucketProperties properties) => (byte)((properties.R.IsWordOne ? 1 : 0) | (properties.W.IsWordOne ? 2 : 0)
+        | (properties.PR.IsWordOne ? 4 : 0) | (properties.PW.IsWordOne ? 8 : 0) | (properties.DW.IsWordOne ? 16 : 0) | (properties.RW.IsWordOne ? 32 : 0));
 
-    // The sizes are there already, as numbers.
-    private static BucketProperties WithWords(BucketProperties of, byte words)
+    // Restores the symbolic "one" for the quorum sizes in the mask, which were encoded as the number 1.
+    private static BucketProperties WithSymbolicOnes(BucketProperties properties, byte oneMask)
     {
-        return of with { R = At(of.R, 1), W = At(of.W, 2), PR = At(of.PR, 4), PW = At(of.PW, 8), DW = At(of.DW, 16), RW = At(of.RW, 32) };
+        return properties with { R = At(properties.R, 1), W = At(properties.W, 2), PR = At(properties.PR, 4), PW = At(properties.PW, 8), DW = At(properties.DW, 16), RW = At(properties.RW, 32) };
 
-        QuorumSize At(QuorumSize size, int bit) => (words & bit) != 0 && size == QuorumSize.One ? QuorumSize.WordOne : size;
+        QuorumSize At(QuorumSize size, int bit) => (oneMask & bit) != 0 && size == QuorumSize.One ? QuorumSize.WordOne : size;
     }
 
     private static BucketProperties BucketProperties(ref WireReader from, out OwnProperties own)
@@ -264,15 +263,15 @@ public static partial class WireCodec
             BasicQuorum = from.Bool(),
             AllowMult = from.Bool(),
         };
-        var more = from.Byte();
-        if (more > 127) from.Fail("A bucket has properties that are not known.");
-        properties = properties with { LastWriteWins = (more & 1) != 0, Ttl = (more & 2) != 0 ? Span(ref from) : null, Replicate = (more & 64) == 0 };
-        if ((more & 4) != 0) properties = properties with { RW = Size(ref from) };
-        own = (more & 8) != 0 ? (OwnProperties)from.Count((int)OwnProperties.All) : OwnProperties.All;
-        if ((more & 16) != 0) properties = properties with { DataType = (DataKind)from.Byte() };
-        if ((more & 32) != 0) properties = WithWords(properties, from.Byte());
-        var wrong = properties.Check();
-        if (wrong.Length > 0) from.Fail(wrong);
+        var flags = from.Byte();
+        if (flags > 127) from.Fail("A bucket has unknown properties.");
+        properties = properties with { LastWriteWins = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? Span(ref from) : null, Replicate = (flags & 64) == 0 };
+        if ((flags & 4) != 0) properties = properties with { RW = Size(ref from) };
+        own = (flags & 8) != 0 ? (OwnProperties)from.Count((int)OwnProperties.All) : OwnProperties.All;
+        if ((flags & 16) != 0) properties = properties with { DataType = (DataKind)from.Byte() };
+        if ((flags & 32) != 0) properties = WithSymbolicOnes(properties, from.Byte());
+        var error = properties.Check();
+        if (error.Length > 0) from.Fail(error);
         return properties;
     }
 }

@@ -41,7 +41,7 @@ public static partial class WireCodec
                 Key(to, r.Key);
                 to.Signed(r.Delta);
                 Options(to, r.Options);
-                // That of a data type's key is an update, which follows.
+                // For a CRDT key, the request carries an update.
                 if (r.Key.IsData) RecordCodec.Write(to, r.Update!);
                 break;
             case OwnerReadRequest r:
@@ -65,11 +65,11 @@ public static partial class WireCodec
                 OptionalSpan(to, r.Timeout);
                 break;
             default:
-                throw new UnreachableException($"No wire form is known for {request.GetType().Name}.");
+                throw new UnreachableException($"No wire format is defined for {request.GetType().Name}.");
         }
     }
 
-    /// <summary>Reads a client's request; null, and the reader fails with a sentence, when it is not one.</summary>
+    /// <summary>Reads a client's request. If the input is invalid, fails the reader and returns null.</summary>
     public static ClientRequest? ReadRequest(ref WireReader from)
     {
         var tag = from.Byte();
@@ -133,7 +133,7 @@ public static partial class WireCodec
         Size(to, options.PW);
         Size(to, options.DW);
         OptionalSpan(to, options.Timeout);
-        // 1 = show the body, 2 = a time to live follows: since format level 1.
+        // Flags: 1 = return the body, 2 = TTL follows (from protocol level 1).
         to.Byte((byte)((options.ReturnBody ? 1 : 0) | (options.Ttl is null ? 0 : 2)));
         if (options.Ttl is { } ttl) to.Signed(ttl.Ticks);
     }
@@ -148,14 +148,14 @@ public static partial class WireCodec
             DW = Size(ref from),
             Timeout = OptionalSpan(ref from),
         };
-        var more = from.Byte();
-        if (more > 3) from.Fail("A put has options that are not known.");
-        return options with { ReturnBody = (more & 1) != 0, Ttl = (more & 2) != 0 ? Span(ref from) : null };
+        var flags = from.Byte();
+        if (flags > 3) from.Fail("A put has unknown options.");
+        return options with { ReturnBody = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? Span(ref from) : null };
     }
 
     // Outcomes: inside ForwardReply, and to remote clients.
 
-    /// <summary>Appends an outcome; a reason longer than 1,000 characters is cut.</summary>
+    /// <summary>Appends an outcome, truncating its reason to 1,000 characters.</summary>
     public static void WriteOutcome(WireWriter to, Outcome outcome)
     {
         switch (outcome)
@@ -192,50 +192,50 @@ public static partial class WireCodec
             case Matches o:
                 to.Byte((byte)OutcomeTag.Matches);
                 to.Count(o.Places.Length);
-                foreach (var place in o.Places) Place(to, place);
+                foreach (var place in o.Places) Position(to, place);
                 to.Bool(o.Last);
                 break;
             case Unavailable o:
                 to.Byte((byte)OutcomeTag.Unavailable);
-                Shortfall(to, o.Kind, o.Needed, o.Got, o.MayTakeEffect);
+                QuorumFailure(to, o.Kind, o.Needed, o.Got, o.MayTakeEffect);
                 break;
             case TimedOut o:
                 to.Byte((byte)OutcomeTag.TimedOut);
-                Shortfall(to, o.Kind, o.Needed, o.Got, o.MayTakeEffect);
+                QuorumFailure(to, o.Kind, o.Needed, o.Got, o.MayTakeEffect);
                 break;
             case TooLarge o:
-                Refusal(to, OutcomeTag.TooLarge, o.Reason);
+                Rejection(to, OutcomeTag.TooLarge, o.Reason);
                 break;
             case BadContext o:
-                Refusal(to, OutcomeTag.BadContext, o.Reason);
+                Rejection(to, OutcomeTag.BadContext, o.Reason);
                 break;
             case BadRequest o:
-                Refusal(to, OutcomeTag.BadRequest, o.Reason);
+                Rejection(to, OutcomeTag.BadRequest, o.Reason);
                 break;
             case Overloaded o:
-                Refusal(to, OutcomeTag.Overloaded, o.Reason);
+                Rejection(to, OutcomeTag.Overloaded, o.Reason);
                 break;
             case NotReady o:
-                Refusal(to, OutcomeTag.NotReady, o.Reason);
+                Rejection(to, OutcomeTag.NotReady, o.Reason);
                 break;
             default:
-                throw new UnreachableException($"No wire form is known for {outcome.GetType().Name}.");
+                throw new UnreachableException($"No wire format is defined for {outcome.GetType().Name}.");
         }
     }
 
-    /// <summary>Reads an outcome; null, and the reader fails with a sentence, when the bytes are not one.</summary>
+    /// <summary>Reads an outcome. If the input is invalid, fails the reader and returns null.</summary>
     public static Outcome? ReadOutcome(ref WireReader from)
     {
         var tag = from.Byte();
         if (from.Failed) return null;
         Outcome? outcome = (OutcomeTag)tag switch
         {
-            OutcomeTag.OwnerRead => new OwnerRead(Quorum(ref from), from.Fixed64(), from.Bool() ? Shown(ref from) : null),
+            OutcomeTag.OwnerRead => new OwnerRead(Quorum(ref from), from.Fixed64(), from.Bool() ? ReadGetOutcome(ref from) : null),
             OutcomeTag.Found => ReadFound(ref from),
             OutcomeTag.NotFound => ReadNotFound(ref from),
             OutcomeTag.Stored => new Stored(Context(ref from), RecordCodec.ReadSiblings(ref from)),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
-            OutcomeTag.Matches => new Matches(Places(ref from, Core.FindRequest.MostOnPage), from.Bool()),
+            OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(
                 Enum(ref from, QuorumKind.DW), Replicas(ref from), Replicas(ref from), from.Bool()),
             OutcomeTag.TimedOut => new TimedOut(
@@ -251,7 +251,7 @@ public static partial class WireCodec
         return from.Failed ? null : outcome;
     }
 
-    private static void Shortfall(WireWriter to, QuorumKind kind, int needed, int got, bool mayTakeEffect)
+    private static void QuorumFailure(WireWriter to, QuorumKind kind, int needed, int got, bool mayTakeEffect)
     {
         to.Byte((byte)kind);
         to.Count(needed);
@@ -271,8 +271,8 @@ public static partial class WireCodec
     private static ReadQuorum Quorum(ref WireReader from) => new(
         from.Count(Core.BucketProperties.MaxNVal), from.Count(QuorumSize.MaxNumber), from.Count(QuorumSize.MaxNumber), from.Bool(), from.Bool());
 
-    // Nothing but what a get may find, so that bytes from outside cannot nest outcomes without end.
-    private static Outcome? Shown(ref WireReader from)
+    // Accepts only the results of a get, so that untrusted input cannot nest outcomes without limit.
+    private static Outcome? ReadGetOutcome(ref WireReader from)
     {
         var tag = from.Byte();
         switch ((OutcomeTag)tag)
@@ -282,7 +282,7 @@ public static partial class WireCodec
             case OutcomeTag.NotFound:
                 return ReadNotFound(ref from);
             default:
-                from.Fail($"An owner shows an outcome with the tag {tag}, which is nothing that a get finds.");
+                from.Fail($"An owner read contains an outcome with the tag {tag}; expected Found or NotFound.");
                 return null;
         }
     }
@@ -295,8 +295,8 @@ public static partial class WireCodec
 
     private static int Replicas(ref WireReader from) => from.Count(PartitionId.MaxCount);
 
-    // A reason may carry a driver's message of any length: it is cut here rather than refused by the reader.
-    private static void Refusal(WireWriter to, OutcomeTag tag, string reason)
+    // A reason may include a database driver's message of any length. Truncate it, or the reader would reject it.
+    private static void Rejection(WireWriter to, OutcomeTag tag, string reason)
     {
         to.Byte((byte)tag);
         to.Text(reason.Length <= MaxReasonLength ? reason : reason[..MaxReasonLength]);

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-// The parts of messages about membership.
+// Fields of membership, reaping, Merkle tree and dot request messages.
 public static partial class WireCodec
 {
     // A node, a stamp and four digests.
-    private const int MinStandingBytes = 2 + 1 + 32;
+    private const int MinStatusBytes = 2 + 1 + 32;
 
     private static void Membership(WireWriter to, MembershipState state)
     {
@@ -22,7 +22,7 @@ public static partial class WireCodec
     {
         var history = MembershipHistory.Read(ref from);
         var count = from.Count(PartitionId.MaxCount);
-        if (history is null || (count > 0 && !from.HasRoomFor(count, MinStandingBytes)))
+        if (history is null || (count > 0 && !from.HasRoomFor(count, MinStatusBytes)))
         {
             from.Fail("A membership history is damaged.");
             return null;
@@ -33,8 +33,6 @@ public static partial class WireCodec
         return new MembershipState(
             history, standings.DrainToImmutable(), from.Bool(), from.Bool() ? RingOwners.Read(ref from) : null);
     }
-
-    // The parts of messages about reaping.
 
     // A key, n_val, the versions, an empty clock and no dots.
     private const int MinItemBytes = MinKeyBytes + 16 + 1 + 8 + 1 + 1;
@@ -48,12 +46,12 @@ public static partial class WireCodec
 
     private static Fence Fence(ref WireReader from) => new(from.Fixed64(), (long)from.Number());
 
-    private static void Reaped(WireWriter to, Message message)
+    private static void RemovalMessage(WireWriter to, Message message)
     {
         switch (message)
         {
             case ReapRemove m:
-                Head(to, MessageTag.ReapRemove, m.Id);
+                Header(to, MessageTag.ReapRemove, m.Id);
                 Partition(to, m.Partition);
                 Items(to, m.Items);
                 to.Number(m.Term);
@@ -65,17 +63,17 @@ public static partial class WireCodec
                 to.Number(m.Number);
                 break;
             case ReapedAsk m:
-                Head(to, MessageTag.ReapedAsk, m.Id);
+                Header(to, MessageTag.ReapedAsk, m.Id);
                 Partition(to, m.Partition);
                 break;
             case ReapedReply m:
-                Head(to, MessageTag.ReapedReply, m.Id);
+                Header(to, MessageTag.ReapedReply, m.Id);
                 to.Number(m.Reaped);
                 break;
         }
     }
 
-    private static Message Reaped(MessageTag tag, ref WireReader from) => tag switch
+    private static Message RemovalMessage(MessageTag tag, ref WireReader from) => tag switch
     {
         MessageTag.ReapRemove => new ReapRemove(
             Id(ref from), Partition(ref from), Items(ref from), from.Number(), from.Number()),
@@ -89,7 +87,7 @@ public static partial class WireCodec
         to.Count(items.Length);
         foreach (var item in items)
         {
-            PlacedKey(to, item.Key);
+            KeyWithPosition(to, item.Key);
             to.Count(item.NVal);
             to.Fixed64(item.Versions);
             RecordCodec.Write(to, item.Clock);
@@ -104,28 +102,26 @@ public static partial class WireCodec
         var items = ImmutableArray.CreateBuilder<ReapItem>(count);
         for (var i = 0; i < count && !from.Failed; i++)
             items.Add(new ReapItem(
-                PlacedKey(ref from), from.Count(Core.BucketProperties.MaxNVal), from.Fixed64(),
+                KeyWithPosition(ref from), from.Count(Core.BucketProperties.MaxNVal), from.Fixed64(),
                 RecordCodec.ReadVector(ref from), RecordCodec.ReadVector(ref from)));
         return items.DrainToImmutable();
     }
 
-    // The parts of messages about hash trees.
-
     private const int MinLeafEntryBytes = MinKeyBytes + 8;
 
-    private static void Places(WireWriter to, ImmutableArray<int> places)
+    private static void Indexes(WireWriter to, ImmutableArray<int> indexes)
     {
-        to.Count(places.Length);
-        foreach (var place in places) to.Count(place);
+        to.Count(indexes.Length);
+        foreach (var index in indexes) to.Count(index);
     }
 
-    private static ImmutableArray<int> Places(ref WireReader from)
+    private static ImmutableArray<int> Indexes(ref WireReader from)
     {
         var count = from.Count(MerkleTree.Leaves);
         if (count == 0 || !from.HasRoomFor(count, 1)) return [];
-        var places = ImmutableArray.CreateBuilder<int>(count);
-        for (var i = 0; i < count; i++) places.Add(from.Count(MerkleTree.Leaves - 1));
-        return places.MoveToImmutable();
+        var indexes = ImmutableArray.CreateBuilder<int>(count);
+        for (var i = 0; i < count; i++) indexes.Add(from.Count(MerkleTree.Leaves - 1));
+        return indexes.MoveToImmutable();
     }
 
     private static void Hashes(WireWriter to, ImmutableArray<ulong> hashes)
@@ -162,16 +158,14 @@ public static partial class WireCodec
         return entries.DrainToImmutable();
     }
 
-    // The names of versions, which a node asks an owner for.
-
-    private static void Naming(WireWriter to, Message message)
+    private static void WriteVersionMessage(WireWriter to, Message message)
     {
         switch (message)
         {
             case VersionAsk m:
-                Head(to, MessageTag.VersionAsk, m.Id);
+                Header(to, MessageTag.VersionAsk, m.Id);
                 Partition(to, m.Partition);
-                PlacedKey(to, m.Key);
+                KeyWithPosition(to, m.Key);
                 RecordCodec.Write(to, m.Context);
                 to.Signed(m.After);
                 OptionalSpan(to, m.Ttl);
@@ -182,7 +176,7 @@ public static partial class WireCodec
                 if (m.Update is not null) RecordCodec.Write(to, m.Update);
                 break;
             case VersionReply m:
-                Head(to, MessageTag.VersionReply, m.Id);
+                Header(to, MessageTag.VersionReply, m.Id);
                 to.Bool(m.Name is not null);
                 if (m.Name is { } name)
                 {
@@ -199,8 +193,8 @@ public static partial class WireCodec
         }
     }
 
-    private static VersionAsk Asked(ref WireReader from) => new(
-        Id(ref from), Partition(ref from), PlacedKey(ref from), RecordCodec.ReadVector(ref from), from.Signed())
+    private static VersionAsk ReadVersionAsk(ref WireReader from) => new(
+        Id(ref from), Partition(ref from), KeyWithPosition(ref from), RecordCodec.ReadVector(ref from), from.Signed())
     {
         Ttl = OptionalSpan(ref from),
         Bytes = from.Count(int.MaxValue),
@@ -209,7 +203,7 @@ public static partial class WireCodec
         Update = from.Bool() ? RecordCodec.ReadValue(ref from) : null,
     };
 
-    private static VersionReply Named(ref WireReader from) => new(
+    private static VersionReply ReadVersionReply(ref WireReader from) => new(
         Id(ref from), from.Bool() ? Name(ref from) : null, RecordCodec.ReadRecord(ref from),
         Enum(ref from, WriteRefusal.WrongClock), from.Text(MaxReasonBytes));
 

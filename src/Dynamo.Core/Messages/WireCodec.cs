@@ -12,69 +12,68 @@ namespace Dynamo.Core;
 ///   optional x                             flag, then x   record, siblings, value   see RecordCodec
 ///   time span                              100 ns ticks, zigzag LEB128
 /// </code>
-/// A key's position travels only in the messages of a request to its replicas (16 bytes behind the key, big-endian): the
-/// coordinator has hashed it, and hashing it again at each replica would cost more than reading the rest. From a client
-/// it is never taken, so that nobody outside can place a key where it does not belong.
-/// A mark (<see cref="WireWriter.Number(ulong, bool)"/>) on a request id says <see cref="ReplicaGet.MayBeDigest"/> in a question and
-/// <see cref="ReplicaGetReply.IsUnfilled"/> in a reply, and on the length of a found context <see cref="Found.IsWithoutOwners"/>;
-/// programs that know of none of them read over it.
-/// To add a message: a tag, an arm in <c>Write</c> and one in <c>Read</c>, and a sample in the round-trip test, which
-/// names what is missing. A new field needs a <see cref="FormatLevel"/>; <see cref="Version"/> stays, as nodes read only their own.
+/// A key's ring position (16 big-endian bytes after the key) is sent only between nodes, where it saves each replica
+/// from hashing the key again. It is never accepted from a client, which could otherwise misplace a key.
+/// A flag (<see cref="WireWriter.Number(ulong, bool)"/>) in a request id means <see cref="ReplicaGet.MayBeDigest"/> in
+/// a request and <see cref="ReplicaGetReply.IsUnfilled"/> in a response. In the length of a get's context, it means
+/// <see cref="Found.IsWithoutOwners"/>. Older releases ignore these flags.
+/// A new message needs a tag, a case in <c>Write</c> and in <c>Read</c>, and a sample in the round-trip test.
+/// A new field needs a <see cref="FormatLevel"/>. Do not change <see cref="Version"/>: nodes reject any other.
 /// </remarks>
 public static partial class WireCodec
 {
     /// <summary>Appends a message.</summary>
-    /// <exception cref="ArgumentException">The message never leaves its node.</exception>
+    /// <exception cref="ArgumentException">The message is node-local.</exception>
     public static void Write(WireWriter to, Message message)
     {
         switch (message)
         {
             case ReplicaGet m:
-                Head(to, MessageTag.ReplicaGet, m.Id, m.MayBeDigest);
+                Header(to, MessageTag.ReplicaGet, m.Id, m.MayBeDigest);
                 Partition(to, m.Partition);
-                PlacedKey(to, m.Key);
+                KeyWithPosition(to, m.Key);
                 break;
             case ReplicaGetReply m:
-                Head(to, MessageTag.ReplicaGetReply, m.Id, m.IsUnfilled);
+                Header(to, MessageTag.ReplicaGetReply, m.Id, m.IsUnfilled);
                 to.Byte((byte)m.Status);
                 RecordCodec.Write(to, m.Record);
                 break;
             case ReplicaDigest m:
-                Head(to, MessageTag.ReplicaDigest, m.Id);
+                Header(to, MessageTag.ReplicaDigest, m.Id);
                 Partition(to, m.Partition);
-                PlacedKey(to, m.Key);
+                KeyWithPosition(to, m.Key);
                 break;
             case ReplicaDigestReply m:
-                Head(to, MessageTag.ReplicaDigestReply, m.Id);
+                Header(to, MessageTag.ReplicaDigestReply, m.Id);
                 to.Byte((byte)m.Status);
                 to.Fixed64(m.Digest);
                 break;
             case ReplicaPut m:
-                Head(to, MessageTag.ReplicaPut, m.Id);
+                Header(to, MessageTag.ReplicaPut, m.Id);
                 Partition(to, m.Partition);
-                PlacedKey(to, m.Key);
+                KeyWithPosition(to, m.Key);
                 RecordCodec.Write(to, m.Record);
                 to.Text(m.IntendedFor.Name);
                 to.Byte((byte)m.Reason);
                 Fence(to, m.Fence);
                 break;
             case ReplicaPutReply m:
-                Head(to, MessageTag.ReplicaPutReply, m.Id);
+                Header(to, MessageTag.ReplicaPutReply, m.Id);
                 to.Bool(m.Durable);
                 to.Byte((byte)m.Refusal);
                 to.Text(m.IntendedFor.Name);
                 break;
             case ForwardPut m:
-                Head(to, MessageTag.ForwardPut, m.Id);
+                Header(to, MessageTag.ForwardPut, m.Id);
                 WriteRequest(to, m.Request);
                 to.Signed(m.Remaining.Ticks);
                 Fence(to, m.Fence);
                 break;
             case ForwardAccepted m:
-                Head(to, MessageTag.ForwardAccepted, m.Id);
+                Header(to, MessageTag.ForwardAccepted, m.Id);
                 break;
             case ForwardReply m:
-                Head(to, MessageTag.ForwardReply, m.Id);
+                Header(to, MessageTag.ForwardReply, m.Id);
                 WriteOutcome(to, m.Outcome);
                 break;
             case Ping m:
@@ -112,13 +111,13 @@ public static partial class WireCodec
                 to.Bool(m.WantsReply);
                 break;
             case ListPage m:
-                Head(to, MessageTag.ListPage, m.Id);
+                Header(to, MessageTag.ListPage, m.Id);
                 Partitions(to, m.Partitions);
                 OptionalBucket(to, m.Bucket);
                 OptionalKey(to, m.After);
                 break;
             case ListPageReply m:
-                Head(to, MessageTag.ListPageReply, m.Id, m.IsUnfilled);
+                Header(to, MessageTag.ListPageReply, m.Id, m.IsUnfilled);
                 Keys(to, m.Keys);
                 Partitions(to, m.Rest);
                 OptionalKey(to, m.After);
@@ -131,40 +130,40 @@ public static partial class WireCodec
                 WriteLink(to, message);
                 break;
             case ForwardIncrement m:
-                Head(to, MessageTag.ForwardIncrement, m.Id);
+                Header(to, MessageTag.ForwardIncrement, m.Id);
                 to.Fixed64(m.Ticket);
                 WriteRequest(to, m.Request);
                 to.Signed(m.Remaining.Ticks);
                 break;
             case IncrementTicket m:
-                Head(to, MessageTag.IncrementTicket, m.Id);
+                Header(to, MessageTag.IncrementTicket, m.Id);
                 to.Fixed64(m.Ticket);
                 break;
             case VersionAsk or VersionReply:
-                Naming(to, message);
+                WriteVersionMessage(to, message);
                 break;
             case TreeGet m:
-                Head(to, MessageTag.TreeGet, m.Id);
+                Header(to, MessageTag.TreeGet, m.Id);
                 Partition(to, m.Partition);
                 to.Count(m.NVal);
                 to.Count(m.Level);
-                Places(to, m.Nodes);
+                Indexes(to, m.Nodes);
                 break;
             case TreeGetReply m:
-                Head(to, MessageTag.TreeGetReply, m.Id, m.IsUnfilled);
+                Header(to, MessageTag.TreeGetReply, m.Id, m.IsUnfilled);
                 to.Byte((byte)m.Status);
                 Hashes(to, m.Hashes);
                 break;
             case LeafGet m:
-                Head(to, MessageTag.LeafGet, m.Id);
+                Header(to, MessageTag.LeafGet, m.Id);
                 Partition(to, m.Partition);
                 to.Count(m.NVal);
-                Places(to, m.Leaves);
+                Indexes(to, m.Leaves);
                 OptionalKey(to, m.After);
                 to.Count(m.Limit);
                 break;
             case LeafGetReply m:
-                Head(to, MessageTag.LeafGetReply, m.Id);
+                Header(to, MessageTag.LeafGetReply, m.Id);
                 to.Byte((byte)m.Status);
                 Entries(to, m.Entries);
                 to.Bool(m.Last);
@@ -174,16 +173,16 @@ public static partial class WireCodec
                 Partition(to, m.Partition);
                 break;
             case ReapAsk m:
-                Head(to, MessageTag.ReapAsk, m.Id);
+                Header(to, MessageTag.ReapAsk, m.Id);
                 to.Byte((byte)m.Stage);
                 Partition(to, m.Partition);
                 Items(to, m.Items);
                 break;
             case ReapReply m:
-                Head(to, MessageTag.ReapReply, m.Id);
+                Header(to, MessageTag.ReapReply, m.Id);
                 to.Fixed64(m.Run);
                 to.Number((ulong)m.Number);
-                Places(to, m.No);
+                Indexes(to, m.No);
                 break;
             case MembershipDigest m:
                 to.Byte((byte)MessageTag.MembershipDigest);
@@ -195,18 +194,18 @@ public static partial class WireCodec
                 Membership(to, m);
                 break;
             case LeaseAsk m:
-                Head(to, MessageTag.LeaseAsk, m.Id);
+                Header(to, MessageTag.LeaseAsk, m.Id);
                 Partition(to, m.Partition);
                 to.Fixed64(m.Generation);
                 break;
             case LeaseReply m:
-                Head(to, MessageTag.LeaseReply, m.Id);
+                Header(to, MessageTag.LeaseReply, m.Id);
                 Partition(to, m.Partition);
                 to.Number(m.Highest);
                 to.Bool(m.HasLooked);
                 break;
             case ReapRemove or ReapedIs or ReapedAsk or ReapedReply:
-                Reaped(to, message);
+                RemovalMessage(to, message);
                 break;
             case FenceIs m:
                 to.Byte((byte)MessageTag.FenceIs);
@@ -214,29 +213,29 @@ public static partial class WireCodec
                 break;
             case CoordinateWrite or CoordinateWriteReply or ReapCandidates or ReapCandidatesReply or SyncKeys or GainsHeld or DropRows or AbroadSeen
                 or RequestsEnded or StoreFilled:
-                throw new ArgumentException($"A {message.GetType().Name} never leaves its node.", nameof(message));
+                throw new ArgumentException($"{message.GetType().Name} is a node-local message.", nameof(message));
             default:
-                throw new UnreachableException($"No wire form is known for {message.GetType().Name}.");
+                throw new UnreachableException($"No wire format is defined for {message.GetType().Name}.");
         }
     }
 
-    /// <summary>Reads a message; null, and the reader fails with a sentence, when the bytes are not one.</summary>
+    /// <summary>Reads a message. If the input is invalid, fails the reader and returns null.</summary>
     public static Message? Read(ref WireReader from)
     {
         var tag = from.Byte();
         if (from.Failed) return null;
         Message? message = (MessageTag)tag switch
         {
-            MessageTag.ReplicaGet => new ReplicaGet(Id(ref from, out var mayBeDigest), Partition(ref from), PlacedKey(ref from))
+            MessageTag.ReplicaGet => new ReplicaGet(Id(ref from, out var mayBeDigest), Partition(ref from), KeyWithPosition(ref from))
             {
                 MayBeDigest = mayBeDigest,
             },
             MessageTag.ReplicaGetReply => new ReplicaGetReply(
                 Id(ref from, out var isUnfilled), Enum(ref from, StoreReadStatus.Failed), RecordCodec.ReadRecord(ref from)) { IsUnfilled = isUnfilled },
-            MessageTag.ReplicaDigest => new ReplicaDigest(Id(ref from), Partition(ref from), PlacedKey(ref from)),
+            MessageTag.ReplicaDigest => new ReplicaDigest(Id(ref from), Partition(ref from), KeyWithPosition(ref from)),
             MessageTag.ReplicaDigestReply => new ReplicaDigestReply(Id(ref from), Enum(ref from, StoreReadStatus.Failed), from.Fixed64()),
             MessageTag.ReplicaPut => new ReplicaPut(
-                Id(ref from), Partition(ref from), PlacedKey(ref from), RecordCodec.ReadRecord(ref from), from.Node(),
+                Id(ref from), Partition(ref from), KeyWithPosition(ref from), RecordCodec.ReadRecord(ref from), from.Node(),
                 Enum(ref from, PutReason.AntiEntropy), Fence(ref from)),
             MessageTag.ReplicaPutReply => new ReplicaPutReply(
                 Id(ref from), from.Bool(), Enum(ref from, WriteRefusal.WrongClock), from.Node()),
@@ -262,27 +261,27 @@ public static partial class WireCodec
             MessageTag.ForwardIncrement => new ForwardIncrement(
                 Id(ref from), from.Fixed64(), ReadIncrement(ref from), Span(ref from)),
             MessageTag.IncrementTicket => new IncrementTicket(Id(ref from), from.Fixed64()),
-            MessageTag.VersionAsk => Asked(ref from),
-            MessageTag.VersionReply => Named(ref from),
+            MessageTag.VersionAsk => ReadVersionAsk(ref from),
+            MessageTag.VersionReply => ReadVersionReply(ref from),
             MessageTag.TreeGet => new TreeGet(
                 Id(ref from), Partition(ref from), from.Count(ReplicaTrees.OfLinked + Core.BucketProperties.MaxNVal),
-                from.Count(MerkleTree.Levels - 1), Places(ref from)),
+                from.Count(MerkleTree.Levels - 1), Indexes(ref from)),
             MessageTag.TreeGetReply => new TreeGetReply(
                 Id(ref from, out var isUnfilled), Enum(ref from, TreeStatus.Failed), Hashes(ref from)) { IsUnfilled = isUnfilled },
             MessageTag.LeafGet => new LeafGet(
-                Id(ref from), Partition(ref from), from.Count(ReplicaTrees.OfLinked + Core.BucketProperties.MaxNVal), Places(ref from),
+                Id(ref from), Partition(ref from), from.Count(ReplicaTrees.OfLinked + Core.BucketProperties.MaxNVal), Indexes(ref from),
                 OptionalKey(ref from), from.Count(ReplicaTrees.MaxPage)),
             MessageTag.LeafGetReply => new LeafGetReply(
                 Id(ref from), Enum(ref from, TreeStatus.Failed), Entries(ref from), from.Bool()),
             MessageTag.ReapAsk => new ReapAsk(
                 Id(ref from), Enum(ref from, ReapStage.Release), Partition(ref from), Items(ref from)),
             MessageTag.ReapReply => new ReapReply(
-                Id(ref from), from.Fixed64(), (long)from.Number(), Places(ref from)),
+                Id(ref from), from.Fixed64(), (long)from.Number(), Indexes(ref from)),
             MessageTag.MembershipDigest => new MembershipDigest(from.Text(MaxClusterIdBytes), from.Fixed64()),
             MessageTag.MembershipState => Membership(ref from),
             MessageTag.LeaseAsk => new LeaseAsk(Id(ref from), Partition(ref from), from.Fixed64()),
             MessageTag.LeaseReply => new LeaseReply(Id(ref from), Partition(ref from), from.Number(), from.Bool()),
-            MessageTag.ReapRemove or MessageTag.ReapedIs or MessageTag.ReapedAsk or MessageTag.ReapedReply => Reaped((MessageTag)tag, ref from),
+            MessageTag.ReapRemove or MessageTag.ReapedIs or MessageTag.ReapedAsk or MessageTag.ReapedReply => RemovalMessage((MessageTag)tag, ref from),
             MessageTag.FenceIs => new FenceIs(Fence(ref from)),
             MessageTag.TreeDoubt => new TreeDoubt(Partition(ref from)),
             _ => null,
@@ -305,36 +304,35 @@ public static partial class WireCodec
         return (request as IncrementRequest)!;
     }
 
-    // A mark says what older programs do not ask.
-    private static void Head(WireWriter to, MessageTag tag, RequestId id, bool isMarked = false)
+    private static void Header(WireWriter to, MessageTag tag, RequestId id, bool isMarked = false)
     {
         to.Byte((byte)tag);
         to.Number(id.Value, isMarked);
     }
 
-    // Frames: what one node hands to the network at once.
+    // A frame is a batch of messages for one peer:
     //
-    //   1 byte   format version (2): of this head and of every message, request, outcome and record in the frame
+    //   1 byte   format version (2) of this header and of everything in the frame
     //   text     the sending node
     //   count    messages, 0..65536
     //   message* tag and fields
     //
-    // A frame is taken whole or not at all: a message may be lost, never half understood.
+    // A frame is accepted or rejected as a whole.
 
     /// <summary>The format version that this node writes, and the only one that it reads.</summary>
     public const byte Version = 2;
 
-    /// <summary>The most messages one frame holds.</summary>
+    /// <summary>The maximum number of messages in a frame.</summary>
     public const int MaxMessages = 65_536;
 
-    // The fewest bytes of a message: its tag and a number.
+    // A tag and a number.
     private const int MinMessageBytes = 2;
 
     /// <summary>Appends a frame: the sender and a batch of messages.</summary>
-    /// <param name="to">Receives the frame; what is in it is undefined when this throws.</param>
+    /// <param name="to">The destination, whose contents are undefined after an exception.</param>
     /// <param name="from">The sending node.</param>
     /// <param name="messages">At most <see cref="MaxMessages"/>, none of them node-local.</param>
-    /// <exception cref="ArgumentException">There are too many messages, or one never leaves its node.</exception>
+    /// <exception cref="ArgumentException">There are too many messages, or one is node-local.</exception>
     public static void WriteFrame(WireWriter to, NodeId from, IReadOnlyList<Message> messages)
     {
         if (messages.Count > MaxMessages)
@@ -345,12 +343,12 @@ public static partial class WireCodec
         for (var i = 0; i < messages.Count; i++) Write(to, messages[i]);
     }
 
-    /// <summary>Appends a frame out of messages that were written before, one after the other.</summary>
-    /// <remarks>So a sender that gathers messages knows after each how large the frame will be, and encodes it once.</remarks>
-    /// <param name="to">Receives the frame.</param>
+    /// <summary>Appends a frame of messages that are already encoded.</summary>
+    /// <remarks>This lets a sender track the size of a batch without encoding its messages twice.</remarks>
+    /// <param name="to">The destination.</param>
     /// <param name="from">The sending node.</param>
-    /// <param name="count">How many messages, at most <see cref="MaxMessages"/>.</param>
-    /// <param name="messages">What <see cref="Write(WireWriter, Message)"/> wrote for them.</param>
+    /// <param name="count">The number of messages, at most <see cref="MaxMessages"/>.</param>
+    /// <param name="messages">The concatenated output of <see cref="Write(WireWriter, Message)"/>.</param>
     public static void WriteFrame(WireWriter to, NodeId from, int count, ReadOnlySpan<byte> messages)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MaxMessages);
@@ -360,11 +358,11 @@ public static partial class WireCodec
         to.Raw(messages);
     }
 
-    /// <summary>Reads a frame from the network; <paramref name="error"/> is one sentence when false.</summary>
-    /// <param name="bytes">One whole frame; nothing in it is kept.</param>
-    /// <param name="from">The node that says it sent it.</param>
-    /// <param name="messages">The messages, in the order written; empty when false.</param>
-    /// <param name="error">What is wrong with the frame.</param>
+    /// <summary>Attempts to decode a frame from the network.</summary>
+    /// <param name="bytes">One whole frame. The result does not refer to these bytes.</param>
+    /// <param name="from">The sender that the frame claims.</param>
+    /// <param name="messages">The messages in order, or an empty list on failure.</param>
+    /// <param name="error">The error message, or "" on success.</param>
     public static bool TryReadFrame(
         ReadOnlySpan<byte> bytes, out NodeId from, out List<Message> messages, out string error)
     {

@@ -4,50 +4,49 @@ using System.Text.Unicode;
 
 namespace Dynamo.Core;
 
-/// <summary>Reads what <see cref="WireWriter"/> wrote, out of bytes nobody vouches for.</summary>
+/// <summary>A reader of untrusted bytes in the format of <see cref="WireWriter"/>.</summary>
 /// <remarks>
-/// It never throws and never reads past the end: the first thing that does not fit sets <see cref="Failed"/> with a
-/// sentence, and from then on every read gives zero or empty. Check <see cref="Failed"/> once, at the end, but bound
-/// loops and allocations with the counts' limits.
+/// It never throws or reads past the end. The first invalid input sets <see cref="Error"/>, and every later read
+/// returns zero or empty. Check <see cref="Failed"/> once at the end, but always bound loops and allocations.
 /// </remarks>
 public ref struct WireReader
 {
     private readonly ReadOnlySpan<byte> _bytes;
-    private readonly ReadOnlyMemory<byte> _own;
-    private int _at;
+    private readonly ReadOnlyMemory<byte> _owned;
+    private int _position;
 
     public WireReader(ReadOnlySpan<byte> bytes) => _bytes = bytes;
 
-    private WireReader(ReadOnlyMemory<byte> own)
+    private WireReader(ReadOnlyMemory<byte> owned)
     {
-        _bytes = own.Span;
-        _own = own;
+        _bytes = owned.Span;
+        _owned = owned;
     }
 
-    /// <summary>Why reading failed, one sentence; null while all is well.</summary>
+    /// <summary>The first error, or null if there was none.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>Whether something did not fit.</summary>
+    /// <summary>Whether the input was found to be invalid.</summary>
     public readonly bool Failed => Error is not null;
 
     /// <summary>Bytes not read yet.</summary>
-    public readonly int Remaining => _bytes.Length - _at;
+    public readonly int Remaining => _bytes.Length - _position;
 
-    /// <summary>What is not read yet.</summary>
-    internal readonly ReadOnlySpan<byte> Rest => _bytes[_at..];
+    /// <summary>The unread input.</summary>
+    internal readonly ReadOnlySpan<byte> Rest => _bytes[_position..];
 
-    /// <summary>Where the next read begins.</summary>
-    public readonly int Position => _at;
+    /// <summary>The offset of the next read.</summary>
+    public readonly int Position => _position;
 
-    /// <summary>A reader of bytes that nobody else writes to, so that long values need not be copied out of them.</summary>
-    internal static WireReader Of(ReadOnlyMemory<byte> own) => new(own);
+    /// <summary>Returns a reader that owns its input, so that large values can be sliced instead of copied.</summary>
+    internal static WireReader Of(ReadOnlyMemory<byte> owned) => new(owned);
 
-    public byte Byte() => Need(1) ? _bytes[_at++] : (byte)0;
+    public byte Byte() => Require(1) ? _bytes[_position++] : (byte)0;
 
     public bool Bool()
     {
         var value = Byte();
-        if (value > 1) Fail("A truth value is neither 0 nor 1.");
+        if (value > 1) Fail("A Boolean is neither 0 nor 1.");
         return value == 1;
     }
 
@@ -56,8 +55,8 @@ public ref struct WireReader
         var result = 0UL;
         for (var shift = 0; shift < 70; shift += 7)
         {
-            if (!Need(1)) return 0;
-            var b = _bytes[_at++];
+            if (!Require(1)) return 0;
+            var b = _bytes[_position++];
             if (shift == 63 && b > 1) break;
             result |= (ulong)(b & 0x7F) << shift;
             if (b < 0x80) return result;
@@ -67,16 +66,16 @@ public ref struct WireReader
         return 0;
     }
 
-    /// <summary>A number, and whether it bears the mark of <see cref="WireWriter.Number(ulong, bool)"/>.</summary>
+    /// <summary>Reads a number and the flag that <see cref="WireWriter.Number(ulong, bool)"/> encodes in it.</summary>
     public ulong Number(out bool isMarked)
     {
-        var from = _at;
+        var from = _position;
         var value = Number();
-        isMarked = !Failed && _at - from > 1 && _bytes[_at - 1] == 0;
+        isMarked = !Failed && _position - from > 1 && _bytes[_position - 1] == 0;
         return value;
     }
 
-    /// <summary>A number in 0..<paramref name="max"/>.</summary>
+    /// <summary>Reads a number in 0..<paramref name="max"/>.</summary>
     public int Count(int max) => Count(max, out _);
 
     /// <inheritdoc cref="Number(out bool)"/>
@@ -96,52 +95,52 @@ public ref struct WireReader
 
     public ulong Fixed64()
     {
-        if (!Need(8)) return 0;
-        var value = BinaryPrimitives.ReadUInt64BigEndian(_bytes[_at..]);
-        _at += 8;
+        if (!Require(8)) return 0;
+        var value = BinaryPrimitives.ReadUInt64BigEndian(_bytes[_position..]);
+        _position += 8;
         return value;
     }
 
-    /// <summary>Bytes with their length in front, at most <paramref name="max"/>.</summary>
+    /// <summary>Reads at most <paramref name="max"/> length-prefixed bytes.</summary>
     public ReadOnlySpan<byte> Bytes(int max) => Raw(Count(max));
 
-    /// <summary>As <see cref="Bytes"/>, to be kept: a copy, or a part of the input when that is the reader's own and little else is in it.</summary>
+    /// <summary>Reads bytes to retain: a slice if they are over half of an owned input, otherwise a copy.</summary>
     internal ReadOnlyMemory<byte> Kept(int max)
     {
         var value = Bytes(max);
-        return value.Length > _own.Length / 2 && !_own.IsEmpty ? _own.Slice(_at - value.Length, value.Length) : Copy.Of(value);
+        return value.Length > _owned.Length / 2 && !_owned.IsEmpty ? _owned.Slice(_position - value.Length, value.Length) : Copy.Of(value);
     }
 
-    /// <summary>The next <paramref name="length"/> bytes.</summary>
+    /// <summary>Reads the next <paramref name="length"/> bytes.</summary>
     public ReadOnlySpan<byte> Raw(int length)
     {
-        if (!Need(length)) return default;
-        var value = _bytes.Slice(_at, length);
-        _at += length;
+        if (!Require(length)) return default;
+        var value = _bytes.Slice(_position, length);
+        _position += length;
         return value;
     }
 
-    /// <summary>UTF-8 text with its length in front, at most <paramref name="maxBytes"/> bytes.</summary>
+    /// <summary>Reads a length-prefixed UTF-8 string of at most <paramref name="maxBytes"/> bytes.</summary>
     public string Text(int maxBytes)
     {
         var bytes = Bytes(maxBytes);
         if (bytes.Length == 0) return "";
         if (Utf8.IsValid(bytes)) return Encoding.UTF8.GetString(bytes);
-        Fail("A text is not valid UTF-8.");
+        Fail("A string is not valid UTF-8.");
         return "";
     }
 
-    /// <summary>A text that is likely to come again, such as a bucket: it costs no new string when it does.</summary>
+    /// <summary>Reads and interns a string that is likely to recur.</summary>
     internal KnownName? Name(int maxBytes)
     {
         var bytes = Bytes(maxBytes);
         if (Failed) return null;
         var name = KnownName.Of(bytes);
-        if (name is null) Fail("A text is not valid UTF-8.");
+        if (name is null) Fail("A string is not valid UTF-8.");
         return name;
     }
 
-    /// <summary>A bucket, or what else <see cref="TypedBucket"/> names; the text may be empty.</summary>
+    /// <summary>Reads a bucket name or another <see cref="TypedBucket"/> name, which may be empty.</summary>
     internal KnownName? Bucket()
     {
         var bytes = Bytes(Key.MaxBucketBytes);
@@ -151,19 +150,19 @@ public ref struct WireReader
         return name;
     }
 
-    /// <summary>A node's name; <c>default</c> for an empty one.</summary>
+    /// <summary>Reads a node name, and returns <c>default</c> if it is empty.</summary>
     public NodeId Node()
     {
         var name = Name(NodeId.MaxLength);
         if (name is null || name.Text.Length == 0) return default;
         if (name.IsNode) return new NodeId(name.Text);
-        Fail("A node's name is not one.");
+        Fail("A node name is invalid.");
         return default;
     }
 
-    /// <summary>Whether so many things of at least so many bytes each can still follow; fails if not.</summary>
-    /// <remarks>Asked before an array is made, so that what is allocated is in proportion to what was sent.</remarks>
-    internal bool HasRoomFor(int count, int bytesEach) => Need((long)count * bytesEach);
+    /// <summary>Returns whether enough input remains for a number of items, and fails the reader if not.</summary>
+    /// <remarks>Call this before allocating an array, so that allocations stay proportional to the input.</remarks>
+    internal bool HasRoomFor(int count, int bytesEach) => Require((long)count * bytesEach);
 
     /// <summary>Fails unless everything was read.</summary>
     public void End()
@@ -171,14 +170,14 @@ public ref struct WireReader
         if (Remaining > 0) Fail(Remaining == 1 ? "1 byte is left over." : $"{Remaining} bytes are left over.");
     }
 
-    /// <summary>Marks the input as bad; only the first sentence is kept.</summary>
+    /// <summary>Marks the input as invalid. Only the first error message is kept.</summary>
     public void Fail(string sentence)
     {
         Error ??= sentence;
-        _at = _bytes.Length;
+        _position = _bytes.Length;
     }
 
-    private bool Need(long count)
+    private bool Require(long count)
     {
         if (!Failed && count <= Remaining) return true;
         Fail("The input ends too early.");

@@ -1,9 +1,9 @@
 namespace Dynamo.Core;
 
-/// <summary>The byte that names each message on the wire.</summary>
+/// <summary>The byte that identifies a message type on the wire.</summary>
 /// <remarks>
-/// A new case takes the next free number; no number is ever given to another case or used again. Each member is
-/// called as its record is, which a test checks, and cases that never leave their node have none.
+/// A new message takes the next free number, and numbers are never reused. A test checks that each member has the
+/// same name as its record type. Node-local messages have no tag.
 /// </remarks>
 internal enum MessageTag : byte
 {
@@ -56,7 +56,7 @@ internal enum MessageTag : byte
     ForwardMerge = 55,
 }
 
-/// <summary>The byte that names each client request on the wire; numbered as <see cref="MessageTag"/> is.</summary>
+/// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>
 internal enum RequestTag : byte
 {
     GetRequest = 1,
@@ -69,7 +69,7 @@ internal enum RequestTag : byte
     FindRequest = 8,
 }
 
-/// <summary>The byte that names each outcome on the wire; numbered as <see cref="MessageTag"/> is.</summary>
+/// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
 internal enum OutcomeTag : byte
 {
     Found = 1,

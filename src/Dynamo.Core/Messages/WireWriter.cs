@@ -3,24 +3,23 @@ using System.Text;
 
 namespace Dynamo.Core;
 
-/// <summary>Appends primitive values to a growing array; the one writer behind wire, disk and context formats.</summary>
+/// <summary>A growable buffer of encoded primitives, used by the wire, disk and context formats.</summary>
 /// <remarks>
-/// Numbers are unsigned LEB128 (7 bits a byte, low first) unless the method says otherwise; bytes and text carry their length in
-/// front. Single-threaded; reuse one per sender with <see cref="Clear"/>. Its arrays are not cleared before they are written to, which would
-/// take as long as the writing does.
+/// Numbers are unsigned LEB128 unless stated otherwise, and byte arrays and strings are length-prefixed.
+/// Not thread-safe; reuse one per sender with <see cref="Clear"/>. For speed, buffers are not zeroed.
 /// </remarks>
 public sealed class WireWriter
 {
-    // What the usual largest value takes; longer ones are too rare to keep room for.
-    private const int MostKeptBytes = 2 << 20;
+    // Enough for the largest common value. Larger buffers are too rarely needed to retain.
+    private const int MaxRetainedBytes = 2 << 20;
 
     private byte[] _buffer;
     private int _length;
 
-    /// <summary>A writer with room for <paramref name="capacity"/> bytes before it grows.</summary>
+    /// <summary>Creates a writer with an initial capacity in bytes.</summary>
     public WireWriter(int capacity = 256) => _buffer = new byte[capacity];
 
-    /// <summary>What was written; valid until the next call that writes.</summary>
+    /// <summary>The bytes written so far, valid until the next write.</summary>
     public ReadOnlySpan<byte> Written => _buffer.AsSpan(0, _length);
 
     /// <inheritdoc cref="Written"/>
@@ -29,14 +28,14 @@ public sealed class WireWriter
     /// <summary>Bytes written.</summary>
     public int Length => _length;
 
-    /// <summary>Forgets everything written.</summary>
+    /// <summary>Discards everything written.</summary>
     public void Clear()
     {
-        if (_length > MostKeptBytes) _buffer = new byte[256];
+        if (_length > MaxRetainedBytes) _buffer = new byte[256];
         _length = 0;
     }
 
-    /// <summary>A copy of what was written.</summary>
+    /// <summary>Returns a copy of the bytes written.</summary>
     public byte[] ToArray() => Copy.Of(Written);
 
     public void Byte(byte value)
@@ -59,10 +58,8 @@ public sealed class WireWriter
         _buffer[_length++] = (byte)value;
     }
 
-    /// <summary>
-    /// A number that may bear a mark: then it is a byte longer than it need be, which older readers take for the same number. One above
-    /// <see cref="long.MaxValue"/> bears none.
-    /// </summary>
+    /// <summary>Writes a number with a flag, which is encoded as a redundant trailing zero byte.</summary>
+    /// <remarks>Older readers ignore the flag. It is dropped for values above <see cref="long.MaxValue"/>.</remarks>
     public void Number(ulong value, bool isMarked)
     {
         Number(value);
@@ -71,13 +68,13 @@ public sealed class WireWriter
         Byte(0);
     }
 
-    /// <summary>A count or another number that is never negative.</summary>
+    /// <summary>Writes a non-negative integer.</summary>
     public void Count(int value) => Number((ulong)value);
 
-    /// <summary>A signed number, zigzag-coded so that small ones of either sign are short.</summary>
+    /// <summary>Writes a signed number in zigzag encoding.</summary>
     public void Signed(long value) => Number((ulong)((value << 1) ^ (value >> 63)));
 
-    /// <summary>Eight bytes, big-endian: for values without small numbers, such as hashes.</summary>
+    /// <summary>Writes eight big-endian bytes, for values that are rarely small, such as hashes.</summary>
     public void Fixed64(ulong value)
     {
         Reserve(8);
@@ -85,14 +82,14 @@ public sealed class WireWriter
         _length += 8;
     }
 
-    /// <summary>Length, then the bytes.</summary>
+    /// <summary>Writes length-prefixed bytes.</summary>
     public void Bytes(ReadOnlySpan<byte> value)
     {
         Count(value.Length);
         Raw(value);
     }
 
-    /// <summary>The bytes alone.</summary>
+    /// <summary>Writes bytes without a length prefix.</summary>
     public void Raw(ReadOnlySpan<byte> value)
     {
         Reserve(value.Length);
@@ -100,10 +97,10 @@ public sealed class WireWriter
         _length += value.Length;
     }
 
-    /// <summary>Length in bytes, then UTF-8.</summary>
+    /// <summary>Writes a UTF-8 string, prefixed with its length in bytes.</summary>
     public void Text(string value)
     {
-        // Nearly every text is ASCII of fewer than 128 bytes: write it once and fill its length in.
+        // Up to 42 characters need fewer than 128 bytes, so the one-byte length can be filled in afterwards.
         Reserve(value.Length * 3 + 10);
         if (value.Length <= 42)
         {

@@ -1,35 +1,31 @@
 namespace Dynamo.Core;
 
-/// <summary>A mark that a node has set for the records sent to it: what bears an older one was sent before and is refused.</summary>
-/// <param name="Run">A random number of the node's process; another run's marks say nothing.</param>
-/// <param name="Number">Grows by one each time the fence is moved.</param>
+/// <summary>A fencing token that a node issues, and that every record sent to that node must carry.</summary>
+/// <param name="Run">A random id of the node's process. Tokens from other processes are invalid.</param>
+/// <param name="Number">A counter that increases by one each time the fence advances.</param>
 public readonly record struct Fence(ulong Run, long Number);
 
-/// <summary>Refuses records, and puts to be coordinated, that were sent to this node before its fence was last moved but one.</summary>
+/// <summary>The filter that rejects incoming writes unless they carry the current or previous fencing token.</summary>
 /// <remarks>
 /// <code>
-///   others send with 7        others learn 8         others learn 9
+///   peers send 7              peers learn 8             peers learn 9
 ///   ------|-------------------------|-------------------------|------>  this node's fence
-///         7: 6 and 7 pass           8: 7 and 8 pass           9: what was stamped 7 is dead from here on
+///         7: 6 and 7 pass           8: 7 and 8 pass           9: 7 is rejected from now on
 /// </code>
-/// A message may be late by any time, and no clock says by how much. But a message stamped before this node asked
-/// everybody a question bears a mark no newer than its fence then; two moves later it is certain never to be
-/// let in. A forwarded put that comes when the node that has carried it out remembers nothing of it would
-/// write an old value anew. Being refused is like being lost, so nothing else depends on it. A mark is this process's own: after a
-/// restart nothing that was sent before is let in.
+/// A message can be delayed indefinitely, but its token is no newer than the fence was when it was sent. Two advances
+/// later it is certain to be rejected. This also covers forwarded puts, where a late duplicate would write an old value
+/// again. A rejection is equivalent to a lost message. Tokens belong to one process, so a restart also rejects
+/// everything that was sent before it.
 /// </remarks>
 public sealed class FenceGate : INodeMachine
 {
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
-    private readonly SortedDictionary<NodeId, Fence> _marks = [];
+    private readonly SortedDictionary<NodeId, Fence> _peerTokens = [];
     private ClusterView? _view;
-    private Instant _moved;
+    private Instant _advancedAt;
 
-    /// <summary>A gate of a new run.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="settings">How often the fence may be moved.</param>
-    /// <param name="entropy">Random, different in each run.</param>
+    /// <summary>Creates a gate. <paramref name="entropy"/> must be random and differ on every start.</summary>
     public FenceGate(NodeId self, NodeSettings settings, ulong entropy)
     {
         _self = self;
@@ -37,16 +33,16 @@ public sealed class FenceGate : INodeMachine
         Mine = new Fence(entropy | 1, 1);
     }
 
-    /// <summary>This node's present mark.</summary>
+    /// <summary>This node's current token.</summary>
     public Fence Mine { get; private set; }
 
     /// <inheritdoc/>
     Instant INodeMachine.Deadline => Instant.Never;
 
-    /// <summary>Whether a node is heard at all with a message: of a stranger only a question about the membership is.</summary>
-    /// <param name="message">What it says.</param>
-    /// <param name="isPeer">Whether it takes part.</param>
-    /// <param name="isContact">Whether this node may turn to it to hear how the membership stands.</param>
+    /// <summary>Returns whether to accept a message. An unknown node may only send a membership digest.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="isPeer">Whether the sender is a known participant in the cluster.</param>
+    /// <param name="isContact">Whether the sender is a node from which this one may learn the membership.</param>
     internal static bool MaySpeak(Message message, bool isPeer, bool isContact) =>
         isPeer || message is MembershipDigest || (isContact && message is MembershipState);
 
@@ -54,28 +50,28 @@ public sealed class FenceGate : INodeMachine
 
     void INodeMachine.OnTime(Instant now, Effects effects)
     {
-        // Fences move when a reaper asks.
+        // The fence advances only at a reaper's request.
     }
 
-    /// <summary>A new view: who has come into reach is told the mark.</summary>
+    /// <summary>Applies a new cluster view, and sends the token to nodes that have become reachable.</summary>
     public void OnView(ClusterView view, Effects effects)
     {
         foreach (var node in view.Everybody)
             if (node != _self && view.IsReachable(node) && _view?.IsReachable(node) != true) effects.Send(node, new FenceIs(Mine));
-        if (view.Abroad is { } abroad && !ReferenceEquals(abroad, _view?.Abroad)) Tell(abroad, effects);
+        if (view.Abroad is { } remote && !ReferenceEquals(remote, _view?.Abroad)) AnnounceTo(remote, effects);
         _view = view;
     }
 
-    /// <summary>A message on its way out, with the receiver's mark as far as it is known here.</summary>
+    /// <summary>Returns an outgoing message with the receiver's latest known token, if it needs one.</summary>
     public Message Stamp(NodeId to, Message message) => message switch
     {
-        ReplicaPut put => put with { Fence = _marks.GetValueOrDefault(to) },
-        ForwardPut forward => forward with { Fence = _marks.GetValueOrDefault(to) },
-        ForwardMerge merge => merge with { Fence = _marks.GetValueOrDefault(to) },
+        ReplicaPut put => put with { Fence = _peerTokens.GetValueOrDefault(to) },
+        ForwardPut forward => forward with { Fence = _peerTokens.GetValueOrDefault(to) },
+        ForwardMerge merge => merge with { Fence = _peerTokens.GetValueOrDefault(to) },
         _ => message,
     };
 
-    /// <summary>Whether a message that came in may pass; a sender whose mark is too old is told the present one.</summary>
+    /// <summary>Returns whether to accept a message. A sender with an outdated token is sent the current one.</summary>
     public bool Admits(NodeId from, Message message, Effects effects)
     {
         if (from == _self) return true;
@@ -83,35 +79,35 @@ public sealed class FenceGate : INodeMachine
         {
             case ReplicaPut when _view?.Rings?.Newcomers.Contains(from) == true:
                 return false;
-            case ReplicaPut put when !IsPresent(put.Fence):
+            case ReplicaPut put when !IsAccepted(put.Fence):
                 effects.Observe(new Observation.Fenced(from));
-                // In this order, so that who tries again at once knows the mark.
+                // The token goes first, so that an immediate retry can use it.
                 effects.Send(from, new FenceIs(Mine));
                 effects.Send(from, new ReplicaPutReply(put.Id, Durable: false, WriteRefusal.Fenced, put.IntendedFor));
                 return false;
-            case ForwardPut forward when !IsPresent(forward.Fence):
+            case ForwardPut forward when !IsAccepted(forward.Fence):
                 effects.Observe(new Observation.Fenced(from));
-                // Whether it was carried out by an earlier run of this node is not known, so there is nothing to say.
+                // No outcome is sent, because the put may have been executed before a restart.
                 effects.Send(from, new FenceIs(Mine));
                 return false;
-            case ForwardMerge merge when !IsPresent(merge.Fence):
+            case ForwardMerge merge when !IsAccepted(merge.Fence):
                 effects.Observe(new Observation.Fenced(from));
                 effects.Send(from, new FenceIs(Mine));
-                effects.Send(from, new ForwardReply(merge.Id, new NotReady("It was under way for too long.")));
+                effects.Send(from, new ForwardReply(merge.Id, new NotReady("The write was in flight for too long.")));
                 return false;
             default:
                 return true;
         }
     }
 
-    private void Tell(Abroad abroad, Effects effects)
+    private void AnnounceTo(Abroad remote, Effects effects)
     {
-        foreach (var node in abroad.Ring.Nodes) effects.Send(node, new FenceIs(Mine));
+        foreach (var node in remote.Ring.Nodes) effects.Send(node, new FenceIs(Mine));
     }
 
-    private bool IsPresent(Fence fence) => fence.Run == Mine.Run && fence.Number >= Mine.Number - 1;
+    private bool IsAccepted(Fence fence) => fence.Run == Mine.Run && fence.Number >= Mine.Number - 1;
 
-    /// <summary>Another node's word about its mark, a reaper's wish that this node's be moved, or a ping, which is answered here.</summary>
+    /// <summary>Handles another node's token, a reaper's request to advance the fence, or a ping.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message)
@@ -120,24 +116,24 @@ public sealed class FenceGate : INodeMachine
                 effects.Send(from, new Pong(ping.Number));
                 break;
             case FenceIs { Fence: var fence }:
-                var known = _marks.GetValueOrDefault(from);
-                if (known.Run != fence.Run || known.Number < fence.Number) _marks[from] = fence;
+                var known = _peerTokens.GetValueOrDefault(from);
+                if (known.Run != fence.Run || known.Number < fence.Number) _peerTokens[from] = fence;
                 break;
             case ReapAsk { Stage: ReapStage.Fence } ask:
-                // The answer names the mark before the move: what was sent until now bears no newer one.
+                // Report the token before advancing it: no message sent so far carries a newer one.
                 effects.Send(from, new ReapReply(ask.Id, Mine.Run, Mine.Number, []));
-                if (now >= _moved + _settings.FenceEvery) Move(now, effects);
+                if (now >= _advancedAt + _settings.FenceEvery) Advance(now, effects);
                 break;
         }
     }
 
-    private void Move(Instant now, Effects effects)
+    private void Advance(Instant now, Effects effects)
     {
-        _moved = now;
+        _advancedAt = now;
         Mine = Mine with { Number = Mine.Number + 1 };
         if (_view is null) return;
         foreach (var node in _view.Everybody)
             if (node != _self) effects.Send(node, new FenceIs(Mine));
-        if (_view.Abroad is { } abroad) Tell(abroad, effects);
+        if (_view.Abroad is { } remote) AnnounceTo(remote, effects);
     }
 }

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>One batch of a reaper, from agreement to removal: asks everybody stage by stage, and drops the keys that somebody says no to.</summary>
+/// <summary>One batch of keys going through the reaping stages. A key that any node vetoes is dropped.</summary>
 internal sealed class ReapBatch
 {
-    private const int MostTries = 10;
-    private const int MostPolls = 30;
+    private const int MaxAttempts = 10;
+    private const int MaxFencePolls = 30;
 
     private static readonly ReapStage[] Order =
     [
@@ -14,18 +14,18 @@ internal sealed class ReapBatch
         ReapStage.Agree, ReapStage.Remove, ReapStage.Release,
     ];
 
-    private static readonly TimeSpan AskAgain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private readonly ClusterView _view;
     private readonly Func<RequestId> _nextId;
     private readonly SortedDictionary<int, List<ReapItem>> _items = [];
     private readonly SortedDictionary<int, ImmutableArray<ReapItem>> _guarded = [];
-    private readonly SortedDictionary<ulong, Question> _open = [];
-    private readonly SortedSet<(int Partition, Key Key)> _refused = [];
+    private readonly SortedDictionary<ulong, PendingRequest> _pending = [];
+    private readonly SortedSet<(int Partition, Key Key)> _vetoed = [];
     private readonly SortedDictionary<(NodeId Node, int Partition), ulong> _runs = [];
     private readonly SortedDictionary<NodeId, Fence> _fences = [];
     private readonly SortedDictionary<(int Partition, NodeId Node), ulong> _terms = [];
     private int _stage;
-    private int _tries;
+    private int _attempts;
     private readonly SortedSet<int> _removing = [];
 
     public ReapBatch(ClusterView view, Func<RequestId> nextId)
@@ -34,13 +34,13 @@ internal sealed class ReapBatch
         _nextId = nextId;
     }
 
-    /// <summary>Whether it has come to its end, one way or the other.</summary>
+    /// <summary>Whether the batch has completed or been aborted.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>When to call <see cref="OnTime"/>.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> must be called.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
 
-    /// <summary>Keys let go of by all their owners.</summary>
+    /// <summary>The number of keys that all of their owners have reaped.</summary>
     public int Removed { get; private set; }
 
     public bool IsEmpty => _items.Count == 0;
@@ -56,67 +56,67 @@ internal sealed class ReapBatch
         _items.Add(partition.Index, [.. items]);
     }
 
-    /// <summary>Begins, or goes on to the next stage.</summary>
+    /// <summary>Sends the requests of the current stage.</summary>
     public void Ask(Instant now, Effects effects)
     {
-        _open.Clear();
-        _tries = 0;
+        _pending.Clear();
+        _attempts = 0;
         foreach (var (partition, items) in Stage == ReapStage.Release ? Guarded() : Remaining())
         {
             if (Stage == ReapStage.Guard) _guarded[partition.Index] = items;
-            foreach (var node in Everybody)
+            foreach (var node in Participants)
             {
-                ImmutableArray<ReapItem> theirs = IsForOwners || Abroad.IsOne(node) ? [.. items.Where(item => Concerns(node, partition, item))] : items;
-                if (!theirs.IsEmpty) Open(node, partition, theirs);
+                ImmutableArray<ReapItem> relevant = IsForOwners || Abroad.IsOne(node) ? [.. items.Where(item => Concerns(node, partition, item))] : items;
+                if (!relevant.IsEmpty) AddRequest(node, partition, relevant);
             }
         }
 
         Send(now, effects);
     }
 
-    /// <summary>Takes an answer; late and repeated ones are welcome.</summary>
+    /// <summary>Handles a response, ignoring late and duplicate ones.</summary>
     public void OnReply(NodeId from, ReapReply reply, Instant now, Effects effects)
     {
-        if (!_open.TryGetValue(reply.Id.Value, out var question) || question.Node != from) return;
-        if (!IsTrustworthy(question, reply))
+        if (!_pending.TryGetValue(reply.Id.Value, out var request) || request.Node != from) return;
+        if (!CheckContinuity(request, reply))
         {
             Abort(now, effects);
             return;
         }
 
-        if (Stage == ReapStage.Fence && !HasPassed(question.Node, reply)) return;
-        _open.Remove(reply.Id.Value);
-        List<ReapItem> no = [.. reply.No.Where(i => i >= 0 && i < question.Items.Length).Select(i => question.Items[i])];
-        foreach (var item in no) _refused.Add((question.Partition.Index, item.Key));
-        // Whom the owners do not agree about is brought together now, for the next time.
-        if (Stage == ReapStage.Agree && Abroad.IsOne(from) && no.Count > 0)
+        if (Stage == ReapStage.Fence && !HasFenceAdvancedTwice(request.Node, reply)) return;
+        _pending.Remove(reply.Id.Value);
+        List<ReapItem> vetoed = [.. reply.No.Where(i => i >= 0 && i < request.Items.Length).Select(i => request.Items[i])];
+        foreach (var item in vetoed) _vetoed.Add((request.Partition.Index, item.Key));
+        // Repair the keys on which the owners disagree, so that the next round can reap them.
+        if (Stage == ReapStage.Agree && Abroad.IsOne(from) && vetoed.Count > 0)
         {
-            // Either side may know more.
-            var keys = new LinkKeys([.. no.Select(item => new KeyIn(question.Partition, item.Key))]);
+            // Either cluster may have the newer version.
+            var keys = new LinkKeys([.. vetoed.Select(item => new KeyIn(request.Partition, item.Key))]);
             effects.Send(_view.Self, keys);
             effects.Send(from, keys);
         }
         else if (Stage == ReapStage.Agree && from != _view.Self)
-            foreach (var ofSize in no.GroupBy(static item => item.NVal))
+            foreach (var group in vetoed.GroupBy(static item => item.NVal))
                 effects.Send(_view.Self, new SyncKeys(
-                    new SyncPair(question.Partition, ofSize.Key, from), [.. ofSize.Select(static item => item.Key)]));
+                    new SyncPair(request.Partition, group.Key, from), [.. group.Select(static item => item.Key)]));
 
-        if (_open.Count == 0) Next(now, effects);
+        if (_pending.Count == 0) NextStage(now, effects);
     }
 
-    /// <summary>Tells the time: what is not answered is asked again, and given up in the end.</summary>
+    /// <summary>Resends the pending requests, or aborts after too many attempts.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (IsOver || now < Deadline) return;
-        if (++_tries > (Stage == ReapStage.Fence ? MostPolls : MostTries)) Abort(now, effects);
+        if (++_attempts > (Stage == ReapStage.Fence ? MaxFencePolls : MaxAttempts)) Abort(now, effects);
         else Send(now, effects);
     }
 
     private bool IsForOwners => Stage is ReapStage.Agree or ReapStage.Remove;
 
-    // Those of a linked cluster, too.
-    private IEnumerable<NodeId> Everybody => _view.Abroad is { } abroad
-        ? [.. _view.Ring.Nodes, .. abroad.Ring.Nodes] : _view.Ring.Nodes.ToArray();
+    // Includes the nodes of a linked cluster.
+    private IEnumerable<NodeId> Participants => _view.Abroad is { } remote
+        ? [.. _view.Ring.Nodes, .. remote.Ring.Nodes] : _view.Ring.Nodes.ToArray();
 
     private bool Concerns(NodeId node, PartitionId partition, ReapItem item) =>
         (!Abroad.IsOne(node) || _view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsForOwners || IsOwner(node, partition, item));
@@ -124,71 +124,70 @@ internal sealed class ReapBatch
     private bool IsOwner(NodeId node, PartitionId partition, ReapItem item) =>
         (Abroad.IsOne(node) ? _view.Abroad!.Ring : _view.Ring).PreferenceList(partition, item.NVal).Contains(node);
 
-    private void Open(NodeId node, PartitionId partition, ImmutableArray<ReapItem> items)
+    private void AddRequest(NodeId node, PartitionId partition, ImmutableArray<ReapItem> items)
     {
-        // Where the fence stands is a question about the node; it is asked once.
+        // A fence belongs to a node, not a partition, so each node gets one request.
         if (Stage == ReapStage.Fence)
         {
             items = [];
-            if (_open.Values.Any(question => question.Node == node)) return;
+            if (_pending.Values.Any(request => request.Node == node)) return;
         }
 
         var id = _nextId();
-        _open.Add(id.Value, new Question(node, partition, items));
+        _pending.Add(id.Value, new PendingRequest(node, partition, items));
     }
 
     private void Send(Instant now, Effects effects)
     {
-        Deadline = now + AskAgain;
-        foreach (var (id, question) in _open)
-            effects.Send(question.Node, Ask(new RequestId(id), question));
+        Deadline = now + RetryInterval;
+        foreach (var (id, request) in _pending)
+            effects.Send(request.Node, CreateRequest(new RequestId(id), request));
         if (Stage != ReapStage.Release) return;
         foreach (var partition in _removing)
-            foreach (var node in Everybody)
-                effects.Send(node, new ReapedIs(new PartitionId(partition), Number(partition)));
+            foreach (var node in Participants)
+                effects.Send(node, new ReapedIs(new PartitionId(partition), RemovalNumber(partition)));
     }
 
-    private Message Ask(RequestId id, Question question)
+    private Message CreateRequest(RequestId id, PendingRequest request)
     {
-        if (Stage != ReapStage.Remove) return new ReapAsk(id, Stage, question.Partition, question.Items);
-        var partition = question.Partition.Index;
+        if (Stage != ReapStage.Remove) return new ReapAsk(id, Stage, request.Partition, request.Items);
+        var partition = request.Partition.Index;
         _removing.Add(partition);
-        return new ReapRemove(id, question.Partition, question.Items, _terms[(partition, question.Node)], Number(partition));
+        return new ReapRemove(id, request.Partition, request.Items, _terms[(partition, request.Node)], RemovalNumber(partition));
     }
 
-    // Above all that anybody has: every member has said at Verify where it stands.
-    private ulong Number(int partition) =>
+    // The removal's sequence number exceeds every term that was reported at Verify.
+    private ulong RemovalNumber(int partition) =>
         1 + _terms.Where(term => term.Key.Partition == partition).Max(static term => term.Value);
 
-    // A replica that has lost its guards meanwhile may have let in what it had promised to refuse, and a fence of a new run
-    // has another beginning.
-    private bool IsTrustworthy(Question question, ReapReply reply)
+    // A replica that has lost its guards may have accepted an old value, and a restart resets a node's fence.
+    private bool CheckContinuity(PendingRequest request, ReapReply reply)
     {
-        var place = (question.Node, question.Partition.Index);
+        var replica = (request.Node, request.Partition.Index);
         switch (Stage)
         {
             case ReapStage.Guard:
-                _runs[place] = reply.Run;
-                return !Abroad.IsOne(question.Node) || (ulong)reply.Number == _view.Abroad!.RingDigest;
+                _runs[replica] = reply.Run;
+                return !Abroad.IsOne(request.Node) || (ulong)reply.Number == _view.Abroad!.RingDigest;
             case ReapStage.Verify:
-                _terms[(question.Partition.Index, question.Node)] = (ulong)reply.Number;
-                return _runs.GetValueOrDefault(place) == reply.Run;
+                _terms[(request.Partition.Index, request.Node)] = (ulong)reply.Number;
+                return _runs.GetValueOrDefault(replica) == reply.Run;
             case ReapStage.Fence:
-                return !_fences.TryGetValue(question.Node, out var first) || first.Run == reply.Run;
+                return !_fences.TryGetValue(request.Node, out var first) || first.Run == reply.Run;
             default:
                 return true;
         }
     }
 
-    // The first answer says where the fence stood after everybody was idle; two moves later nothing from before passes.
-    private bool HasPassed(NodeId node, ReapReply reply)
+    // The first response gives the token after all nodes were idle. Two advances later, older messages are rejected.
+    private bool HasFenceAdvancedTwice(NodeId node, ReapReply reply)
     {
         if (_fences.TryGetValue(node, out var first)) return reply.Number >= first.Number + 2;
         _fences.Add(node, new Fence(reply.Run, reply.Number));
         return false;
     }
 
-    private void Next(Instant now, Effects effects)
+    private void NextStage(Instant now, Effects effects)
     {
         if (Stage == ReapStage.Remove) Removed = Remaining().Sum(static rest => rest.Items.Length);
         if (Stage == ReapStage.Release) IsOver = true;
@@ -200,7 +199,7 @@ internal sealed class ReapBatch
         }
     }
 
-    // Guards are only memory, so nobody waits for their end: it is said once, and they expire.
+    // Guards are in memory and expire, so Release is sent once without waiting for responses.
     private void Abort(Instant now, Effects effects)
     {
         _stage = Order.Length - 1;
@@ -214,7 +213,7 @@ internal sealed class ReapBatch
         var rest = new List<(PartitionId, ImmutableArray<ReapItem>)>();
         foreach (var (partition, items) in _items)
         {
-            ImmutableArray<ReapItem> kept = [.. items.Where(item => !_refused.Contains((partition, item.Key)))];
+            ImmutableArray<ReapItem> kept = [.. items.Where(item => !_vetoed.Contains((partition, item.Key)))];
             if (!kept.IsEmpty) rest.Add((new PartitionId(partition), kept));
         }
 
@@ -224,22 +223,22 @@ internal sealed class ReapBatch
     private List<(PartitionId Partition, ImmutableArray<ReapItem> Items)> Guarded() =>
         [.. _guarded.Select(static guarded => (new PartitionId(guarded.Key), guarded.Value))];
 
-    private sealed record Question(NodeId Node, PartitionId Partition, ImmutableArray<ReapItem> Items);
+    private sealed record PendingRequest(NodeId Node, PartitionId Partition, ImmutableArray<ReapItem> Items);
 }
 
-/// <summary>What a store remembers of the reaping in one partition, so that an old copy of a store can be told from one that lacks nothing.</summary>
+/// <summary>A store's reaping progress for one partition, which shows whether a backup predates a removal.</summary>
 /// <remarks>
-/// It changes in the same write as the rows that go. Numbers of one partition are comparable between nodes: each removal takes one above
-/// all that any member has, and every member is told.
+/// It is written atomically with the removal. Sequence numbers are comparable across nodes, because each removal takes
+/// a number above every member's and is announced to all members.
 /// </remarks>
-/// <param name="Term">Grows with every removal, and with every promise that removals agreed on before are not carried out any more.</param>
-/// <param name="Reaped">The number of the last removal known here; 0 for none.</param>
+/// <param name="Term">A counter that grows with each removal and each promise to cancel pending removals.</param>
+/// <param name="Reaped">The sequence number of the latest known removal, or 0.</param>
 public readonly record struct ReapMark(ulong Term, ulong Reaped)
 {
-    /// <summary>The name of the cell that a partition's mark is kept in.</summary>
+    /// <summary>Returns the name of the metadata entry that holds a partition's mark.</summary>
     public static string CellOf(PartitionId partition) => $"reaped/{partition.Index}";
 
-    /// <summary>The mark of a partition; zeros when the store has none.</summary>
+    /// <summary>Returns a partition's stored mark, or zeros if there is none.</summary>
     public static ReapMark Of(INodeStore store, PartitionId partition) => Read(store.Cell(CellOf(partition)));
 
     /// <summary>Decodes a stored mark; returns zeros if there is none.</summary>
@@ -250,7 +249,7 @@ public readonly record struct ReapMark(ulong Term, ulong Reaped)
         return reader.Failed ? default : mark;
     }
 
-    /// <summary>The change that keeps the mark.</summary>
+    /// <summary>Returns the change that stores the mark.</summary>
     public StoreChange Keep(PartitionId partition)
     {
         var writer = new WireWriter();
@@ -259,6 +258,6 @@ public readonly record struct ReapMark(ulong Term, ulong Reaped)
         return new StoreChange.PutCell(CellOf(partition), writer.ToArray());
     }
 
-    /// <summary>The mark of who has carried out, or heard of, a removal.</summary>
+    /// <summary>Returns the mark after executing or learning of a removal.</summary>
     public ReapMark After(ulong removal) => new(Math.Max(Term, removal), Math.Max(Reaped, removal));
 }

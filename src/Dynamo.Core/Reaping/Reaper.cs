@@ -1,63 +1,55 @@
 namespace Dynamo.Core;
 
-/// <summary>Lets go of tombstones, and shortens clocks that have grown long, once nothing older is left anywhere in the cluster.</summary>
+/// <summary>The state machine that reaps tombstones and prunes clocks once no older version exists anywhere.</summary>
 /// <remarks>
 /// <code>
-///   what an old version of a key could hide in     how it is excluded                          stage
-///   an owner's row                                 each owner holds this record, durably       Agree
-///   a hint, at any node                            none is there, and none is let in           Guard
-///   a request or an exchange under way             no node has one for the key                 Idle, IdleSync
-///   a message under way                            everybody's fence moves twice: what was     Fence
-///                                                  sent before is refused
-///   a node that forgot its promise meanwhile       everybody is asked again                    Verify, Agree
-///   -> the owners remove the row, in any order, at any time                                    Remove
+///   location of an old version      how it is ruled out                            stage
+///   an owner's row                  each owner durably holds this record           Agree
+///   a hint on any node              none exists, and none is accepted              Guard
+///   a request or exchange           none is in flight for the key                  Idle, IdleSync
+///   a message in flight             every fence advances twice, which rejects it   Fence
+///   a node that lost its guard      every node is checked again                    Verify, Agree
+///   -> the owners remove the row, in any order and at any time                     Remove
 /// </code>
-/// Each stage begins when everybody has answered the one before. From the end of Agree no owner says anything older than
-/// the record; from the end of Guard no node takes anything older in; from the end of Idle nobody holds anything older
-/// in memory; and with the second move of the last fence nothing older is left anywhere, so nothing can bring it
-/// back, and the record, whose only use was to say that it is old, has none. Every member of the ring must answer:
-/// while one is away nothing is reaped, however long that takes, and no clock is trusted. A node that loses its
-/// store loses what is old as well. A removal that comes late or twice does no harm: what was certain stays certain.
-/// The nodes' machines are asked: replicas, coordinators, workers of anti-entropy and gates. That an answer is about all that was said before
-/// rests on mailboxes being queues. Whoever holds something old, and then says that it does not, has told others of it before; there it
-/// lies in front of every question that follows from the answer.
-/// A value's record is treated alike when its clock has more than <see cref="NodeSettings.PruneAbove"/> ranges; then what
-/// is removed is all that the clock knows besides the dots of the values that are left.
-/// The first owner of a partition does it for the partition. Where the cluster is linked with another one, every node of both answers every stage, and
-/// says at Guard that it works by the ring that is known here: a node that joins there gets its rows from nodes that have answered.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4 cuts the oldest entries of a clock and accepts what may
-/// come back; deletion is not described there.
+/// A stage starts when every recipient has responded to the previous one. Every member must respond, so nothing is
+/// reaped while one is unreachable, and safety does not depend on clocks. A late or duplicate removal is harmless.
+/// The protocol relies on mailboxes being FIFO: a state machine's response accounts for all messages sent to it before.
+/// A live record whose clock has more than <see cref="NodeSettings.PruneAbove"/> ranges goes through the same stages,
+/// and its clock is then pruned to the dots of its siblings. docs/design/deletes.md has the safety argument.
+/// A partition's first owner runs the protocol. With a link, the nodes of both clusters take part. At Guard, remote
+/// nodes also confirm that their ring is the known one, so a node that joins there gets its rows from participants.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4, which truncates the oldest clock entries and accepts the
+/// consequences. The paper does not describe deletion.
 /// </remarks>
 public sealed class Reaper : INodeMachine
 {
-    private const int MostPartitions = 64;
+    private const int MaxPartitionsPerRound = 64;
     private readonly NodeSettings _settings;
     private readonly Func<double> _share;
     private readonly string _clusterId;
-    private int _most;
+    private int _batchLimit;
 
-    // Linked clusters have one vote, and one of them takes it. The other one reaps what stays in it.
+    // Of two linked clusters, the one with the lower id reaps for both. The other reaps only its unreplicated buckets.
     private bool _reapsAll;
     private ulong _nextId;
     private ClusterView? _view;
-    private List<PartitionId> _own = [];
+    private List<PartitionId> _ownedPartitions = [];
     private int _next;
-    private int _gathering;
-    private ulong _gatheredFrom;
+    private int _pendingReplicas;
+    private ulong _roundStartId;
     private ReapBatch? _batch;
-    private bool _begun;
+    private bool _isBatchRunning;
     private Instant _nextRound;
 
-    /// <summary>A reaper that knows no cluster yet.</summary>
-    /// <param name="settings">How often, how much at a time.</param>
-    /// <param name="entropy">Random, so that answers meant for an earlier run of this node fit nothing of this one.</param>
-    /// <param name="share">What <see cref="BackgroundPace"/> leaves to it; whole batches when null.</param>
+    /// <summary>Creates a reaper, which is idle until it receives a cluster view.</summary>
+    /// <param name="settings">The interval and batch size.</param>
+    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
+    /// <param name="share">The fraction of the batch size that <see cref="BackgroundPace"/> allows; 1 if null.</param>
     public Reaper(NodeSettings settings, ulong entropy, Func<double>? share = null)
         : this(settings, entropy, share, "")
     {
     }
 
-    // Of two linked clusters that with the lower id reaps for both.
     internal Reaper(NodeSettings settings, ulong entropy, Func<double>? share, string clusterId)
     {
         _clusterId = clusterId;
@@ -66,97 +58,97 @@ public sealed class Reaper : INodeMachine
         _nextId = entropy >> 16;
     }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline => _begun ? _batch!.Deadline : _settings.ReapEvery == TimeSpan.Zero ? Instant.Never : _nextRound;
+    /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
+    public Instant Deadline => _isBatchRunning ? _batch!.Deadline : _settings.ReapEvery == TimeSpan.Zero ? Instant.Never : _nextRound;
 
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects) => OnView(view);
 
-    /// <summary>A new view of the cluster.</summary>
+    /// <summary>Applies a new cluster view.</summary>
     public void OnView(ClusterView view)
     {
         if (!ReferenceEquals(_view?.Ring, view.Ring))
         {
-            _own = [];
+            _ownedPartitions = [];
             for (var p = 0; p < view.Ring.PartitionCount; p++)
-                if (view.Ring.OwnerOf(new PartitionId(p)) == view.Self) _own.Add(new PartitionId(p));
+                if (view.Ring.OwnerOf(new PartitionId(p)) == view.Self) _ownedPartitions.Add(new PartitionId(p));
             _next = 0;
         }
 
         _view = view;
     }
 
-    /// <summary>Takes an answer; late and repeated ones are welcome.</summary>
+    /// <summary>Handles a response, which may be late or a duplicate.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message)
         {
-            case ReapCandidatesReply reply when !_begun && _gathering > 0 && reply.Id.Value > _gatheredFrom:
-                _gathering--;
-                if (_batch!.Count < _most) _batch.Add(reply.Partition, _reapsAll ? reply.Items : [.. reply.Items.Where(StaysHere)]);
-                if (_gathering > 0) break;
+            case ReapCandidatesReply reply when !_isBatchRunning && _pendingReplicas > 0 && reply.Id.Value > _roundStartId:
+                _pendingReplicas--;
+                if (_batch!.Count < _batchLimit) _batch.Add(reply.Partition, _reapsAll ? reply.Items : [.. reply.Items.Where(IsLocalOnly)]);
+                if (_pendingReplicas > 0) break;
                 if (_batch.IsEmpty) _batch = null;
                 else
                 {
-                    _begun = true;
+                    _isBatchRunning = true;
                     _batch.Ask(now, effects);
                 }
 
                 break;
-            case ReapReply reply when _begun:
+            case ReapReply reply when _isBatchRunning:
                 _batch!.OnReply(from, reply, now, effects);
                 break;
         }
 
-        GoOn(now, effects);
+        FinishBatchIfDone(now, effects);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Retries the current stage, or starts a new round if one is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (_view is null || now < Deadline) return;
-        if (_begun) _batch!.OnTime(now, effects);
-        else Gather(now, effects);
-        GoOn(now, effects);
+        if (_isBatchRunning) _batch!.OnTime(now, effects);
+        else CollectCandidates(now, effects);
+        FinishBatchIfDone(now, effects);
     }
 
-    private void Gather(Instant now, Effects effects)
+    private void CollectCandidates(Instant now, Effects effects)
     {
         _nextRound = now + _settings.ReapEvery;
-        _most = Math.Max(1, (int)(_settings.ReapBatch * _share()));
-        // A replica may be busy for so long that its answer to the last round is still to come.
-        (_batch, _gathering) = (null, 0);
-        if (_own.Count == 0 || !_view!.Clock.IsTrusted || !EverybodyIsThere()) return;
+        _batchLimit = Math.Max(1, (int)(_settings.ReapBatch * _share()));
+        // Abandon the previous round, to which a busy replica may not have responded yet.
+        (_batch, _pendingReplicas) = (null, 0);
+        if (_ownedPartitions.Count == 0 || !_view!.Clock.IsTrusted || !AreAllMembersAvailable()) return;
         _reapsAll = _view.Rings?.AnyLink is not { } link
             || (_view.Abroad is { IsAtRest: true, Problem: "" } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
         if (!_reapsAll && !_view.Buckets.HasHome) return;
         _batch = new ReapBatch(_view!, () => new RequestId(++_nextId));
-        _gathering = Math.Min(MostPartitions, _own.Count);
-        _gatheredFrom = _nextId;
-        for (var i = 0; i < _gathering; i++)
+        _pendingReplicas = Math.Min(MaxPartitionsPerRound, _ownedPartitions.Count);
+        _roundStartId = _nextId;
+        for (var i = 0; i < _pendingReplicas; i++)
         {
-            effects.Send(_view!.Self, new ReapCandidates(new RequestId(++_nextId), _own[_next]));
-            _next = (_next + 1) % _own.Count;
+            effects.Send(_view!.Self, new ReapCandidates(new RequestId(++_nextId), _ownedPartitions[_next]));
+            _next = (_next + 1) % _ownedPartitions.Count;
         }
     }
 
-    private void GoOn(Instant now, Effects effects)
+    private void FinishBatchIfDone(Instant now, Effects effects)
     {
-        if (!_begun || !_batch!.IsOver) return;
+        if (!_isBatchRunning || !_batch!.IsOver) return;
         if (_batch.Removed > 0) effects.Observe(new Observation.Reaped(_batch.Removed));
-        // With a full batch there is more to do.
-        if (_batch.Removed >= _most) _nextRound = now;
+        // A full batch suggests that more tombstones are waiting.
+        if (_batch.Removed >= _batchLimit) _nextRound = now;
         _batch = null;
-        _begun = false;
+        _isBatchRunning = false;
     }
 
-    private bool EverybodyIsThere()
+    private bool AreAllMembersAvailable()
     {
-        // By the other ring there are other owners, and whoever is leaving may hold anything: they have not agreed to anything.
+        // During a membership change, the other ring's owners and leaving nodes may hold old versions.
         if (_view!.Other is not null || _view.Rings is { Leaving.IsEmpty: false }) return false;
         for (var i = 0; i < _view!.Ring.Nodes.Length; i++)
             if (!_view.IsReachable(i)) return false;
         return true;
     }
 
-    private bool StaysHere(ReapItem item) => !_view!.PropertiesOf(item.Key.Bucket).Replicate;
+    private bool IsLocalOnly(ReapItem item) => !_view!.PropertiesOf(item.Key.Bucket).Replicate;
 }

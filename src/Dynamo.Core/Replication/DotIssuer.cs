@@ -1,18 +1,18 @@
 namespace Dynamo.Core;
 
-/// <summary>Draws the dots of one partition on one node out of a durable lease, and ends the generation when it must.</summary>
+/// <summary>The source of one replica's dots, which issues them from a durable lease of counter values.</summary>
 /// <remarks>
 /// <code>
 ///   leased up to 2000
 ///   |----------------------|---------------->
 ///        issued up to 1017  ^ the lease is extended when half of a block is left
 /// </code>
-/// A store that was closed in order has sealed the lease at the last dot, and the generation goes on from there. One that was
-/// not may be older than what this node did: a backup put back, a disk that lied about what it had kept. What was
-/// written since is out in the world, and could be claimed or issued again, so a new generation begins.
-/// The lease rides in the same all-or-nothing write as the record that needs it, so no dot leaves this node before the
-/// lease that covers it is durable. As long as no write with a lease has come back, every further one carries it too. A replica that
-/// begins over a store that was not closed in order writes one ahead, so that its first put need not wait for it.
+/// A clean shutdown seals the lease at the last dot, and the generation continues from there. Any other store may be
+/// out of date (a restored backup, a disk that lost synced writes). Dots that other nodes already hold could then be
+/// claimed or issued again, so a new generation starts.
+/// A lease is written atomically with the record that needs it, and no dot leaves the node before its lease is durable.
+/// Until one such write completes, every later write carries the lease too. After an unclean shutdown, the replica
+/// writes a lease at startup so that its first put need not wait.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
 /// </remarks>
 public sealed class DotIssuer
@@ -22,90 +22,88 @@ public sealed class DotIssuer
     private readonly int _block;
     private readonly Prng _random;
     private ulong _generation;
-    private readonly string _why = "the store holds no lease for the partition";
+    private readonly string _newGenerationReason = "the store holds no lease for the partition";
     private ulong _durableLease;
     private bool _hasIssued;
 
-    /// <summary>An issuer that goes on where a sealed <paramref name="lease"/> ends; a new generation when there is none.</summary>
-    /// <param name="self">The node.</param>
+    /// <summary>Creates an issuer that continues a sealed lease, or otherwise starts a new generation.</summary>
+    /// <param name="self">The local node.</param>
     /// <param name="partition">The partition.</param>
-    /// <param name="lease">What the store knows; null for a store that knows nothing. One that is not sealed is not gone on with.</param>
-    /// <param name="block">Counters leased at a time, 1 or more.</param>
-    /// <param name="random">Where generation numbers come from.</param>
+    /// <param name="lease">The stored lease, or null.</param>
+    /// <param name="block">The number of counter values to lease at a time, at least 1.</param>
+    /// <param name="random">The source of generation ids.</param>
     public DotIssuer(NodeId self, PartitionId partition, GenerationLease? lease, int block, Prng random)
     {
         _self = self;
         _partition = partition;
         _block = block;
         _random = random;
-        if (lease is { IsSealed: false }) _why = "the store was not closed in order";
+        if (lease is { IsSealed: false }) _newGenerationReason = "the store was not closed cleanly";
         if (lease is not { IsSealed: true }) return;
         _generation = lease.Generation;
         _durableLease = Issued = lease.LeasedUpTo;
     }
 
-    /// <summary>The writer that dots are issued for; its generation is 0 until the first dot is needed.</summary>
+    /// <summary>The replica id in the issued dots. Its generation is 0 until the first dot is needed.</summary>
     public ReplicaId Replica => new(_self, _generation);
 
     /// <summary>The highest counter issued, or that may have been issued before a restart.</summary>
     public ulong Issued { get; private set; }
 
-    /// <summary>Whether a lease that is durable in this run covers every dot of the generation, so that they may leave before their rows are.</summary>
-    /// <remarks>A restart then finds a lease that is not sealed, and begins a new generation, whatever else it finds.</remarks>
+    /// <summary>Whether a durable lease covers all issued dots, so they may be sent before their rows sync.</summary>
+    /// <remarks>After a crash, the node then finds an unsealed lease and starts a new generation.</remarks>
     public bool IsCovered => Issued <= _durableLease;
 
     /// <summary>Issues the next dot.</summary>
     public Dot Next(Effects effects)
     {
-        if (_generation == 0) Begin(_why, effects);
+        if (_generation == 0) Begin(_newGenerationReason, effects);
         _hasIssued = true;
         Issued++;
         return new Dot(Replica, Issued);
     }
 
-    /// <summary>The lease to write last when the store is closed in order; null when this run has issued no dot.</summary>
+    /// <summary>The sealed lease to write at a clean shutdown, or null if no dot was issued since startup.</summary>
     public GenerationLease? Seal => _hasIssued ? new GenerationLease(_generation, Issued, IsSealed: true) : null;
 
-    /// <summary>The lease that must be written together with the record that bears the last dot; null when a durable one covers it.</summary>
+    /// <summary>Returns the lease to write with the latest dot, or null if the durable lease is sufficient.</summary>
     public GenerationLease? LeaseToWrite() =>
         Issued + (ulong)_block / 2 <= _durableLease ? null : new GenerationLease(_generation, Issued + (ulong)_block);
 
-    /// <summary>The lease of a generation that the store knows nothing of yet; null when it knows, or when none has begun.</summary>
+    /// <summary>The lease of a generation that has started but is not durable yet, otherwise null.</summary>
     /// <remarks>
-    /// It goes with every new row, too: a row's floor counts in the generation that the row names, and a restart must
-    /// not fall back to an earlier one, of which the row that was there before has taken the memory with it.
+    /// It must be written with every new row. The row's floor refers to the new generation, so a restart must not
+    /// resume an earlier one, whose history for the key was lost with the previous row.
     /// </remarks>
     public GenerationLease? UnrecordedLease => _generation != 0 && _durableLease == 0
         ? new GenerationLease(_generation, Issued + (ulong)_block)
         : null;
 
-    /// <summary>
-    /// Begins the generation that the first dot would begin, and returns the lease to write for it; null when an earlier one
-    /// goes on.
-    /// </summary>
+    /// <summary>Starts a generation before its first dot and returns its lease, or null if one is active.</summary>
     public GenerationLease? LeaseAhead(Effects effects)
     {
         if (_generation != 0) return null;
-        Begin(_why, effects);
+        Begin(_newGenerationReason, effects);
         return UnrecordedLease;
     }
 
-    /// <summary>A write that carried <paramref name="lease"/> is durable.</summary>
+    /// <summary>Records that <paramref name="lease"/> is durable.</summary>
     public void OnLeased(GenerationLease lease)
     {
         if (lease.Generation == _generation) _durableLease = Math.Max(_durableLease, lease.LeasedUpTo);
     }
 
-    /// <summary>Ends the generation: the store turned out to have lost something. Unused generations need not end.</summary>
+    /// <summary>Starts a new generation after suspected data loss, unless the current one is unused.</summary>
     public void End(string reason, Effects effects)
     {
         if (_generation != 0 && Issued > 0) Begin(reason, effects);
     }
 
-    /// <summary>Ends the generation when <paramref name="seen"/> bears a dot of it that this store does not know it issued.</summary>
+    /// <summary>Starts a new generation if a clock has a dot of this one above <see cref="Issued"/>.</summary>
     public void Meet(VersionVector seen, Effects effects)
     {
-        if (_generation != 0 && seen.LastOf(Replica) > Issued) Begin("its own dot came back above its lease", effects);
+        if (_generation != 0 && seen.LastOf(Replica) > Issued)
+            Begin("a clock contains one of its own dots above its lease", effects);
     }
 
     private void Begin(string reason, Effects effects)
@@ -117,30 +115,29 @@ public sealed class DotIssuer
     }
 }
 
-/// <summary>The last dot of each key that was given to another node, which writes the version, and is in no row here yet.</summary>
+/// <summary>The last dot per key that was issued for another node's write and is not in a local row yet.</summary>
 /// <remarks>
-/// A write claims what lies between its store's last dot of the key and its own. The rows tell that last dot, but for
-/// those given away: their versions come as any record does, or never, when the asker had gone to another owner.
-/// A claim over such a dot would erase a version that another store holds. It is forgotten here when a row of the key
-/// says as much (<see cref="StoredRecord.Floor"/>).
+/// A write claims all dots between the store's previous dot for the key and its own. The rows show that previous dot,
+/// unless it was delegated and its version has not arrived, which may never happen. Claiming such a dot would erase a
+/// version on another node. An entry is removed once a row's <see cref="StoredRecord.Floor"/> covers it.
 /// </remarks>
 internal sealed class DotsGiven
 {
-    /// <summary>How many keys are remembered; beyond that the generation ends, and with it all that it could claim.</summary>
+    /// <summary>The maximum number of keys. Beyond it, the replica starts a new generation.</summary>
     public const int Limit = 10_000;
 
     private readonly Dictionary<Key, ulong> _last = [];
-    private readonly List<Key> _told = [];
+    private readonly List<Key> _marked = [];
     private ReplicaId _generation;
 
-    /// <summary>Whether there is none of a generation: a store that is closed now may go on with it later.</summary>
+    /// <summary>Returns whether a generation has no outstanding dots, so that its lease can be sealed.</summary>
     public bool IsEmptyFor(ReplicaId generation) => generation != _generation || _last.Count == 0;
 
-    /// <summary>The last counter given for a key; 0 for none.</summary>
+    /// <summary>Returns the counter of a key's last delegated dot, or 0.</summary>
     public ulong LastOf(Key key, ReplicaId generation) =>
         _last.Count > 0 && generation == _generation ? _last.GetValueOrDefault(key) : 0;
 
-    /// <summary>Notes a dot; false when there are too many to remember one more.</summary>
+    /// <summary>Records a delegated dot, or returns false if the limit has been reached.</summary>
     public bool TryGive(Key key, Dot dot)
     {
         if (dot.Replica != _generation) _last.Clear();
@@ -150,17 +147,17 @@ internal sealed class DotsGiven
         return true;
     }
 
-    /// <summary>Changes are being made by which the rows of a key know as much; they may come to nothing.</summary>
+    /// <summary>Marks a key whose floors the write being prepared will raise. That write may be abandoned.</summary>
     public void Tell(Key key)
     {
-        if (_last.Count > 0) _told.Add(key);
+        if (_last.Count > 0) _marked.Add(key);
     }
 
-    /// <summary>The store has been given the changes, or will not be.</summary>
-    public void Forget(bool areGiven)
+    /// <summary>Removes the marked keys if the write was enqueued, and clears the marks in either case.</summary>
+    public void Forget(bool wasEnqueued)
     {
-        if (_told.Count == 0) return;
-        foreach (var key in areGiven ? _told : []) _last.Remove(key);
-        _told.Clear();
+        if (_marked.Count == 0) return;
+        foreach (var key in wasEnqueued ? _marked : []) _last.Remove(key);
+        _marked.Clear();
     }
 }

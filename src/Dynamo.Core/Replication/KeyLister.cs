@@ -2,19 +2,19 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Answers one page of a listing out of this node's store.</summary>
+/// <summary>The reader of key and bucket listing pages from the local store.</summary>
 public static class KeyLister
 {
-    // With its keys a page is held for every reader of a listing, however slow he is.
-    private const int MostBytes = 128 << 10;
+    // A page stays in memory for each client of a listing, however slow that client is.
+    private const int MaxPageBytes = 128 << 10;
 
-    // Rows read to find the next bucket: most often the first is a live one.
-    private const int FirstScan = 8;
+    // The initial number of rows to read when looking for a live key. The first one usually is live.
+    private const int InitialScanRows = 8;
 
-    /// <summary>The next page of the partitions asked for.</summary>
-    /// <param name="store">The store.</param>
-    /// <param name="page">What is asked.</param>
-    /// <param name="limit">The most keys to return, and about the most to look at; 1 or more.</param>
+    /// <summary>Returns the next page of the requested partitions.</summary>
+    /// <param name="store">The local store.</param>
+    /// <param name="page">The request.</param>
+    /// <param name="limit">The maximum number of keys to return, and roughly to examine; at least 1.</param>
     public static ListPageReply Answer(INodeStore store, ListPage page, int limit)
     {
         try
@@ -30,129 +30,129 @@ public static class KeyLister
 
     private static ListPageReply Read(INodeStore store, ListPage page, int limit)
     {
-        var found = new Found(limit);
+        var builder = new PageBuilder(limit);
         var after = page.After;
         for (var i = 0; i < page.Partitions.Length; i++)
         {
-            var isThrough = Visit(store, page.Partitions[i], page.Bucket, ref after, found);
-            if (!isThrough) return new ListPageReply(page.Id, found.Keys.DrainToImmutable(), page.Partitions[i..], after, Failed: false);
+            var isFinished = Visit(store, page.Partitions[i], page.Bucket, ref after, builder);
+            if (!isFinished) return new ListPageReply(page.Id, builder.Keys.DrainToImmutable(), page.Partitions[i..], after, Failed: false);
             after = null;
-            if (found.IsFull && i + 1 < page.Partitions.Length)
-                return new ListPageReply(page.Id, found.Keys.DrainToImmutable(), page.Partitions[(i + 1)..], null, Failed: false);
+            if (builder.IsFull && i + 1 < page.Partitions.Length)
+                return new ListPageReply(page.Id, builder.Keys.DrainToImmutable(), page.Partitions[(i + 1)..], null, Failed: false);
         }
 
-        return new ListPageReply(page.Id, found.Keys.DrainToImmutable(), [], null, Failed: false);
+        return new ListPageReply(page.Id, builder.Keys.DrainToImmutable(), [], null, Failed: false);
     }
 
-    // False when the page is full before the partition has ended.
-    private static bool Visit(INodeStore store, PartitionId partition, string? asked, ref Key? after, Found found)
+    // Returns false if the page fills up before the end of the partition.
+    private static bool Visit(INodeStore store, PartitionId partition, string? requested, ref Key? after, PageBuilder builder)
     {
-        var isOfBuckets = asked is null || TypedBucket.IsType(asked);
-        var parts = PartsOf(asked);
+        var listsBuckets = requested is null || TypedBucket.IsType(requested);
+        var parts = PartsOf(requested);
         for (var i = after is { IsData: var isData } && isData == DataBucket.Is(parts[^1]) ? parts.Length - 1 : 0; i < parts.Length; i++)
         {
-            var isThrough = isOfBuckets ? Buckets(store, partition, parts[i], ref after, found)
-                : DataBucket.Is(parts[i]) ? DataKeys(store, partition, parts[i], ref after, found)
-                : Keys(store, partition, parts[i], ref after, found);
-            if (!isThrough) return false;
+            var isFinished = listsBuckets ? Buckets(store, partition, parts[i], ref after, builder)
+                : DataBucket.Is(parts[i]) ? DataKeys(store, partition, parts[i], ref after, builder)
+                : Keys(store, partition, parts[i], ref after, builder);
+            if (!isFinished) return false;
             after = null;
         }
 
         return true;
     }
 
-    // Data types lie in buckets of their own: behind the plain ones, and before those of a type. "" stands for all without a type.
-    private static string[] PartsOf(string? asked) =>
-        asked is null ? ["", DataBucket.Of("")]
-        : TypedBucket.IsTyped(asked) ? [DataBucket.Of(asked), asked]
-        : [asked, DataBucket.Of(asked)];
+    // CRDTs have separate buckets, which sort between plain and typed buckets. "" means all buckets without a type.
+    private static string[] PartsOf(string? requested) =>
+        requested is null ? ["", DataBucket.Of("")]
+        : TypedBucket.IsTyped(requested) ? [DataBucket.Of(requested), requested]
+        : [requested, DataBucket.Of(requested)];
 
-    private static bool Keys(INodeStore store, PartitionId partition, string bucket, ref Key? after, Found found)
+    private static bool Keys(INodeStore store, PartitionId partition, string bucket, ref Key? after, PageBuilder builder)
     {
         while (true)
         {
-            var rows = store.ScanKeys(partition, bucket, after, found.Limit);
+            var rows = store.ScanKeys(partition, bucket, after, builder.Limit);
             foreach (var (key, isDeleted) in rows)
             {
                 after = key;
-                found.Visit(key, isDeleted);
-                if (found.IsFull) return false;
+                builder.Visit(key, isDeleted);
+                if (builder.IsFull) return false;
             }
 
-            if (rows.Count < found.Limit) return true;
+            if (rows.Count < builder.Limit) return true;
         }
     }
 
-    // Each data type by the first of its rows that lives; from there the search goes on behind all others of it.
-    private static bool DataKeys(INodeStore store, PartitionId partition, string bucket, ref Key? after, Found found)
+    // Lists a CRDT on finding its first live row, then skips its remaining rows.
+    private static bool DataKeys(INodeStore store, PartitionId partition, string bucket, ref Key? after, PageBuilder builder)
     {
-        for (var look = Math.Min(FirstScan, found.Limit); ;)
+        for (var scanRows = Math.Min(InitialScanRows, builder.Limit); ;)
         {
             Key? live = null;
-            var rows = store.ScanKeys(partition, bucket, after, look);
+            var rows = store.ScanKeys(partition, bucket, after, scanRows);
             foreach (var (key, isDeleted) in rows)
             {
                 if (live is not null && key.IsRowOf(live)) continue;
                 live = isDeleted ? null : key.Row([]);
                 after = live?.BehindRows() ?? key;
-                // One that has a plain value beside it is named by that.
-                found.Visit(key.Row([]), isDeleted || store.Read(partition, key.ToPlain()).Stored is { Record.IsDeleted: false });
-                if (found.IsFull) return false;
+                // If the key also has a plain value, it is listed through that instead.
+                builder.Visit(key.Row([]), isDeleted || store.Read(partition, key.ToPlain()).Stored is { Record.IsDeleted: false });
+                if (builder.IsFull) return false;
             }
 
-            if (rows.Count < look) return true;
-            look = live is null ? Math.Min(look * 4, found.Limit) : Math.Min(FirstScan, found.Limit);
+            if (rows.Count < scanRows) return true;
+            scanRows = live is null ? Math.Min(scanRows * 4, builder.Limit) : Math.Min(InitialScanRows, builder.Limit);
         }
     }
 
-    // One live key of each bucket; from there the search goes on behind all others of that bucket.
-    private static bool Buckets(INodeStore store, PartitionId partition, string part, ref Key? after, Found found)
+    // Lists one live key per bucket, then skips the rest of that bucket.
+    private static bool Buckets(INodeStore store, PartitionId partition, string part, ref Key? after, PageBuilder builder)
     {
         if (part.Length > 0) after ??= Key.Bound(part, [0]);
-        for (var look = Math.Min(FirstScan, found.Limit); ;)
+        for (var scanRows = Math.Min(InitialScanRows, builder.Limit); ;)
         {
             string? live = null;
-            var rows = store.ScanKeys(partition, null, after, look);
+            var rows = store.ScanKeys(partition, null, after, scanRows);
             foreach (var (key, isDeleted) in rows)
             {
-                // Those of a part lie together.
+                // The buckets of a part are contiguous.
                 if (!IsIn(key.Bucket, part)) return true;
                 after = key;
                 if (key.Bucket == live) continue;
-                found.Visit(key, isDeleted);
+                builder.Visit(key, isDeleted);
                 if (!isDeleted) live = key.Bucket;
             }
 
-            if (rows.Count < look) return true;
-            if (after!.Bucket == live) after = found.EndOf(live);
-            if (found.IsFull) return false;
-            look = live is null ? Math.Min(look * 4, found.Limit) : Math.Min(FirstScan, found.Limit);
+            if (rows.Count < scanRows) return true;
+            if (after!.Bucket == live) after = builder.EndOf(live);
+            if (builder.IsFull) return false;
+            scanRows = live is null ? Math.Min(scanRows * 4, builder.Limit) : Math.Min(InitialScanRows, builder.Limit);
         }
 
         static bool IsIn(string bucket, string part) => DataBucket.Is(bucket) == DataBucket.Is(part)
             && (DataBucket.Bare(part) is { Length: > 0 } type ? TypedBucket.IsOf(DataBucket.Bare(bucket), type) : !TypedBucket.IsTyped(DataBucket.Bare(bucket)));
     }
 
-    private sealed class Found(int limit)
+    private sealed class PageBuilder(int limit)
     {
         private readonly Dictionary<string, Key> _ends = [];
-        private int _looked, _bytes;
+        private int _examined, _bytes;
 
         public int Limit { get; } = limit;
 
         public ImmutableArray<Key>.Builder Keys { get; } = ImmutableArray.CreateBuilder<Key>();
 
-        public bool IsFull => _looked >= Limit || _bytes >= MostBytes;
+        public bool IsFull => _examined >= Limit || _bytes >= MaxPageBytes;
 
         public void Visit(Key key, bool isDeleted)
         {
-            _looked++;
+            _examined++;
             if (isDeleted) return;
             Keys.Add(key);
             _bytes += key.BucketUtf8.Length + key.Name.Length;
         }
 
-        // No key comes behind the longest of the highest bytes.
+        // Returns the highest possible key of a bucket.
         public Key EndOf(string bucket)
         {
             if (_ends.TryGetValue(bucket, out var end)) return end;
@@ -164,7 +164,7 @@ public static class KeyLister
     }
 }
 
-/// <summary>Answers pages of listings and indexes out of the node's store, one after the other, so that they take one thread at most.</summary>
+/// <summary>The state machine that serves listing and index pages one at a time, on at most one thread.</summary>
 internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings settings) : INodeMachine
 {
     public Instant Deadline => Instant.Never;
@@ -179,8 +179,8 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
             case OutlineGet get:
                 effects.Send(from, IndexReader.Answer(store, get));
                 break;
-            case IndexDoubt doubt:
-                IndexReader.Mend(store, doubt, effects);
+            case IndexDoubt check:
+                IndexReader.Mend(store, check, effects);
                 break;
             default:
                 effects.Send(from, KeyLister.Answer(store, (ListPage)message, settings.ListPageKeys));
@@ -192,11 +192,11 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
 
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
-        // The question says all.
+        // Requests carry everything that is needed.
     }
 
     public void OnTime(Instant now, Effects effects)
     {
-        // It waits for nothing.
+        // There are no timers.
     }
 }

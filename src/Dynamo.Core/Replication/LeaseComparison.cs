@@ -1,73 +1,64 @@
 namespace Dynamo.Core;
 
-/// <summary>Compares a partition's counter lease with what the other owners have seen, once after a start, before the first dot is drawn from it.</summary>
+/// <summary>A check of a sealed lease against the other owners, made once after startup before it is used.</summary>
 /// <remarks>
 /// <code>
-///   lease sealed at 1000     another owner has seen (n1~77, 1408)  -> the store is older than what it did
-///                            all have looked and seen 1000 or less -> the generation goes on
-///                            somebody is away, or has not looked   -> nobody knows
+///   lease sealed at 1000     an owner has seen counter 1408             -> the store is out of date
+///                            all have scanned and seen 1000 or less     -> the generation continues
+///                            an owner is unreachable or has not scanned -> unknown
 /// </code>
-/// A store that was closed in order, and copied, and put back later, looks as if nothing had happened. Its lease would
-/// be drawn from a second time, and dots would name two writes. Only a generation that all other owners vouch for
-/// goes on; any doubt begins a new one, which costs a range in the clocks of the keys that are written then, until
-/// the reaper shortens them.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4, where a node's counter simply is.
+/// A copy of a cleanly closed store that is put back later looks current. Its lease would be used twice, giving two
+/// writes the same dot. A generation therefore continues only if all other owners confirm it. Starting a new one only
+/// adds a range to the clocks of the keys written afterwards, until the reaper prunes them.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4, which assumes that a node never loses its counter.
 /// </remarks>
 internal sealed class LeaseComparison
 {
-    private readonly SortedSet<NodeId> _open = [];
+    private readonly SortedSet<NodeId> _pendingOwners = [];
     private RequestId _id;
 
-    /// <summary>Why the generation may not go on; "" when it may, null while it is not known.</summary>
+    /// <summary>The reason to end the generation, "" if it may continue, or null while undecided.</summary>
     public string? Verdict { get; private set; }
 
-    /// <summary>Whether somebody has been asked.</summary>
     public bool HasBegun => _id != default;
 
-    /// <summary>When waiting ends.</summary>
+    /// <summary>The time at which the check times out.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
 
-    /// <summary>Nothing is to be compared: the store holds no lease.</summary>
+    /// <summary>Skips the check, because the store holds no sealed lease.</summary>
     public void Skip() => Verdict = "";
 
-    /// <summary>Asks all other owners.</summary>
-    /// <param name="view">The cluster; null when it is not known yet.</param>
-    /// <param name="partition">The partition.</param>
-    /// <param name="lease">What the store holds.</param>
-    /// <param name="id">A random number for the question.</param>
-    /// <param name="until">When to stop waiting.</param>
-    /// <param name="effects">Receives the questions.</param>
+    /// <summary>Queries all other owners. <paramref name="view"/> is null if the cluster is not known yet.</summary>
     public void Begin(
-        ClusterView? view, PartitionId partition, GenerationLease lease, RequestId id, Instant until, Effects effects)
+        ClusterView? view, PartitionId partition, GenerationLease lease, RequestId id, Instant deadline, Effects effects)
     {
         _id = id;
-        Deadline = until;
+        Deadline = deadline;
         if (view is not null)
             foreach (var owner in view.Ring.PreferenceList(partition, view.Buckets.NVals.Max))
             {
                 if (owner == view.Self) continue;
                 if (!view.IsReachable(owner)) Decide($"{owner}, which may know a later lease, cannot be reached");
-                _open.Add(owner);
+                _pendingOwners.Add(owner);
             }
 
-        if (_open.Count == 0) Decide("nobody else could know a later lease");
+        if (_pendingOwners.Count == 0) Decide("no other owner can confirm the lease");
         if (Verdict is not null) return;
-        foreach (var owner in _open) effects.Send(owner, new LeaseAsk(id, partition, lease.Generation));
+        foreach (var owner in _pendingOwners) effects.Send(owner, new LeaseAsk(id, partition, lease.Generation));
     }
 
-    /// <summary>Takes an owner's answer; late and repeated ones are welcome.</summary>
+    /// <summary>Handles an owner's response, ignoring late and duplicate ones.</summary>
     public void OnReply(NodeId from, LeaseReply reply, ulong leasedUpTo)
     {
-        if (reply.Id != _id || Verdict is not null || !_open.Remove(from)) return;
-        if (reply.Highest > leasedUpTo) Decide($"{from} has seen a dot above the store's lease: the store is older than what it did");
-        else if (!reply.HasLooked) Decide($"{from} has not looked through its rows yet");
-        else if (_open.Count == 0) Decide("");
+        if (reply.Id != _id || Verdict is not null || !_pendingOwners.Remove(from)) return;
+        if (reply.Highest > leasedUpTo) Decide($"{from} has seen a dot above the store's lease: the store is out of date");
+        else if (!reply.HasLooked) Decide($"{from} has not scanned its rows yet");
+        else if (_pendingOwners.Count == 0) Decide("");
     }
 
-    /// <summary>Tells the time.</summary>
     public void OnTime(Instant now)
     {
-        if (now >= Deadline) Decide("not every owner has answered in time");
+        if (now >= Deadline) Decide("not every owner responded in time");
     }
 
     private void Decide(string verdict)

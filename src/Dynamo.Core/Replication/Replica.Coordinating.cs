@@ -1,25 +1,25 @@
 namespace Dynamo.Core;
 
-/// <content>The write of a put, a delete or an increment that this node coordinates: it gets its dot here, in the node's own row or in a hint.</content>
+/// <content>Issuing dots for puts, deletes and increments, and storing them in the own row or a hint.</content>
 public sealed partial class Replica
 {
     private void OnCoordinate(NodeId from, CoordinateWrite write, Instant now, Effects effects)
     {
-        if (IsBehind(_settings.MaxStoreBacklog, effects))
+        if (IsOverloaded(_settings.MaxStoreBacklog, effects))
         {
-            effects.Send(from, Refuse(write.Id, WriteRefusal.Overloaded, $"{_self} is overloaded: {_store.Backlog} writes wait in its store."));
+            effects.Send(from, Reject(write.Id, WriteRefusal.Overloaded, OverloadedMessage));
             return;
         }
 
-        if (MustWait(from, write, now, effects)) return;
+        if (DeferForLeaseCheck(from, write, now, effects)) return;
         var owner = HintedOwner(write);
-        if (!owner.IsNone && IsHintRefused(owner, write.Key, effects))
+        if (!owner.IsNone && IsHintRejected(owner, write.Key, effects))
         {
-            effects.Send(from, Refuse(write.Id, WriteRefusal.HintsFull, HintsFullSentence(owner)));
+            effects.Send(from, Reject(write.Id, WriteRefusal.HintsFull, HintsFullMessage(owner)));
             return;
         }
 
-        EndWhenForgetful(effects);
+        EndGenerationAfterStoreFailure(effects);
         if (write.Update is { } update)
         {
             CoordinateRows(from, write, update, owner, now, effects);
@@ -31,32 +31,34 @@ public sealed partial class Replica
             read = ReadOwn(write.Key, effects);
         if (read.Status == StoreReadStatus.Failed)
         {
-            effects.Send(from, Refuse(write.Id, WriteRefusal.StoreFailed, read.Error ?? "The store could not be read."));
+            effects.Send(from, Reject(write.Id, WriteRefusal.StoreFailed, read.Error ?? "The store could not be read."));
             return;
         }
 
         if (read.Stored is { } row) Dots.Meet(row.Record.Clock, effects);
         Dots.Meet(write.Context, effects);
-        var made = Made(read.Stored, write, effects, now);
-        if (made.Refusal(_settings) is { } refusal)
+        var prepared = PrepareWrite(read.Stored, write, effects, now);
+        if (prepared.Refusal(_settings) is { } rejection)
         {
-            effects.Send(from, Refuse(write.Id, refusal.Why, refusal.Sentence));
+            effects.Send(from, Reject(write.Id, rejection.Kind, rejection.Message));
             return;
         }
 
-        if (made.Record.Siblings.Length > _settings.SiblingsWarn)
-            effects.Observe(new Observation.ManySiblings(write.Key, made.Record.Siblings.Length));
-        Keep(from, write, owner, made, mends: read.Status == StoreReadStatus.Corrupt, now, effects);
+        if (prepared.Record.Siblings.Length > _settings.SiblingsWarn)
+            effects.Observe(new Observation.ManySiblings(write.Key, prepared.Record.Siblings.Length));
+        Persist(from, write, owner, prepared, repairsCorruption: read.Status == StoreReadStatus.Corrupt, now, effects);
     }
 
-    // The last dot given away is looked up after the new one is issued: that may begin another generation.
-    private RowWrite Made(StoredRecord? held, CoordinateWrite write, Effects effects, Instant now)
+    private string OverloadedMessage => $"{_self} is overloaded: {_store.Backlog} writes wait in its store.";
+
+    // Issue the dot before looking up the last delegated one, because issuing may start a new generation.
+    private RowWrite PrepareWrite(StoredRecord? held, CoordinateWrite write, Effects effects, Instant now)
     {
         var dot = Dots.Next(effects);
-        return RowWrite.Of(held, write, dot, _given.LastOf(write.Key, dot.Replica), now, _settings);
+        return RowWrite.Of(held, write, dot, _delegated.LastOf(write.Key, dot.Replica), now, _settings);
     }
 
-    // Whether nothing of what is held stays, so that its versions are all that the write needs to know.
+    // Whether the write supersedes every stored sibling, so that their values need not be read.
     private bool Replaces(CoordinateWrite write, Record held)
     {
         if (write.Value?.Body.Length > _settings.MaxRecordBytes) return false;
@@ -66,38 +68,38 @@ public sealed partial class Replica
         return true;
     }
 
-    // Whom the write is kept for as a hint; nobody when the row is this node's own. The ring may have changed since the coordinator looked.
+    // The owner to store a hint for, or default for the own row. The ring may have changed since the request began.
     private NodeId HintedOwner(CoordinateWrite write) =>
         !write.IntendedFor.IsNone && write.IntendedFor != _self ? write.IntendedFor
         : Owns(write.Key) ? default
         : Owners(write.Key)[0];
 
-    // Row, lease and the floors of the key's other rows change in one transaction.
-    private void Keep(NodeId from, CoordinateWrite write, NodeId owner, RowWrite made, bool mends, Instant now, Effects effects)
+    // The row, the lease and the floors of the key's other rows change in one transaction.
+    private void Persist(NodeId from, CoordinateWrite write, NodeId owner, RowWrite prepared, bool repairsCorruption, Instant now, Effects effects)
     {
-        var answer = new CoordinateWriteReply(write.Id, made.Record, made.Written, WriteRefusal.None, "");
+        var response = new CoordinateWriteReply(write.Id, prepared.Record, prepared.Written, WriteRefusal.None, "");
         var lease = Dots.LeaseToWrite();
-        var change = Change(write.Key, made.Row, owner);
+        var change = Change(write.Key, prepared.Row, owner);
         List<StoreChange> changes = lease is null ? [change] : [new StoreChange.PutLease(_partition, lease), change];
-        RaiseOtherFloors(write.Key, owner, made.Dot, changes);
-        if (owner.IsNone) Changed(write.Key, made.Held, made.Record, now);
-        Answer(from, answer, changes, lease, owner, mends, effects);
+        RaiseOtherFloors(write.Key, owner, prepared.Dot, changes);
+        if (owner.IsNone) OnOwnRowChanged(write.Key, prepared.Held, prepared.Record, now);
+        Respond(from, response, changes, lease, owner, repairsCorruption, effects);
     }
 
-    private void Answer(
-        NodeId from, CoordinateWriteReply answer, List<StoreChange> changes, GenerationLease? lease, NodeId owner, bool mends, Effects effects)
+    private void Respond(
+        NodeId from, CoordinateWriteReply response, List<StoreChange> changes, GenerationLease? lease, NodeId owner, bool repairsCorruption, Effects effects)
     {
-        Write(changes, new Waiting(from, answer, lease, owner.IsNone ? default : [owner], mends, !Dots.IsCovered), effects);
-        if (!Dots.IsCovered) _uncovered++;
-        else if (_uncovered == 0 && !_store.IsImmediate)
-            effects.Send(from, answer with { Copy = _store.Buffer == StoreBuffer.Open ? CopyState.Applied : CopyState.Issued });
+        Write(changes, new PendingWrite(from, response, lease, owner.IsNone ? default : [owner], repairsCorruption, !Dots.IsCovered), effects);
+        if (!Dots.IsCovered) _unleasedWrites++;
+        else if (_unleasedWrites == 0 && !_store.IsImmediate)
+            effects.Send(from, response with { Copy = _store.Buffer == StoreBuffer.Open ? CopyState.Applied : CopyState.Issued });
     }
 
-    // A store may hold several rows of one key: its own and a hint for each owner it stands in for. The dot just issued
-    // is known to one of them only, so the others must not claim it with their next write: their claims begin above it.
+    // A store may hold several rows for one key: its own, and one hint per owner. Only one of them contains the new
+    // dot, so the others' floors are raised to keep their next writes from claiming it.
     private void RaiseOtherFloors(Key key, NodeId written, Dot dot, List<StoreChange> changes)
     {
-        _given.Tell(key);
+        _delegated.Tell(key);
         if (!written.IsNone && _store.Read(_partition, key).Stored is { } own)
             changes.Add(Change(key, RaiseFloor(own), default));
         if (_store.HintOwners().Count == 0) return;
@@ -107,98 +109,97 @@ public sealed partial class Replica
         StoredRecord RaiseFloor(StoredRecord row) => row.WithFloor(dot);
     }
 
-    // Names for versions that another node writes: it was asked by a client and is no owner of the key.
-
-    private readonly DotsGiven _given = new();
+    // Dots issued for writes that a non-owner coordinates.
+    private readonly DotsGiven _delegated = new();
 
     private void OnVersionAsk(NodeId from, VersionAsk ask, Instant now, Effects effects)
     {
-        if (IsBehind(_settings.MaxStoreBacklog, effects))
+        if (IsOverloaded(_settings.MaxStoreBacklog, effects))
         {
-            effects.Send(from, Refuse(ask, WriteRefusal.Overloaded, $"{_self} is overloaded: {_store.Backlog} writes wait in its store."));
+            effects.Send(from, Reject(ask, WriteRefusal.Overloaded, OverloadedMessage));
             return;
         }
 
         if (_view is { Clock: { IsWrong: true } clock })
         {
-            effects.Send(from, Refuse(ask, WriteRefusal.WrongClock, clock.Doubt));
+            effects.Send(from, Reject(ask, WriteRefusal.WrongClock, clock.Doubt));
             return;
         }
 
-        if (MustWait(from, ask, now, effects)) return;
-        EndWhenForgetful(effects);
+        if (DeferForLeaseCheck(from, ask, now, effects)) return;
+        EndGenerationAfterStoreFailure(effects);
         var owner = Owns(ask.Key) ? default : Owners(ask.Key)[0];
         var write = new CoordinateWrite(
             ask.Id, ask.Partition, ask.Key, ask.Context, null, ask.LastWriteWins, owner, ask.After)
         { Ttl = ask.Ttl };
-        if (ask.Update is null) Name(from, ask, write, owner, now, effects);
-        else if (DataUpdate.Read(ask.Update, out var wrong) is { } update) NameRows(from, write, update, owner, now, effects);
-        else effects.Send(from, Refuse(ask, WriteRefusal.TooLarge, wrong));
+        if (ask.Update is null) IssueVersion(from, ask, write, owner, now, effects);
+        else if (DataUpdate.Read(ask.Update, out var error) is { } update) IssueRowVersions(from, write, update, owner, now, effects);
+        else effects.Send(from, Reject(ask, WriteRefusal.TooLarge, error));
     }
 
-    private void Name(NodeId from, VersionAsk ask, CoordinateWrite write, NodeId owner, Instant now, Effects effects)
+    private void IssueVersion(NodeId from, VersionAsk ask, CoordinateWrite write, NodeId owner, Instant now, Effects effects)
     {
         var read = owner.IsNone ? ReadOwn(ask.Key, effects, outline: !ask.Shows) : ReadHint(owner, ask.Key);
-        // The limits count the bytes of what stays.
+        // The size limit needs the values of the siblings that survive.
         if (read is { IsOutline: true, Stored.Record: var outline } && !Replaces(write, outline)) read = ReadOwn(ask.Key, effects);
         if (read.Status == StoreReadStatus.Failed)
         {
-            effects.Send(from, Refuse(ask, WriteRefusal.StoreFailed, read.Error ?? "The store could not be read."));
+            effects.Send(from, Reject(ask, WriteRefusal.StoreFailed, read.Error ?? "The store could not be read."));
             return;
         }
 
         if (read.Stored is { } row) Dots.Meet(row.Record.Clock, effects);
         Dots.Meet(ask.Context, effects);
-        var made = Made(read.Stored, write, effects, now);
-        if (made.Refusal(_settings, ask.Bytes) is { } refusal)
+        var prepared = PrepareWrite(read.Stored, write, effects, now);
+        if (prepared.Refusal(_settings, ask.Bytes) is { } rejection)
         {
-            effects.Send(from, Refuse(ask, refusal.Why, refusal.Sentence));
+            effects.Send(from, Reject(ask, rejection.Kind, rejection.Message));
             return;
         }
 
-        if (made.Record.Siblings.Length > _settings.SiblingsWarn)
-            effects.Observe(new Observation.ManySiblings(ask.Key, made.Record.Siblings.Length));
-        var replaced = ask.LastWriteWins ? made.Held.Clock : VersionVector.Empty;
-        var name = new VersionName(made.Claim, replaced, made.Version.Timestamp, made.Version.ExpiresAt);
-        Give(ask.Key, made.Dot, effects);
-        // What is held is shown when it is durable, as to any reader.
-        var isShownLater = ask.Shows && read.Queued && !MayLeave;
-        Tell(from, new VersionReply(ask.Id, name, ask.Shows ? made.Held : Record.Empty, WriteRefusal.None, ""), isShownLater, effects);
+        if (prepared.Record.Siblings.Length > _settings.SiblingsWarn)
+            effects.Observe(new Observation.ManySiblings(ask.Key, prepared.Record.Siblings.Length));
+        var replaced = ask.LastWriteWins ? prepared.Held.Clock : VersionVector.Empty;
+        var name = new VersionName(prepared.Claim, replaced, prepared.Version.Timestamp, prepared.Version.ExpiresAt);
+        DelegateDot(ask.Key, prepared.Dot, effects);
+        // As with a get, the stored record is returned only once it is durable.
+        var mustAwaitDurability = ask.Shows && read.Queued && !MayExposeBuffered;
+        SendWhenLeased(from, new VersionReply(ask.Id, name, ask.Shows ? prepared.Held : Record.Empty, WriteRefusal.None, ""), mustAwaitDurability, effects);
     }
 
-    private void NameRows(NodeId from, CoordinateWrite write, DataUpdate update, NodeId owner, Instant now, Effects effects)
+    private void IssueRowVersions(NodeId from, CoordinateWrite write, DataUpdate update, NodeId owner, Instant now, Effects effects)
     {
-        if (MakeRows(write, update, owner, now, effects, out var made, out _) is { } refusal)
+        if (PrepareRows(write, update, owner, now, effects, out var prepared, out _) is { } rejection)
         {
-            effects.Send(from, new VersionReply(write.Id, null, Record.Empty, refusal.Why, refusal.Sentence));
+            effects.Send(from, new VersionReply(write.Id, null, Record.Empty, rejection.Kind, rejection.Message));
             return;
         }
 
-        foreach (var (key, row) in made) Give(key, row.Dot, effects);
-        var rows = made.Select(static row => new DataRow(row.Key.Path.ToArray(), row.Write.Alone));
-        Tell(from, new VersionReply(write.Id, null, Record.Of(DataRows.Of([.. rows])), WriteRefusal.None, ""), isLater: false, effects);
+        foreach (var (key, row) in prepared) DelegateDot(key, row.Dot, effects);
+        var rows = prepared.Select(static row => new DataRow(row.Key.Path.ToArray(), row.Write.Alone));
+        SendWhenLeased(from, new VersionReply(write.Id, null, Record.Of(DataRows.Of([.. rows])), WriteRefusal.None, ""), mustAwaitDurability: false, effects);
     }
 
-    // The dot leaves when a lease covers it that is durable: after a crash it must not be issued again.
-    private void Tell(NodeId from, VersionReply reply, bool isLater, Effects effects)
+    // A dot is sent only once a durable lease covers it, so that it cannot be issued again after a crash.
+    private void SendWhenLeased(NodeId from, VersionReply reply, bool mustAwaitDurability, Effects effects)
     {
         var lease = Dots.LeaseToWrite();
-        var mustWait = isLater || !Dots.IsCovered;
+        var mustWait = mustAwaitDurability || !Dots.IsCovered;
         if (lease is not null || mustWait)
         {
             List<StoreChange> changes = lease is null ? [] : [new StoreChange.PutLease(_partition, lease)];
-            Write(changes, new Waiting(from, mustWait ? reply : null, lease), effects);
+            Write(changes, new PendingWrite(from, mustWait ? reply : null, lease), effects);
         }
 
         if (!mustWait) effects.Send(from, reply);
     }
 
-    private void Give(Key key, Dot dot, Effects effects)
+    private void DelegateDot(Key key, Dot dot, Effects effects)
     {
-        // The dot stays good: it was issued by the generation that ends, which claims nothing any more.
-        if (!_given.TryGive(key, dot)) Dots.End("too many versions were named that never came", effects);
+        // The dot remains safe to use, because a generation that has ended claims no more dots.
+        if (!_delegated.TryGive(key, dot)) Dots.End("too many dots issued to other nodes were never written", effects);
     }
 
-    private static VersionReply Refuse(VersionAsk ask, WriteRefusal refusal, string reason) =>
-        new(ask.Id, null, Record.Empty, refusal, reason);
+    private static VersionReply Reject(VersionAsk ask, WriteRefusal rejection, string reason) =>
+        new(ask.Id, null, Record.Empty, rejection, reason);
 }

@@ -2,39 +2,39 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <content>Gets of data types, which may have very many rows.</content>
+/// <content>Reads and writes of CRDTs, which may consist of very many rows.</content>
 public sealed partial class Replica
 {
-    // Others wait for a page, which takes a millisecond.
-    private const int RowPage = 2_000;
+    // Reading a page blocks other requests for about a millisecond.
+    private const int RowPageSize = 2_000;
 
     private readonly KnownDigests _digests = new();
-    private readonly Queue<(NodeId From, Message Get)> _toRead = new();
+    private readonly Queue<(NodeId From, Message Get)> _queuedReads = new();
     private RowsRead? _reading;
 
-    // What is held of a data type, in every role that this node has for it: each row as a plain key's record would be.
-    private void OnGetRows(NodeId from, RequestId id, Key whole, bool isDigest, Effects effects)
+    // Reads a CRDT, merging each own row with its hints as for a plain key.
+    private void OnGetRows(NodeId from, RequestId id, Key crdtKey, bool isDigest, Effects effects)
     {
         isDigest &= !IsUnfilled;
         var failures = _store.FailedTransactions;
-        var hinted = HintedRows(whole);
-        if (isDigest && hinted.IsEmpty && _digests.Find(whole, failures) is { } known)
+        var hinted = HintedRows(crdtKey);
+        if (isDigest && hinted.IsEmpty && _digests.Find(crdtKey, failures) is { } known)
         {
-            Tell(from, new ReplicaDigestReply(id, StoreReadStatus.Found, known), _store.Backlog > 0, effects);
+            SendReadReply(from, new ReplicaDigestReply(id, StoreReadStatus.Found, known), _store.Backlog > 0, effects);
             return;
         }
 
-        var read = new RowsRead(from, id, whole, isDigest, hinted, failures);
-        if (!DataPath.HasRows(whole.Path))
+        var read = new RowsRead(from, id, crdtKey, isDigest, hinted, failures);
+        if (!DataPath.HasRows(crdtKey.Path))
         {
-            var only = ReadOwn(whole, effects);
+            var only = ReadOwn(crdtKey, effects);
             if (only.Status == StoreReadStatus.Failed) throw new StoreFailedException(only.Error ?? "The store could not be read.");
             read.Go(only);
-            Answer(read, only.Queued || !hinted.IsEmpty, effects);
+            Respond(read, only.Queued || !hinted.IsEmpty, effects);
         }
-        else if (read.Go(_store, _partition, RowPage))
+        else if (read.Go(_store, _partition, RowPageSize))
         {
-            Answer(read, _store.Backlog > 0, effects);
+            Respond(read, _store.Backlog > 0, effects);
         }
         else if (_reading is null)
         {
@@ -42,21 +42,21 @@ public sealed partial class Replica
         }
         else
         {
-            // One after the other: what was read of each is in memory until all is.
-            _toRead.Enqueue((from, isDigest ? new ReplicaDigest(id, _partition, whole) : new ReplicaGet(id, _partition, whole)));
+            // Large reads run one at a time, because each holds its rows in memory until it completes.
+            _queuedReads.Enqueue((from, isDigest ? new ReplicaDigest(id, _partition, crdtKey) : new ReplicaGet(id, _partition, crdtKey)));
         }
     }
 
-    // The next page of a large one.
-    private void ReadOn(Instant now, Effects effects)
+    // Reads the next page of a large CRDT.
+    private void ContinueRead(Instant now, Effects effects)
     {
         if (_reading is { } read)
         {
             try
             {
-                if (!read.Go(_store, _partition, RowPage)) return;
+                if (!read.Go(_store, _partition, RowPageSize)) return;
                 _reading = null;
-                Answer(read, _store.Backlog > 0, effects);
+                Respond(read, _store.Backlog > 0, effects);
             }
             catch (StoreFailedException fault)
             {
@@ -67,51 +67,51 @@ public sealed partial class Replica
             }
         }
 
-        if (_reading is null && _toRead.TryDequeue(out var next)) OnMessage(next.From, next.Get, now, effects);
+        if (_reading is null && _queuedReads.TryDequeue(out var next)) OnMessage(next.From, next.Get, now, effects);
     }
 
-    private void Answer(RowsRead read, bool isQueued, Effects effects)
+    private void Respond(RowsRead read, bool isQueued, Effects effects)
     {
-        var mayLack = read.IsDamaged || IsUnfilled;
-        if (mayLack && read.Record is null)
+        var mayBeIncomplete = read.IsDamaged || IsUnfilled;
+        if (mayBeIncomplete && read.Record is null)
         {
-            // A digest of a part would be taken for that of the whole.
+            // The digest of an incomplete CRDT would be mistaken for that of a complete one, so return the rows.
             OnGetRows(read.From, read.Id, read.Whole, isDigest: false, effects);
             return;
         }
 
-        foreach (var key in read.Damaged) NoteDamage(key, effects);
+        foreach (var key in read.Damaged) ReportCorruption(key, effects);
         var status = read.Record?.IsEmpty ?? read.Count == 0 ? StoreReadStatus.Missing : StoreReadStatus.Found;
-        Message reply = read.IsDigest && !mayLack
+        Message reply = read.IsDigest && !mayBeIncomplete
             ? new ReplicaDigestReply(read.Id, status, status == StoreReadStatus.Found ? read.Digest : 0)
-            : new ReplicaGetReply(read.Id, status, read.Record!) { IsUnfilled = mayLack };
+            : new ReplicaGetReply(read.Id, status, read.Record!) { IsUnfilled = mayBeIncomplete };
         if (read is { Record: null, IsOutdated: false }) _digests.Keep(read.Whole, read.Count, read.Digest, _store.FailedTransactions);
-        Tell(read.From, reply, isQueued, effects);
+        SendReadReply(read.From, reply, isQueued, effects);
     }
 
-    // Which of many rows are not durable yet is not known, so all count as such while anything waits.
-    private void Tell(NodeId from, Message reply, bool isQueued, Effects effects)
+    // Durability is not tracked per row here, so any store backlog requires a write barrier.
+    private void SendReadReply(NodeId from, Message reply, bool isQueued, Effects effects)
     {
         effects.Observe(Observation.ReplicaRead.Instance);
-        if (isQueued && !MayLeave) Write([], new Waiting(from, reply), effects);
+        if (isQueued && !MayExposeBuffered) Write([], new PendingWrite(from, reply), effects);
         else effects.Send(from, reply);
     }
 
-    private DataRows HintedRows(Key whole)
+    private DataRows HintedRows(Key crdtKey)
     {
         var all = DataRows.Empty;
-        foreach (var owner in _store.HintOwners()) all = all.Merge(HintedRows(owner, whole));
+        foreach (var owner in _store.HintOwners()) all = all.Merge(HintedRows(owner, crdtKey));
         return all;
     }
 
-    private DataRows HintedRows(NodeId owner, Key whole)
+    private DataRows HintedRows(NodeId owner, Key crdtKey)
     {
         var rows = ImmutableArray.CreateBuilder<DataRow>();
-        if (whole.Path.Length > 0 && _store.ReadHint(owner, whole) is { } first)
-            rows.Add(new DataRow(whole.Path.ToArray(), first.Stored.Record));
-        for (var after = whole; DataPath.HasRows(whole.Path);)
+        if (crdtKey.Path.Length > 0 && _store.ReadHint(owner, crdtKey) is { } first)
+            rows.Add(new DataRow(crdtKey.Path.ToArray(), first.Stored.Record));
+        for (var after = crdtKey; DataPath.HasRows(crdtKey.Path);)
         {
-            var page = _store.ScanHintsOf(whole, owner, after, RowPage);
+            var page = _store.ScanHintsOf(crdtKey, owner, after, RowPageSize);
             foreach (var hint in page) rows.Add(new DataRow(hint.Key.Path.ToArray(), hint.Stored.Record));
             if (page.Count == 0) break;
             after = page[^1].Key;
@@ -129,39 +129,36 @@ public sealed partial class Replica
 
     private bool IsBeingRead(Key key) => _reading is { } read && key.IsRowOf(read.Whole);
 
-    // Data types: each element and field is a row of its own, so that a change writes and sends that row
-    // alone.
-
-    // A row that all nodes have agreed is replaced has nothing to say any more; the others have.
-    private WriteRefusal Take(Key whole, DataRows rows, NodeId owner, ref Taken taken, Instant now, Effects effects)
+    // Each element and field of a CRDT is a separate row, so an update writes and sends only the rows that it changes.
+    // A row that a reaper's guard rejects is skipped, and the other rows are still merged.
+    private WriteRefusal MergeInto(Key crdtKey, DataRows rows, NodeId owner, ref MergeBatch batch, Instant now, Effects effects)
     {
-        // Before anything is made of them, for this may begin another generation.
+        // This may start a new generation, so it must precede all merges.
         foreach (var (_, record) in rows.Items) Dots.Meet(record.Clock, effects);
         foreach (var (path, record) in rows.Items)
         {
-            var refusal = Take(whole.Row(path), record, owner, ref taken, now, effects);
-            if (refusal is not (WriteRefusal.None or WriteRefusal.Outdated)) return refusal;
+            var rejection = MergeInto(crdtKey.Row(path), record, owner, ref batch, now, effects);
+            if (rejection is not (WriteRefusal.None or WriteRefusal.Outdated)) return rejection;
         }
 
         return WriteRefusal.None;
     }
 
-    // An update changes all of its rows in one transaction, each under a dot of its own: then a remove that has seen
-    // one of them takes that one.
+    // An update writes its rows in one transaction. Each gets its own dot, so a remove affects only the rows it saw.
     private void CoordinateRows(NodeId from, CoordinateWrite write, DataUpdate update, NodeId owner, Instant now, Effects effects)
     {
-        if (MakeRows(write, update, owner, now, effects, out var made, out var mends) is { } refusal)
-            effects.Send(from, Refuse(write.Id, refusal.Why, refusal.Sentence));
+        if (PrepareRows(write, update, owner, now, effects, out var prepared, out var repairsCorruption) is { } rejection)
+            effects.Send(from, Reject(write.Id, rejection.Kind, rejection.Message));
         else
-            Keep(from, write, owner, made, mends, now, effects);
+            Persist(from, write, owner, prepared, repairsCorruption, now, effects);
     }
 
-    // Why the rows cannot be written; null when they can.
-    private (WriteRefusal Why, string Sentence)? MakeRows(
-        CoordinateWrite write, DataUpdate update, NodeId owner, Instant now, Effects effects, out List<(Key Key, RowWrite Write)> made, out bool mends)
+    // Returns the reason for rejecting the update, or null if it is accepted.
+    private (WriteRefusal Kind, string Message)? PrepareRows(
+        CoordinateWrite write, DataUpdate update, NodeId owner, Instant now, Effects effects, out List<(Key Key, RowWrite Write)> prepared, out bool repairsCorruption)
     {
-        made = [];
-        mends = false;
+        prepared = [];
+        repairsCorruption = false;
         var reads = new List<(DataChange Change, Key Key, StoreRead Read)>(update.Count);
         foreach (var change in update.Changes)
         {
@@ -169,7 +166,7 @@ public sealed partial class Replica
             var read = owner.IsNone ? ReadOwn(key, effects) : ReadHint(owner, key);
             if (read.Status == StoreReadStatus.Failed) return (WriteRefusal.StoreFailed, read.Error ?? "The store could not be read.");
 
-            // Before the first dot is drawn, for this may begin another generation.
+            // This may start a new generation, so it must precede the first dot.
             if (read.Stored is { } row) Dots.Meet(row.Record.Clock, effects);
             if (change.Seen is not null) Dots.Meet(change.Seen, effects);
             reads.Add((change, key, read));
@@ -177,18 +174,18 @@ public sealed partial class Replica
 
         foreach (var (change, key, read) in reads)
         {
-            var row = Made(read.Stored, RowOf(write, change, key, read.Stored), effects, now);
-            if (row.Refusal(_settings) is { } refusal) return refusal;
-            mends |= read.Status == StoreReadStatus.Corrupt;
-            made.Add((key, row));
+            var row = PrepareWrite(read.Stored, ToRowWrite(write, change, key, read.Stored), effects, now);
+            if (row.Refusal(_settings) is { } rejection) return rejection;
+            repairsCorruption |= read.Status == StoreReadStatus.Corrupt;
+            prepared.Add((key, row));
         }
 
-        made.Sort(static (x, y) => x.Key.CompareTo(y.Key));
+        prepared.Sort(static (x, y) => x.Key.CompareTo(y.Key));
         return null;
     }
 
-    // The write of one row, as that of a plain key.
-    private static CoordinateWrite RowOf(CoordinateWrite write, DataChange change, Key key, StoredRecord? held)
+    // Translates a change to one row into a write to a plain key.
+    private static CoordinateWrite ToRowWrite(CoordinateWrite write, DataChange change, Key key, StoredRecord? held)
     {
         var bytes = change.Action switch
         {
@@ -205,23 +202,23 @@ public sealed partial class Replica
             write.After, change.Action == DataAction.Count ? change.Delta : null);
     }
 
-    private void Keep(
-        NodeId from, CoordinateWrite write, NodeId owner, List<(Key Key, RowWrite Write)> made, bool mends, Instant now,
+    private void Persist(
+        NodeId from, CoordinateWrite write, NodeId owner, List<(Key Key, RowWrite Write)> prepared, bool repairsCorruption, Instant now,
         Effects effects)
     {
-        var rows = made.Select(static row => new DataRow(row.Key.Path.ToArray(), row.Write.Record));
+        var rows = prepared.Select(static row => new DataRow(row.Key.Path.ToArray(), row.Write.Record));
         var record = Record.Of(DataRows.Of([.. rows]));
-        var answer = new CoordinateWriteReply(write.Id, record, VersionVector.Empty, WriteRefusal.None, "");
+        var response = new CoordinateWriteReply(write.Id, record, VersionVector.Empty, WriteRefusal.None, "");
         var lease = Dots.LeaseToWrite();
-        var changes = new List<StoreChange>(made.Count + 1);
+        var changes = new List<StoreChange>(prepared.Count + 1);
         if (lease is not null) changes.Add(new StoreChange.PutLease(_partition, lease));
-        foreach (var (key, row) in made)
+        foreach (var (key, row) in prepared)
         {
             changes.Add(Change(key, row.Row, owner));
             RaiseOtherFloors(key, owner, row.Dot, changes);
-            if (owner.IsNone) Changed(key, row.Held, row.Record, now);
+            if (owner.IsNone) OnOwnRowChanged(key, row.Held, row.Record, now);
         }
 
-        Answer(from, answer, changes, lease, owner, mends, effects);
+        Respond(from, response, changes, lease, owner, repairsCorruption, effects);
     }
 }

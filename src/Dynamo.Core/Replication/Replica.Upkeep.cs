@@ -3,43 +3,41 @@ using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
-// What a replica does besides serving requests: its hash trees, and its part in reaping.
+// A replica's background maintenance: lease checks, Merkle trees, dropping rows, expiry and reaping.
 public sealed partial class Replica
 {
-    private readonly LeaseComparison _comparison = new();
+    private readonly LeaseComparison _leaseCheck = new();
     private readonly Queue<(NodeId From, Message Write)> _waitingForLease = new();
 
-    private bool _hasEnded;
+    private bool _hasEndedGeneration;
 
-    private const int DropPage = 100;
-    private static readonly TimeSpan DropAgain = TimeSpan.FromSeconds(1);
-    private readonly SortedSet<ulong> _drops = [];
+    private const int DropPageSize = 100;
+    private static readonly TimeSpan DropRetryDelay = TimeSpan.FromSeconds(1);
+    private readonly SortedSet<ulong> _pendingDrops = [];
     private Instant _dropAt = Instant.Never;
     private Instant _lastDrop;
-    private Key? _dropped;
+    private Key? _dropCursor;
 
-    // The highest counter of every generation met in a record of the partition.
+    // The highest counter seen in the partition's records, per generation.
     private readonly Dictionary<ReplicaId, ulong> _highest = [];
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
-    public Instant Deadline => _reading is not null || _toRead.Count > 0 || (_waitingForLease.Count > 0 && _comparison.Verdict is not null)
+    /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
+    public Instant Deadline => _reading is not null || _queuedReads.Count > 0 || (_waitingForLease.Count > 0 && _leaseCheck.Verdict is not null)
         ? default
-        : Instant.Min(Instant.Min(_dropAt, _expiry.Deadline), Instant.Min(_trees.Deadline, _comparison.Deadline));
+        : Instant.Min(Instant.Min(_dropAt, _expiry.Deadline), Instant.Min(_trees.Deadline, _leaseCheck.Deadline));
 
-    /// <summary>
-    /// Begins: over a store that was not closed in order the lease of a new generation is written now, and not with the first
-    /// put, which would wait for it.
-    /// </summary>
+    /// <summary>Starts the replica.</summary>
+    /// <remarks>After an unclean shutdown, writes a new lease now so that the first put need not wait.</remarks>
     public void Start(Effects effects)
     {
         try
         {
             if (_store.Lease(_partition) is { IsSealed: false } && Dots.LeaseAhead(effects) is { } lease)
-                Write([new StoreChange.PutLease(_partition, lease)], new Waiting(_self, null, lease), effects);
+                Write([new StoreChange.PutLease(_partition, lease)], new PendingWrite(_self, null, lease), effects);
         }
         catch (StoreFailedException fault)
         {
-            // The first put will tell whoever asks for it.
+            // The first put will report the failure to its client.
             effects.Observe(new Observation.StoreFailed(fault.Message));
         }
     }
@@ -50,80 +48,80 @@ public sealed partial class Replica
 
     void INodeMachine.OnWritten(WriteId id, WriteResult result, Instant now, Effects effects) => OnWritten(id, result, effects);
 
-    private void SeeLatest()
+    private void RefreshView()
     {
         if (Latest() is { } view && !ReferenceEquals(view, _view)) OnView(view);
     }
 
-    /// <summary>A new view of the cluster.</summary>
+    /// <summary>Applies a new cluster view.</summary>
     public void OnView(ClusterView view)
     {
         _view = view;
         _trees.OnView(view);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Runs the background work that is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        SeeLatest();
-        ReadOn(now, effects);
+        RefreshView();
+        ContinueRead(now, effects);
         _trees.OnTime(now, effects);
-        // One change of a row a step, whoever makes it.
+        // A step may change each row only once, so dropping, expiry and deferred writes must not share one.
         if (now >= _dropAt) Drop(now, effects);
-        else if (_waitingForLease.Count == 0) LetGo(now, effects);
-        _comparison.OnTime(now);
-        GoOnWithLease(now, effects);
+        else if (_waitingForLease.Count == 0) ExpireValues(now, effects);
+        _leaseCheck.OnTime(now);
+        ResumeDeferredWrite(now, effects);
     }
 
-    /// <summary>The node stops in order, with every write handed to the store: what is to be written last.</summary>
+    /// <summary>Returns the last change of a clean shutdown, which seals the lease, or null if there is none.</summary>
     /// <remarks>
-    /// Nothing where a version was named for another node and has not come: the rows do not tell its dot, and a later run of
-    /// the generation could claim it.
+    /// Call this after all other writes have been enqueued. The lease is not sealed while a delegated dot is missing
+    /// from the rows, because the generation could then claim that dot after a restart.
     /// </remarks>
-    public StoreChange? Seal() => _dots?.Seal is { } seal && !IsForgetful && _given.IsEmptyFor(_dots.Replica)
+    public StoreChange? Seal() => _dots?.Seal is { } seal && !HasStoreFailed && _delegated.IsEmptyFor(_dots.Replica)
         ? new StoreChange.PutLease(_partition, seal) : null;
 
-    // No dot is drawn from a lease that an earlier run has left before the other owners were asked what they know of it.
-    private bool MustWait(NodeId from, Message write, Instant now, Effects effects)
+    // Defers a write until the other owners have confirmed a lease that was sealed before the last restart.
+    private bool DeferForLeaseCheck(NodeId from, Message write, Instant now, Effects effects)
     {
-        if (_comparison.Verdict is not null) return false;
-        if (!_comparison.HasBegun)
+        if (_leaseCheck.Verdict is not null) return false;
+        if (!_leaseCheck.HasBegun)
         {
-            if (_store.Lease(_partition) is not { IsSealed: true } lease) _comparison.Skip();
-            else _comparison.Begin(
+            if (_store.Lease(_partition) is not { IsSealed: true } lease) _leaseCheck.Skip();
+            else _leaseCheck.Begin(
                 _view, _partition, lease, new RequestId(_random.Next() | 1), now + _settings.ReplicaTimeout, effects);
-            EndWhenInDoubt(effects);
-            if (_comparison.Verdict is not null) return false;
+            EndGenerationIfUnconfirmed(effects);
+            if (_leaseCheck.Verdict is not null) return false;
         }
 
         _waitingForLease.Enqueue((from, write));
         return true;
     }
 
-    // One write a step: what it changes is in the store only when the step is over, and the next one must build on it.
-    private void GoOnWithLease(Instant now, Effects effects)
+    // One write per step: the next must see this one's changes, which reach the store only when the step ends.
+    private void ResumeDeferredWrite(Instant now, Effects effects)
     {
-        if (_waitingForLease.Count == 0 || _comparison.Verdict is null) return;
-        EndWhenInDoubt(effects);
+        if (_waitingForLease.Count == 0 || _leaseCheck.Verdict is null) return;
+        EndGenerationIfUnconfirmed(effects);
         var (from, write) = _waitingForLease.Dequeue();
         OnMessage(from, write, now, effects);
     }
 
-    private void EndWhenInDoubt(Effects effects)
+    private void EndGenerationIfUnconfirmed(Effects effects)
     {
-        if (_comparison.Verdict is not { Length: > 0 } doubt || _hasEnded) return;
-        _hasEnded = true;
-        Dots.End(doubt, effects);
+        if (_leaseCheck.Verdict is not { Length: > 0 } reason || _hasEndedGeneration) return;
+        _hasEndedGeneration = true;
+        Dots.End(reason, effects);
     }
 
-    private void SeeRow(Key key, Record record, Instant now)
+    private void OnRowScanned(Key key, Record record, Instant now)
     {
-        See(record.Clock);
+        TrackHighestDots(record.Clock);
         _reaping.See(key, record, now);
         _expiry.See(key, record);
     }
 
-    private void See(VersionVector clock)
+    private void TrackHighestDots(VersionVector clock)
     {
         foreach (ref readonly var range in clock.Ranges)
         {
@@ -132,7 +130,7 @@ public sealed partial class Replica
         }
     }
 
-    private void OnUpkeep(NodeId from, Message message, Instant now, Effects effects)
+    private void OnMaintenance(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message)
         {
@@ -140,15 +138,15 @@ public sealed partial class Replica
                 _trees.OnMessage(from, message, now, effects);
                 break;
             case DropRows when from == _self:
-                (_dropAt, _dropped) = (now, null);
+                (_dropAt, _dropCursor) = (now, null);
                 break;
             case LeaseAsk ask:
                 var highest = _highest.GetValueOrDefault(new ReplicaId(from, ask.Generation));
                 effects.Send(from, new LeaseReply(ask.Id, _partition, highest, _trees.HasScanned && !IsUnfilled));
                 break;
             case LeaseReply reply:
-                _comparison.OnReply(from, reply, _store.Lease(_partition)?.LeasedUpTo ?? 0);
-                GoOnWithLease(now, effects);
+                _leaseCheck.OnReply(from, reply, _store.Lease(_partition)?.LeasedUpTo ?? 0);
+                ResumeDeferredWrite(now, effects);
                 break;
             case ReapCandidates candidates when from == _self:
                 ScanOnce(now);
@@ -162,34 +160,34 @@ public sealed partial class Replica
                 OnReaped(from, message, effects);
                 break;
             case ReapAsk ask:
-                var answer = _reaping.Answer(ask, now);
-                effects.Send(from, ask.Stage == ReapStage.Guard ? answer with { Number = (long)SettledRing } : answer);
+                var response = _reaping.Answer(ask, now);
+                effects.Send(from, ask.Stage == ReapStage.Guard ? response with { Number = (long)SettledRingDigest } : response);
                 break;
         }
     }
 
-    // A page of rows a step, damaged ones too, as long as the ring is the one that has made them needless.
+    // Drops one page per step of the rows that this node no longer owns, including corrupt ones.
     private void Drop(Instant now, Effects effects)
     {
-        (_dropAt, _lastDrop) = (_reading is null ? Instant.Never : now + DropAgain, now);
+        (_dropAt, _lastDrop) = (_reading is null ? Instant.Never : now + DropRetryDelay, now);
         if (_reading is not null) return;
         if (_view is not { Other: null } && _view?.Rings?.Leaving.Contains(_self) != true) return;
         IReadOnlyList<(Key Key, bool IsDeleted)> page;
         try
         {
-            page = _store.ScanKeys(_partition, null, _dropped, DropPage);
+            page = _store.ScanKeys(_partition, null, _dropCursor, DropPageSize);
         }
         catch (StoreFailedException fault)
         {
             effects.Observe(new Observation.StoreFailed(fault.Message));
-            _dropAt = now + DropAgain;
+            _dropAt = now + DropRetryDelay;
             return;
         }
 
         var changes = new List<StoreChange>();
         foreach (var (key, _) in page)
         {
-            _dropped = key;
+            _dropCursor = key;
             if (_view!.Ring.PreferenceList(_partition, _view.PropertiesOf(key.Bucket).NVal).Contains(_self)) continue;
             changes.Add(new StoreChange.RemoveRecord(_partition, key));
             _reaping.See(key, Record.Empty, now);
@@ -198,25 +196,25 @@ public sealed partial class Replica
 
         if (changes.Count > 0)
         {
-            // Of keys of another n_val it may be an owner still.
+            // The node may still own keys with another n_val, so their trees must be rebuilt.
             _trees.Drop();
             _digests.Clear();
             var id = new WriteId(++_nextWrite);
-            _drops.Add(id.Value);
+            _pendingDrops.Add(id.Value);
             effects.Write(id, changes);
         }
 
         if (page.Count > 0) _dropAt = now;
     }
 
-    // Rows that the next write changes and a linked cluster is to hear of.
+    // The keys to report to cross-cluster replication with the next write.
     private readonly List<KeyIn> _changed = [];
 
-    // The ring that this node works by alone; 0 while that changes. Who reaps for a linked cluster must know all of its nodes.
-    private ulong SettledRing => _view?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
+    // The ring's digest, or 0 during a change. A reaper in a linked cluster checks it to be sure it knows every node.
+    private ulong SettledRingDigest => _view?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
 
-    // A change of an own row is on its way to the store.
-    private void Changed(Key key, Record before, Record after, Instant now)
+    // Called before a change to an own row is written to the store.
+    private void OnOwnRowChanged(Key key, Record before, Record after, Instant now)
     {
         OnRowChange(key, before);
         _trees.OnChange(key, before, after);
@@ -225,21 +223,21 @@ public sealed partial class Replica
         if (_view?.Rings?.AnyLink is not null && !after.IsEmpty && _view.PropertiesOf(key.Bucket).Replicate) _changed.Add(new KeyIn(_partition, key));
     }
 
-    // What was queued behind a failed write fails as well, so what the store holds now is not what the trees were told.
+    // Writes queued behind a failed one fail too, so the trees no longer match the store.
     private void OnWriteFailed(string error, Effects effects)
     {
         effects.Observe(new Observation.StoreFailed(error));
         _trees.Drop();
     }
 
-    // Values whose time is over are let go of: what is left says that they were there, as a delete's tombstone does.
-
-    // Exchanges read every row soon after a start. Where nobody exchanges anything, on a single node, this does.
-    private static readonly TimeSpan CheckAfter = TimeSpan.FromMinutes(10);
+    // Expiry learns of rows from the tree scan, which anti-entropy triggers soon after startup. Where there are no
+    // exchanges, as on a single node, ScanOnce triggers it after this delay.
+    private static readonly TimeSpan ExpiryScanDelay = TimeSpan.FromMinutes(10);
     private readonly ReplicaExpiry _expiry;
-    private Instant _lookAt = Instant.Never;
+    private Instant _expiryScanAt = Instant.Never;
 
-    private void LetGo(Instant now, Effects effects)
+    // Replaces expired values with tombstones.
+    private void ExpireValues(Instant now, Effects effects)
     {
         if (now < _expiry.Deadline) return;
         if (_view is { Clock.IsTrusted: false })
@@ -252,11 +250,11 @@ public sealed partial class Replica
         try
         {
             foreach (var key in _expiry.Take(now))
-                if (_store.Read(_partition, key).Stored is { } row) LetGo(key, row, now, changes);
+                if (_store.Read(_partition, key).Stored is { } row) ExpireValues(key, row, now, changes);
         }
         catch (StoreFailedException fault)
         {
-            // The scan that follows meets the others again.
+            // The next tree scan finds the remaining keys again.
             OnWriteFailed(fault.Message, effects);
         }
 
@@ -264,32 +262,31 @@ public sealed partial class Replica
         if (_expiry.MustRescan()) _trees.Renew(now);
     }
 
-    private void LetGo(Key key, StoredRecord row, Instant now, List<StoreChange> changes)
+    private void ExpireValues(Key key, StoredRecord row, Instant now, List<StoreChange> changes)
     {
-        var left = row.Record.LetGo(new Instant(now.Microseconds - (long)_settings.MaxClockSkew.TotalMicroseconds));
-        if (!ReferenceEquals(left, row.Record)) changes.Add(Change(key, row with { Record = left }, default));
-        Changed(key, row.Record, left, now);
+        var remaining = row.Record.LetGo(new Instant(now.Microseconds - (long)_settings.MaxClockSkew.TotalMicroseconds));
+        if (!ReferenceEquals(remaining, row.Record)) changes.Add(Change(key, row with { Record = remaining }, default));
+        OnOwnRowChanged(key, row.Record, remaining, now);
     }
 
     private void ScanOnce(Instant now)
     {
         if (_trees.HasScanned || _view is null or { FormatLevel: < Expiry.Level }) return;
-        if (_lookAt == Instant.Never) _lookAt = now + CheckAfter;
-        if (now < _lookAt || _trees.IsBuilding) return;
-        _lookAt = now + CheckAfter;
+        if (_expiryScanAt == Instant.Never) _expiryScanAt = now + ExpiryScanDelay;
+        if (now < _expiryScanAt || _trees.IsBuilding) return;
+        _expiryScanAt = now + ExpiryScanDelay;
         _trees.Renew(now);
     }
 
-    // What a replica lets go of for good, and what it remembers of that.
-
+    // Executes a reaper's Remove stage: removes tombstones and prunes clocks.
     private void Remove(NodeId from, ReapRemove ask, Instant now, Effects effects)
     {
         var mark = ReapMark.Of(_store, _partition);
         if (mark.Term != ask.Term)
         {
-            // It was carried out before, or this node has promised since that it will not be.
-            ImmutableArray<int> no = [.. Enumerable.Range(0, ask.Items.Length).Where(i => _reaping.HeldFor(ask.Items[i]) is not null)];
-            effects.Send(from, new ReapReply(ask.Id, 0, 0, no));
+            // The removal was already executed, or this node has since promised a restoring node not to execute it.
+            ImmutableArray<int> vetoed = [.. Enumerable.Range(0, ask.Items.Length).Where(i => _reaping.HeldFor(ask.Items[i]) is not null)];
+            effects.Send(from, new ReapReply(ask.Id, 0, 0, vetoed));
             return;
         }
 
@@ -301,22 +298,22 @@ public sealed partial class Replica
             if (held.IsDeleted)
             {
                 changes.Add(new StoreChange.RemoveRecord(_partition, item.Key));
-                Changed(item.Key, held, Record.Empty, now);
+                OnOwnRowChanged(item.Key, held, Record.Empty, now);
                 continue;
             }
 
-            // The clock forgets which dots this store has issued for the key, so the next claim begins above all of them.
+            // The pruned clock no longer shows which dots were issued for the key, so raise the floor above them all.
             var shortened = held.Shorten();
             changes.Add(new StoreChange.PutRecord(
                 _partition, item.Key, new StoredRecord(shortened, Dots.Replica.Generation, Dots.Issued)));
             lease ??= Dots.UnrecordedLease;
-            Changed(item.Key, held, shortened, now);
+            OnOwnRowChanged(item.Key, held, shortened, now);
         }
 
-        // With the rows or not at all: an old copy of this store must be known by what it has not let go of.
+        // The mark is written atomically with the rows, so that a backup shows which removals it includes.
         if (changes.Count > 0) changes.Add(mark.After(ask.Number).Keep(_partition));
         if (lease is not null) changes.Insert(0, new StoreChange.PutLease(_partition, lease));
-        Write(changes, new Waiting(from, new ReapReply(ask.Id, 0, 0, []), lease), effects);
+        Write(changes, new PendingWrite(from, new ReapReply(ask.Id, 0, 0, []), lease), effects);
     }
 
     private void OnReaped(NodeId from, Message message, Effects effects)
@@ -325,7 +322,7 @@ public sealed partial class Replica
         switch (message)
         {
             case ReapedAsk ask:
-                Write([(mark with { Term = mark.Term + 1 }).Keep(_partition)], new Waiting(from, new ReapedReply(ask.Id, mark.Reaped)), effects);
+                Write([(mark with { Term = mark.Term + 1 }).Keep(_partition)], new PendingWrite(from, new ReapedReply(ask.Id, mark.Reaped)), effects);
                 break;
             case ReapedIs reaped when mark.After(reaped.Number) != mark:
                 effects.Write(new WriteId(++_nextWrite), [mark.After(reaped.Number).Keep(_partition)]);

@@ -2,17 +2,16 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>One partition replica on one node: merges what it is given, issues dots, keeps hints for others.</summary>
+/// <summary>One node's replica of a partition, which merges records, issues dots and stores hints.</summary>
 /// <remarks>
-/// It serves its partition in every role the node can have for it: as an owner, and as a fallback that keeps records for owners
-/// it stands in for. All changes of the partition's rows in this store pass through it, one at a time; only the
-/// removal of delivered hints does not, and that names the stamp it saw.
+/// It serves the partition whether the node is an owner or a fallback. All changes to the partition's rows pass
+/// through it one at a time, except the removal of delivered hints, which is conditional on the hint's stamp.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.4 to 4.6.
 /// </remarks>
 public sealed partial class Replica : INodeMachine
 {
-    // A record of more bytes is not sent to whoever has another's on its way. It is more than fits into a frame with others.
-    private const int LongRecord = 64 << 10;
+    // A larger record does not share a frame with others, and is returned as a digest if the request allows that.
+    private const int LargeRecordBytes = 64 << 10;
 
     private readonly NodeId _self;
     private readonly PartitionId _partition;
@@ -20,25 +19,20 @@ public sealed partial class Replica : INodeMachine
     private readonly NodeSettings _settings;
     private readonly Prng _random;
 
-    // Most of the time there is one write under way at most, which needs no table.
-    private readonly Dictionary<WriteId, Waiting> _waiting = [];
-    private (WriteId Id, Waiting? Write) _only;
+    // Usually at most one write is pending, so it is held in a field to avoid the dictionary.
+    private readonly Dictionary<WriteId, PendingWrite> _pending = [];
+    private (WriteId Id, PendingWrite? Write) _firstPending;
     private readonly ReplicaTrees _trees;
     private readonly ReplicaReaping _reaping;
     private ClusterView? _view;
     private DotIssuer? _dots;
     private ulong _nextWrite;
 
-    // Writes under way that bear a dot above every durable lease, and failures as of the last dot.
-    private int _uncovered;
+    // Pending writes whose dots no durable lease covers, and the store's failure count when the last dot was issued.
+    private int _unleasedWrites;
     private long _failures;
 
-    /// <summary>The replica of a partition over what the store holds.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="partition">The partition.</param>
-    /// <param name="store">The node's store.</param>
-    /// <param name="settings">Limits.</param>
-    /// <param name="entropy">Random: where generation numbers come from.</param>
+    /// <summary>Creates a partition's replica. <paramref name="entropy"/> seeds its generation numbers.</summary>
     public Replica(NodeId self, PartitionId partition, INodeStore store, NodeSettings settings, ulong entropy)
     {
         _self = self;
@@ -48,23 +42,23 @@ public sealed partial class Replica : INodeMachine
         _random = new Prng(entropy);
         _failures = store.FailedTransactions;
         _reaping = new ReplicaReaping(partition, store, settings, _random.Next());
-        _trees = new ReplicaTrees(partition, store, settings, SeeRow);
+        _trees = new ReplicaTrees(partition, store, settings, OnRowScanned);
         _expiry = new ReplicaExpiry(settings);
     }
 
-    // Made when first needed, so that a lease that cannot be read refuses a message and not the whole replica.
+    // Created lazily, so that an unreadable lease fails one message instead of the whole replica.
     private DotIssuer Dots =>
         _dots ??= new DotIssuer(_self, _partition, _store.Lease(_partition), _settings.LeaseBlock, _random);
 
-    /// <summary>Answers how the node sees its cluster, where that is asked for before each step.</summary>
-    /// <remarks>There are hundreds of replicas: telling each of them whenever a node comes or goes would be a storm of messages.</remarks>
+    /// <summary>A source of the current cluster view, which is polled before each step.</summary>
+    /// <remarks>A node has hundreds of replicas, so pushing every view to each would flood their mailboxes.</remarks>
     internal Func<ClusterView?> Latest { private get; init; } = static () => null;
 
-    /// <summary>Takes a message for this partition.</summary>
+    /// <summary>Handles a message for this partition.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        SeeLatest();
-        _given.Forget(areGiven: false);
+        RefreshView();
+        _delegated.Forget(wasEnqueued: false);
         try
         {
             switch (message)
@@ -85,68 +79,68 @@ public sealed partial class Replica : INodeMachine
                     OnVersionAsk(from, ask, now, effects);
                     break;
                 default:
-                    OnUpkeep(from, message, now, effects);
+                    OnMaintenance(from, message, now, effects);
                     break;
             }
         }
         catch (StoreFailedException fault)
         {
-            // Whatever could not be read, nothing was handed to the store, so a refusal is the whole truth.
+            // A read failed before anything was written, so the request can safely be rejected.
             effects.Observe(new Observation.StoreFailed(fault.Message));
-            if (AnswerTo(message) is { } answer) effects.Send(from, Refused(answer, fault.Message));
+            if (FailureReplyTo(message) is { } response) effects.Send(from, AsStoreFailure(response, fault.Message));
         }
     }
 
-    private static Message? AnswerTo(Message message) => message switch
+    private static Message? FailureReplyTo(Message message) => message switch
     {
         ReplicaGet get => new ReplicaGetReply(get.Id, StoreReadStatus.Failed, Record.Empty),
         ReplicaDigest digest => new ReplicaDigestReply(digest.Id, StoreReadStatus.Failed, 0),
-        CoordinateWrite write => Refuse(write.Id, WriteRefusal.StoreFailed, ""),
+        CoordinateWrite write => Reject(write.Id, WriteRefusal.StoreFailed, ""),
         ReplicaPut put => new ReplicaPutReply(put.Id, Durable: false, WriteRefusal.StoreFailed, put.IntendedFor),
-        VersionAsk ask => Refuse(ask, WriteRefusal.StoreFailed, ""),
+        VersionAsk ask => Reject(ask, WriteRefusal.StoreFailed, ""),
         _ => null,
     };
 
-    /// <summary>A write is durable, or failed with nothing applied.</summary>
+    /// <summary>Handles the completion of a store write, which is either durable or not applied at all.</summary>
     public void OnWritten(WriteId id, WriteResult result, Effects effects)
     {
-        if (TakeWaiting(id) is not { } waiting)
+        if (TakePending(id) is not { } pending)
         {
-            // What could not be dropped is dropped another time.
-            if (_drops.Remove(id.Value) && !result.Ok) (_dropAt, _dropped) = (_lastDrop + DropAgain, null);
+            // Retry a failed drop later.
+            if (_pendingDrops.Remove(id.Value) && !result.Ok) (_dropAt, _dropCursor) = (_lastDrop + DropRetryDelay, null);
             if (!result.Ok) OnWriteFailed(result.Error!, effects);
             return;
         }
 
-        if (waiting.IsUncovered) _uncovered--;
+        if (pending.IsUncovered) _unleasedWrites--;
         if (!result.Ok) OnWriteFailed(result.Error!, effects);
-        else if (waiting.Lease is { } lease) Dots.OnLeased(lease);
-        if (result.Ok && waiting.Answer is CoordinateWriteReply or ReplicaPutReply) effects.Observe(Observation.ReplicaWritten.Instance);
-        if (result.Ok && waiting.Mends) effects.Observe(new Observation.RecordMended(_partition));
-        if (result.Ok && !waiting.HintsFor.IsDefaultOrEmpty)
-            foreach (var owner in waiting.HintsFor) effects.Observe(new Observation.HintStored(owner, _partition));
-        // A reaper asks again until it hears that the removal is durable.
-        if (!result.Ok && waiting.Answer is (ReapReply or ReapedReply)) return;
-        if (waiting.Answer is { } answer) effects.Send(waiting.To, result.Ok ? answer : Refused(answer, result.Error!));
+        else if (pending.Lease is { } lease) Dots.OnLeased(lease);
+        if (result.Ok && pending.Response is CoordinateWriteReply or ReplicaPutReply) effects.Observe(Observation.ReplicaWritten.Instance);
+        if (result.Ok && pending.RepairsCorruption) effects.Observe(new Observation.RecordMended(_partition));
+        if (result.Ok && !pending.HintsFor.IsDefaultOrEmpty)
+            foreach (var owner in pending.HintsFor) effects.Observe(new Observation.HintStored(owner, _partition));
+        // The reaper or restoring node retries until it gets a response.
+        if (!result.Ok && pending.Response is (ReapReply or ReapedReply)) return;
+        if (pending.Response is { } response) effects.Send(pending.To, result.Ok ? response : AsStoreFailure(response, result.Error!));
     }
 
-    private static Message Refused(Message answer, string error) => answer switch
+    private static Message AsStoreFailure(Message response, string error) => response switch
     {
-        CoordinateWriteReply reply => Refuse(reply.Id, WriteRefusal.StoreFailed, error) with { WasHandedOver = true },
+        CoordinateWriteReply reply => Reject(reply.Id, WriteRefusal.StoreFailed, error) with { WasHandedOver = true },
         ReplicaPutReply reply => reply with { Durable = false, Refusal = WriteRefusal.StoreFailed },
         ReplicaGetReply reply => new ReplicaGetReply(reply.Id, StoreReadStatus.Failed, Record.Empty),
         ReplicaDigestReply reply => new ReplicaDigestReply(reply.Id, StoreReadStatus.Failed, 0),
         VersionReply reply => new VersionReply(reply.Id, null, Record.Empty, WriteRefusal.StoreFailed, error),
-        _ => answer,
+        _ => response,
     };
 
-    private static CoordinateWriteReply Refuse(RequestId id, WriteRefusal refusal, string reason) =>
-        new(id, Record.Empty, VersionVector.Empty, refusal, reason);
+    private static CoordinateWriteReply Reject(RequestId id, WriteRefusal rejection, string reason) =>
+        new(id, Record.Empty, VersionVector.Empty, rejection, reason);
 
-    // What an owner holds as its own and what it, or a fallback, holds for others is all knowledge of the key.
+    // The response merges the node's own row with all of its hints for the key.
     private void OnGet(NodeId from, RequestId id, Key key, bool isDigest, Effects effects, bool mayBeDigest = false)
     {
-        // An exchange compares single rows.
+        // Anti-entropy reads a CRDT one row at a time.
         if (key.IsData && !id.IsSync)
         {
             OnGetRows(from, id, key, isDigest, effects);
@@ -154,14 +148,14 @@ public sealed partial class Replica : INodeMachine
         }
 
         effects.Observe(Observation.ReplicaRead.Instance);
-        // Neither is worth reading a long value. One that has rotted is found by whoever reads it, and by the trees.
-        var read = ReadOwn(key, effects, outline: isDigest || mayBeDigest, longerThan: LongRecord);
+        // A digest does not need the values. Corruption in them is left to full reads and to the tree scan.
+        var read = ReadOwn(key, effects, outline: isDigest || mayBeDigest, longerThan: LargeRecordBytes);
         var record = read.Stored?.Record ?? Record.Empty;
         var queued = read.Queued;
         foreach (var hint in _store.HintsFor(key))
         {
             var merged = record.Merge(hint.Stored.Record);
-            // Whether a hint is durable yet is not known, so one that adds something counts as queued.
+            // The store does not report whether a hint is durable, so assume that it is not.
             queued |= !ReferenceEquals(merged, record);
             record = merged;
         }
@@ -170,17 +164,17 @@ public sealed partial class Replica : INodeMachine
             : record.IsEmpty ? StoreReadStatus.Missing
             : StoreReadStatus.Found;
         var isFound = status == StoreReadStatus.Found;
-        var mayLack = status == StoreReadStatus.Missing && IsUnfilled;
-        isDigest |= read.IsOutline || (mayBeDigest && isFound && record.Weight > LongRecord);
-        Message reply = isDigest && !mayLack
+        var mayBeIncomplete = status == StoreReadStatus.Missing && IsUnfilled;
+        isDigest |= read.IsOutline || (mayBeDigest && isFound && record.Weight > LargeRecordBytes);
+        Message reply = isDigest && !mayBeIncomplete
             ? new ReplicaDigestReply(id, status, isFound ? RecordCodec.DigestOf(record) : 0)
-            : new ReplicaGetReply(id, status, isFound ? record : Record.Empty) { IsUnfilled = mayLack };
-        // A version that is not durable yet could still vanish, so it is shown only once it is; but for what a buffer may show.
-        if (queued && !MayLeave) Write([], new Waiting(from, reply), effects);
+            : new ReplicaGetReply(id, status, isFound ? record : Record.Empty) { IsUnfilled = mayBeIncomplete };
+        // A version that is not durable could still be lost, so wait for a write barrier, unless buffering applies.
+        if (queued && !MayExposeBuffered) Write([], new PendingWrite(from, reply), effects);
         else effects.Send(from, reply);
     }
 
-    // Where this replica has nothing, or a part of a data type, the other owners may have more.
+    // While the store is refilling, other owners may have keys or CRDT rows that this replica lacks.
     private bool IsUnfilled => _view?.Rings is { IsUnfilled: true };
 
     private StoreRead ReadOwn(Key key, Effects effects, bool outline = false, int longerThan = 0)
@@ -188,7 +182,7 @@ public sealed partial class Replica : INodeMachine
         var read = outline ? _store.ReadOutline(_partition, key, longerThan) : _store.Read(_partition, key);
         if (read.Status == StoreReadStatus.Corrupt)
         {
-            NoteDamage(key, effects);
+            ReportCorruption(key, effects);
         }
         else if (read.Status == StoreReadStatus.Failed)
         {
@@ -198,7 +192,7 @@ public sealed partial class Replica : INodeMachine
         return read;
     }
 
-    private void NoteDamage(Key key, Effects effects)
+    private void ReportCorruption(Key key, Effects effects)
     {
         effects.Observe(new Observation.CorruptRecord(_partition, key));
         Dots.End("a record failed its checksum", effects);
@@ -207,100 +201,99 @@ public sealed partial class Replica : INodeMachine
     }
 
     private StoreRead ReadHint(NodeId owner, Key key) => _store.ReadHint(owner, key) is { } hint
-        // Whether it is queued is not known per hint; asking for a durable barrier is always right.
+        // The store does not report whether a hint is durable, and a write barrier is always safe.
         ? new StoreRead(StoreReadStatus.Found, hint.Stored, Queued: true)
         : new StoreRead(StoreReadStatus.Missing);
 
-    private bool IsHintRefused(NodeId owner, Key key, Effects effects)
+    private bool IsHintRejected(NodeId owner, Key key, Effects effects)
     {
         if (_store.HintCount(owner) < _settings.MaxHintsPerOwner || _store.ReadHint(owner, key) is not null) return false;
         effects.Observe(new Observation.HintRefused(owner));
         return true;
     }
 
-    private bool IsBehind(int limit, Effects effects)
+    private bool IsOverloaded(int limit, Effects effects)
     {
         if (_store.Backlog < limit) return false;
         effects.Observe(new Observation.Shed(ShedPlace.Store));
         return true;
     }
 
-    private string HintsFullSentence(NodeId owner) =>
+    private string HintsFullMessage(NodeId owner) =>
         $"{_self} holds {_settings.MaxHintsPerOwner} hints for {owner}, which is its limit.";
 
     private StoreChange Change(Key key, StoredRecord stored, NodeId hintFor) => hintFor.IsNone
         ? new StoreChange.PutRecord(_partition, key, stored)
         : new StoreChange.PutHint(new Hint(hintFor, _partition, key, stored, _store.NextHintStamp()));
 
-    private void Write(IReadOnlyList<StoreChange> changes, Waiting waiting, Effects effects)
+    private void Write(IReadOnlyList<StoreChange> changes, PendingWrite pending, Effects effects)
     {
         var id = new WriteId(++_nextWrite);
-        _given.Forget(areGiven: true);
-        if (_only.Write is null) _only = (id, waiting);
-        else _waiting.Add(id, waiting);
+        _delegated.Forget(wasEnqueued: true);
+        if (_firstPending.Write is null) _firstPending = (id, pending);
+        else _pending.Add(id, pending);
         effects.Write(id, changes);
         if (_changed.Count == 0) return;
         effects.Send(_self, new LinkKeys([.. _changed]));
         _changed.Clear();
     }
 
-    private Waiting? TakeWaiting(WriteId id)
+    private PendingWrite? TakePending(WriteId id)
     {
-        if (_only.Write is not { } only || _only.Id != id) return _waiting.Remove(id, out var waiting) ? waiting : null;
-        _only = default;
-        return only;
+        if (_firstPending.Write is not { } first || _firstPending.Id != id) return _pending.Remove(id, out var pending) ? pending : null;
+        _firstPending = default;
+        return first;
     }
 
-    // What to say, if anything, and to whom, once a write is durable; whether it takes the place of a damaged record, and bears a dot that no
-    // durable lease covers.
-    private sealed record Waiting(
-        NodeId To, Message? Answer, GenerationLease? Lease = null, ImmutableArray<NodeId> HintsFor = default, bool Mends = false,
+    // A pending store write and the response to send when it is durable. RepairsCorruption: it overwrites a corrupt
+    // record. IsUncovered: no durable lease covers its dot.
+    private sealed record PendingWrite(
+        NodeId To, Message? Response, GenerationLease? Lease = null, ImmutableArray<NodeId> HintsFor = default, bool RepairsCorruption = false,
         bool IsUncovered = false);
 
-    // What a replica keeps of the records that others send, and for whom.
-
+    // A list of hint owners in which default stands for the node's own row.
     private static readonly ImmutableArray<NodeId> OwnRow = [default];
 
     private void OnPut(NodeId from, ReplicaPut put, Instant now, Effects effects)
     {
         var reply = new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor);
-        var keptFor = KeptFor(from, put);
+        var hintOwners = HintOwnersFor(from, put);
         if (from != _self && _view?.Rings is { IsSealed: true })
         {
             effects.Send(from, reply with { Durable = false, Refusal = WriteRefusal.Departed });
             return;
         }
 
-        // What a client waits for goes before what can be sent again at any time.
-        if (IsBehind(put.Reason == PutReason.Write ? _settings.MaxStoreBacklog : Math.Max(1, _settings.MaxStoreBacklog / 2), effects))
+        // Shed background writes first: they can be retried at any time, whereas a client is waiting for its put.
+        if (IsOverloaded(put.Reason == PutReason.Write ? _settings.MaxStoreBacklog : Math.Max(1, _settings.MaxStoreBacklog / 2), effects))
         {
             effects.Send(from, reply with { Durable = false, Refusal = WriteRefusal.Overloaded });
             return;
         }
 
-        foreach (var owner in keptFor)
+        foreach (var owner in hintOwners)
         {
-            if (owner.IsNone || !IsHintRefused(owner, put.Key, effects)) continue;
+            if (owner.IsNone || !IsHintRejected(owner, put.Key, effects)) continue;
             effects.Send(from, reply with { Durable = false, Refusal = WriteRefusal.HintsFull });
             return;
         }
 
-        var taken = new Taken([]);
-        foreach (var owner in keptFor)
+        var batch = new MergeBatch([]);
+        foreach (var owner in hintOwners)
         {
-            var refusal = put.Record.Rows is { } rows
-                ? Take(put.Key, rows, owner, ref taken, now, effects)
-                : Take(put.Key, put.Record, owner, ref taken, now, effects);
-            if (refusal == WriteRefusal.None) continue;
-            effects.Send(from, reply with { Durable = false, Refusal = refusal });
+            var rejection = put.Record.Rows is { } rows
+                ? MergeInto(put.Key, rows, owner, ref batch, now, effects)
+                : MergeInto(put.Key, put.Record, owner, ref batch, now, effects);
+            if (rejection == WriteRefusal.None) continue;
+            effects.Send(from, reply with { Durable = false, Refusal = rejection });
             return;
         }
 
-        if (taken.Lease is not null) taken.Changes.Insert(0, new StoreChange.PutLease(_partition, taken.Lease));
-        if (taken.Changes.Count > 0 || taken.IsQueued)
+        if (batch.Lease is not null) batch.Changes.Insert(0, new StoreChange.PutLease(_partition, batch.Lease));
+        if (batch.Changes.Count > 0 || batch.IsQueued)
         {
-            Write(taken.Changes, new Waiting(from, reply, taken.Lease, taken.Hinted, taken.Mends), effects);
-            // Only who coordinates a put counts what is applied. Handoff, repairs and transfers build on what is durable.
+            Write(batch.Changes, new PendingWrite(from, reply, batch.Lease, batch.HintOwnersWritten, batch.RepairsCorruption), effects);
+            // Only a put's coordinator counts buffered writes. Handoff, repair and transfers need durability.
             if (put.Reason == PutReason.Write && _store.Buffer == StoreBuffer.Open) effects.Send(from, reply with { Durable = false });
         }
         else
@@ -309,11 +302,11 @@ public sealed partial class Replica : INodeMachine
         }
     }
 
-    // Merges a record with the row of its key, the node's own or the hint for an owner.
-    private WriteRefusal Take(Key key, Record record, NodeId owner, ref Taken taken, Instant now, Effects effects)
+    // Merges a record into the node's own row if owner is none, and otherwise into the hint for that owner.
+    private WriteRefusal MergeInto(Key key, Record record, NodeId owner, ref MergeBatch batch, Instant now, Effects effects)
     {
         var read = owner.IsNone ? ReadOwn(key, effects, outline: !IsBeingRead(key)) : ReadHint(owner, key);
-        // What is replaced whole need not be read whole.
+        // The stored values are needed only if the incoming record does not supersede them all.
         if (read is { IsOutline: true, Stored.Record: var outline } && !ReferenceEquals(outline.Merge(record), record)) read = ReadOwn(key, effects);
         if (read.Status == StoreReadStatus.Failed) return WriteRefusal.StoreFailed;
         Dots.Meet(record.Clock, effects);
@@ -321,54 +314,54 @@ public sealed partial class Replica : INodeMachine
         var merged = held.Merge(record);
         if (read.Stored is not null && merged.HasSameVersions(held))
         {
-            taken.IsQueued |= read.Queued;
+            batch.IsQueued |= read.Queued;
             return WriteRefusal.None;
         }
 
         if (_reaping.Refuses(key, record, now)) return WriteRefusal.Outdated;
-        taken.Changes.Add(Change(key, Merged(key, read.Stored, merged, owner, taken.Changes), owner));
-        taken.Mends |= read.Status == StoreReadStatus.Corrupt;
-        if (read.Stored is null) taken.Lease ??= Dots.UnrecordedLease;
-        if (owner.IsNone) Changed(key, held, merged, now);
-        else taken.Hinted = taken.Hinted.Add(owner);
-        See(merged.Clock);
+        batch.Changes.Add(Change(key, Merged(key, read.Stored, merged, owner, batch.Changes), owner));
+        batch.RepairsCorruption |= read.Status == StoreReadStatus.Corrupt;
+        if (read.Stored is null) batch.Lease ??= Dots.UnrecordedLease;
+        if (owner.IsNone) OnOwnRowChanged(key, held, merged, now);
+        else batch.HintOwnersWritten = batch.HintOwnersWritten.Add(owner);
+        TrackHighestDots(merged.Clock);
         return WriteRefusal.None;
     }
 
-    // A new row knows none of the dots that were issued for its key before, but for the last one that was given away: when its version has
-    // come, the key's rows know that one too.
+    // A new row's floor is the current counter, because the row knows nothing of the key's earlier dots. If the record
+    // contains the last dot delegated to another node, the floors of all the key's rows are raised to that dot.
     private StoredRecord Merged(Key key, StoredRecord? held, Record merged, NodeId owner, List<StoreChange> changes)
     {
-        var given = new Dot(Dots.Replica, _given.LastOf(key, Dots.Replica));
-        if (given.Counter == 0 || !merged.Clock.Covers(given))
+        var delegated = new Dot(Dots.Replica, _delegated.LastOf(key, Dots.Replica));
+        if (delegated.Counter == 0 || !merged.Clock.Covers(delegated))
             return held is null ? new StoredRecord(merged, Dots.Replica.Generation, Dots.Issued) : held with { Record = merged };
-        RaiseOtherFloors(key, owner, given, changes);
-        return (held ?? new StoredRecord(merged, given.Replica.Generation, given.Counter)).WithFloor(given) with { Record = merged };
+        RaiseOtherFloors(key, owner, delegated, changes);
+        return (held ?? new StoredRecord(merged, delegated.Replica.Generation, delegated.Counter)).WithFloor(delegated) with { Record = merged };
     }
 
-    // Whether a buffer may show what is not durable yet: not as long as a dot waits in it that no durable lease covers. Once out in the
-    // world that dot could be issued again, after a crash that leaves the store sealed below it.
-    private bool MayLeave => _store.Buffer != StoreBuffer.None && _uncovered == 0;
+    // Buffered data must not be exposed while it has a dot that no durable lease covers. After a crash, the store could
+    // still hold a lease that is sealed below that dot, and the dot would be issued twice.
+    private bool MayExposeBuffered => _store.Buffer != StoreBuffer.None && _unleasedWrites == 0;
 
-    // What a store has failed to keep others may have been given, under dots that a row which is back at an earlier state would
-    // claim with its next write. In a new generation it claims none of them, and a counter begins another entry.
-    private void EndWhenForgetful(Effects effects)
+    // Other nodes may hold writes that the local store failed to keep, and the rolled-back row would claim their dots
+    // with its next write. In a new generation it claims none of them, and a counter starts a new entry.
+    private void EndGenerationAfterStoreFailure(Effects effects)
     {
-        if (!IsForgetful) return;
+        if (!HasStoreFailed) return;
         _failures = _store.FailedTransactions;
-        Dots.End("the store failed to keep what it was given", effects);
+        Dots.End("a store transaction failed", effects);
     }
 
-    private bool IsForgetful => _store.FailedTransactions != _failures;
+    private bool HasStoreFailed => _store.FailedTransactions != _failures;
 
-    // As an own row, or as a hint. What comes to a former owner becomes hints for the present ones: a row would lie there until
-    // somebody looked. What its own exchanges bring it compares with the present owners before it goes.
-    private ImmutableArray<NodeId> KeptFor(NodeId from, ReplicaPut put) =>
+    // Chooses between the own row and hints. A former owner stores incoming records as hints for the current owners,
+    // since nothing would read its own row. Rows from its own exchanges are transferred before they are dropped.
+    private ImmutableArray<NodeId> HintOwnersFor(NodeId from, ReplicaPut put) =>
         !put.IntendedFor.IsNone && put.IntendedFor != _self ? [put.IntendedFor]
         : from != _self && !Owns(put.Key) ? Owners(put.Key)
         : OwnRow;
 
-    // By either ring, since while they change both are written by.
+    // During a ring change, writes go to the owners in both rings.
     private bool Owns(Key key)
     {
         if (_view?.Rings is null or { Settled.Number: 0, Next: null }) return true;
@@ -384,12 +377,12 @@ public sealed partial class Replica : INodeMachine
 
     private ImmutableArray<NodeId> Owners(Key key) => _view!.Ring.PreferenceList(_partition, _view.PropertiesOf(key.Bucket).NVal);
 
-    // What has been taken of one message so far, and becomes one write.
-    private struct Taken(List<StoreChange> changes)
+    // The changes accumulated for one ReplicaPut, which become a single store write.
+    private struct MergeBatch(List<StoreChange> changes)
     {
         public readonly List<StoreChange> Changes = changes;
-        public ImmutableArray<NodeId> Hinted = [];
+        public ImmutableArray<NodeId> HintOwnersWritten = [];
         public GenerationLease? Lease;
-        public bool IsQueued, Mends;
+        public bool IsQueued, RepairsCorruption;
     }
 }

@@ -1,47 +1,46 @@
 namespace Dynamo.Core;
 
-/// <summary>What a put, a delete or an increment makes of a row, the node's own or a hint.</summary>
-/// <param name="Held">The record before; empty when there was none.</param>
-/// <param name="Row">The row after.</param>
+/// <summary>The result of applying a put, delete or increment to an own row or a hint.</summary>
+/// <param name="Held">The previous record, or an empty one.</param>
+/// <param name="Row">The new row.</param>
 /// <param name="Dot">The write's dot.</param>
-/// <param name="Written">What the write covers: the context that its client goes on from.</param>
-/// <param name="IsCount">Whether it is an increment.</param>
-/// <param name="Replaced">All that it replaces.</param>
+/// <param name="Written">The causal context to return to the client.</param>
+/// <param name="IsCount">Whether the write is an increment.</param>
+/// <param name="Replaced">The versions that the write supersedes.</param>
 internal readonly record struct RowWrite(
     Record Held, StoredRecord Row, Dot Dot, VersionVector Written, bool IsCount, VersionVector Replaced)
 {
-    /// <summary>The record after.</summary>
     public Record Record => Row.Record;
 
-    /// <summary>The range that ends in the dot.</summary>
+    /// <summary>The range of dots that the write adds to the clock, ending in its own dot.</summary>
     public required DotRange Claim { get; init; }
 
     /// <summary>The new version.</summary>
     public required Sibling Version { get; init; }
 
-    /// <summary>The version by itself, without what lies beside it in the row.</summary>
+    /// <summary>A record that holds only the new version, without the row's other siblings.</summary>
     public Record Alone => Record.Empty.Put(Replaced, Version, Claim);
 
-    /// <summary>Writes.</summary>
-    /// <param name="row">The row before; null when there is none.</param>
+    /// <summary>Applies a write to a row.</summary>
+    /// <param name="row">The existing row, or null.</param>
     /// <param name="write">The write.</param>
-    /// <param name="dot">Its dot, just issued by this store.</param>
-    /// <param name="given">The last counter of the key that was given to another node; 0 for none.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="settings">Whether clocks are cut as in the paper.</param>
-    public static RowWrite Of(StoredRecord? row, CoordinateWrite write, Dot dot, ulong given, Instant now, NodeSettings settings)
+    /// <param name="dot">The dot that this store has just issued for it.</param>
+    /// <param name="lastDelegated">The counter of the key's last dot that was delegated to another node, or 0.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="settings">The settings, which determine whether clocks are truncated as in the paper.</param>
+    public static RowWrite Of(StoredRecord? row, CoordinateWrite write, Dot dot, ulong lastDelegated, Instant now, NodeSettings settings)
     {
         var held = row?.Record ?? Record.Empty;
         CounterWrite? count = write.Increment is { } delta ? CounterWrite.Of(row, dot.Replica, delta, write.Context) : null;
         var replaced = count?.Context ?? (write.LastWriteWins ? write.Context.Merge(held.Clock) : write.Context);
-        var claim = new DotRange(dot.Replica, LastIssued(row, dot, given) + 1, dot.Counter);
+        var claim = new DotRange(dot.Replica, LastIssued(row, dot, lastDelegated) + 1, dot.Counter);
         var sibling = new Sibling(dot, Timestamp(held, write.After, now), count is null ? write.Value : count.Value.Value)
         {
             ExpiresAt = write.Ttl is { } ttl ? (now + ttl).Microseconds : 0,
         };
         var record = held.Put(replaced, sibling, claim);
         if (settings.TruncateAsPaper) record = record.Truncate(settings.PruneAbove);
-        // The memory of a new row begins at its dot, and so does that of one in which a counter's entry begins.
+        // A new row, or one in which a new counter entry starts, gets a floor just below the new dot.
         var after = row is not null && count is not { Begins: true }
             ? row with { Record = record }
             : new StoredRecord(record, dot.Replica.Generation, dot.Counter - 1);
@@ -52,29 +51,28 @@ internal readonly record struct RowWrite(
         };
     }
 
-    /// <summary>Why it is not to be kept; null when it is. A write that makes the pile smaller is always welcome.</summary>
+    /// <summary>Returns the limit violation, or null. A write that does not grow the record always passes.</summary>
     /// <param name="settings">The limits.</param>
-    /// <param name="more">Bytes of the value, where the version has none yet.</param>
-    public (WriteRefusal Why, string Sentence)? Refusal(NodeSettings settings, int more = 0)
+    /// <param name="extraBytes">The size of the value in bytes, if the version does not contain it yet.</param>
+    public (WriteRefusal Kind, string Message)? Refusal(NodeSettings settings, int extraBytes = 0)
     {
-        // Of a counter's entries there are as many as generations and hint rows that have counted, not as many as increments, and no
-        // client can resolve them.
+        // Counters are exempt: they have one sibling per generation and hint row, and clients cannot resolve them.
         if (!IsCount && Record.Siblings.Length > settings.SiblingsMax && Record.Siblings.Length > Held.Siblings.Length)
             return (WriteRefusal.TooManySiblings,
                 $"The key has {Held.Siblings.Length} siblings; resolve them first: put with the context of a get.");
-        return Record.BodyBytes + more > settings.MaxRecordBytes && Record.BodyBytes + more > Held.BodyBytes
+        return Record.BodyBytes + extraBytes > settings.MaxRecordBytes && Record.BodyBytes + extraBytes > Held.BodyBytes
             ? (WriteRefusal.TooLarge, $"All siblings together would have more than {settings.MaxRecordBytes} bytes.")
             : null;
     }
 
-    // The last dot this store issued for the key, as far as it can know: what lies between that and the new dot can
-    // be claimed. A row of an earlier generation says nothing of this one, which then has issued none since it began;
-    // without a row, whatever was issued is forgotten and only the new dot is claimed.
-    private static ulong LastIssued(StoredRecord? row, Dot dot, ulong given)
+    // Returns the highest counter that may already have been issued for the key. The write claims all dots above it.
+    // A floor from an earlier generation does not apply. Without a row the history is unknown, so only the new dot is
+    // claimed.
+    private static ulong LastIssued(StoredRecord? row, Dot dot, ulong lastDelegated)
     {
         if (row is null) return dot.Counter - 1;
-        var floor = Math.Max(given, row.Generation == dot.Replica.Generation ? row.Floor : 0);
-        // A floor may name a dot whose own write failed, with the lease that covered it: after a restart it is issued again.
+        var floor = Math.Max(lastDelegated, row.Generation == dot.Replica.Generation ? row.Floor : 0);
+        // The floor may be a dot whose write and lease both failed, and which is issued again after a restart.
         return Math.Min(dot.Counter - 1, Math.Max(floor, row.Record.Clock.LastOf(dot.Replica)));
     }
 
@@ -86,30 +84,28 @@ internal readonly record struct RowWrite(
     }
 }
 
-/// <summary>What an increment writes into a row: the row's own entry advanced, or a new one beside those that are there.</summary>
+/// <summary>The entry that an increment writes: either an update of the row's own entry or a new entry.</summary>
 /// <remarks>
-/// An entry may be advanced only where it is certain to be the last that this store wrote of it: were there a later
-/// one somewhere, the old one advanced would be its concurrent sibling, and what both hold would count twice. What is
-/// certain follows from the meaning of <see cref="StoredRecord.Floor"/>. A live entry of this generation above the
-/// row's floor was issued to this very row, since issuing a dot to another row of the key lifts this row's floor to
-/// it, and a row that was lost and came back has a floor above all that had been issued before. Only the row it was
-/// issued to advances an entry, and doing so drops it there for good: the row's clock covers it ever after. So an
-/// entry that still lives there was never advanced. Whatever looks like an own entry else (of an earlier generation,
-/// or at or below the floor: a row that came back from the others, a hint that was delivered and came back as a
-/// record, a row whose clock was shortened) stays as it is, and a new entry is begun. Beginning one lifts the floor
-/// to just below it, also in a row of an earlier generation, so that the next increment finds it.
+/// An entry may be updated only if it is certainly the latest version of itself. Otherwise the update would be
+/// concurrent with the later version, and their common total would count twice.
+/// A live entry of the current generation above <see cref="StoredRecord.Floor"/> qualifies. It was issued to this row,
+/// because issuing a dot to another row of the key raises this row's floor, and a row that was lost and restored has a
+/// floor above all earlier dots. Only that row updates the entry, and doing so removes the old version for good.
+/// Any other entry by this node is left alone: one from an earlier generation, or one at or below the floor (a restored
+/// row, a delivered hint that came back, a pruned clock). A new entry is started instead, and the floor is set just
+/// below it so that the next increment finds it.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4, for the dots; see <see cref="CounterEntry"/> for the rest.
 /// </remarks>
-/// <param name="Context">What is replaced: the one entry that goes on, or what is removed before a new one begins.</param>
+/// <param name="Context">The versions replaced: the updated entry, or those removed before a new entry starts.</param>
 /// <param name="Value">The entry to write.</param>
-/// <param name="Begins">Whether it is a new entry beside the others.</param>
+/// <param name="Begins">Whether the entry is new.</param>
 internal readonly record struct CounterWrite(VersionVector Context, Value Value, bool Begins)
 {
-    /// <summary>What adding <paramref name="delta"/> writes.</summary>
-    /// <param name="row">The row written to, own or hint; null when there is none.</param>
-    /// <param name="writer">This store's generation: whose dot the write will bear.</param>
-    /// <param name="delta">What is added.</param>
-    /// <param name="removed">The versions that go, after which counting begins anew; empty to go on.</param>
+    /// <summary>Returns the write that adds <paramref name="delta"/> to a counter.</summary>
+    /// <param name="row">The existing own row or hint, or null.</param>
+    /// <param name="writer">The store generation that issues the write's dot.</param>
+    /// <param name="delta">The amount to add.</param>
+    /// <param name="removed">The versions to remove before counting restarts, or empty to continue.</param>
     public static CounterWrite Of(StoredRecord? row, ReplicaId writer, long delta, VersionVector removed)
     {
         if (removed.IsEmpty && row is not null && row.Generation == writer.Generation)
@@ -117,7 +113,7 @@ internal readonly record struct CounterWrite(VersionVector Context, Value Value,
             foreach (var sibling in row.Record.Siblings)
             {
                 if (sibling.Dot.Replica != writer || sibling.Dot.Counter <= row.Floor) continue;
-                // An entry without room for more stays, and another goes on beside it.
+                // An entry that would overflow is left alone, and a new one is started.
                 if (CounterEntry.TryRead(sibling.Value, out var entry) && entry.TryAdd(delta, out var sum))
                     return new CounterWrite(VersionVector.Of(DotRange.Of(sibling.Dot)), sum.ToValue(), Begins: false);
             }

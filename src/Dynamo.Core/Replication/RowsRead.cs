@@ -1,146 +1,145 @@
 namespace Dynamo.Core;
 
-/// <summary>A get of a data type at one replica: its rows are read page by page, as they were when that began.</summary>
+/// <summary>A snapshot read of a CRDT at one replica, performed one page of rows at a time.</summary>
 /// <remarks>
 /// <code>
 ///   rows       a  b  c | d  e  f | g  h        read from left to right, with other requests between two pages
 ///                      ^ read up to here
-///   changed       b           f                b was read before; of f this keeps what it held, and takes that in its turn
+///   changed       b           f                b was already read; f's old record is saved and used instead
 /// </code>
-/// All changes of the partition's rows pass its replica, which tells of each before the store has it. So nobody sees half
-/// an update, no store need hold a snapshot, and whoever writes does not wait.
+/// The replica reports every change before it reaches the store. Readers therefore never see half an update, the store
+/// needs no snapshot, and writers are not blocked.
 /// </remarks>
-/// <param name="from">Who asks.</param>
-/// <param name="id">His number for it.</param>
-/// <param name="whole">What is to be read.</param>
-/// <param name="isDigest">Whether a digest will do.</param>
-/// <param name="hinted">What is kept of it for others.</param>
-/// <param name="failures">How many transactions the store had failed at before.</param>
-internal sealed class RowsRead(NodeId from, RequestId id, Key whole, bool isDigest, DataRows hinted, long failures)
+/// <param name="from">The requesting node.</param>
+/// <param name="id">The request id.</param>
+/// <param name="crdtKey">The key of the CRDT, or of the part of it to read.</param>
+/// <param name="isDigest">Whether a digest is sufficient.</param>
+/// <param name="hinted">The CRDT's rows that this node holds as hints.</param>
+/// <param name="failures">The store's count of failed transactions when the read began.</param>
+internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDigest, DataRows hinted, long failures)
 {
-    // A longer page is not kept for the next read.
-    private const int LargestKept = 1 << 20;
+    // A larger page buffer is not reused.
+    private const int MaxReusedPageBytes = 1 << 20;
 
     [ThreadStatic]
     private static WireWriter? t_page;
 
-    // Of each row its path, and its record or the digest of that; what was read last is not among them yet.
+    // The completed pages. Each row is a path followed by its record or its digest.
     private readonly List<byte[]> _pages = [];
-    private readonly bool _keepsDigests = isDigest && hinted.IsEmpty && DataPath.HasRows(whole.Path);
-    private SortedDictionary<Key, Record>? _before;
+    private readonly bool _isDigestOnly = isDigest && hinted.IsEmpty && DataPath.HasRows(crdtKey.Path);
+    private SortedDictionary<Key, Record>? _oldRecords;
     private WireWriter _page = null!;
-    private Key? _after;
-    private byte[] _last = [];
+    private Key? _cursor;
+    private byte[] _lastName = [];
     private int _lastLength;
 
     public NodeId From => from;
 
     public RequestId Id => id;
 
-    public Key Whole => whole;
+    public Key Whole => crdtKey;
 
     public bool IsDigest => isDigest;
 
-    /// <summary>Whether a row has changed since it began.</summary>
+    /// <summary>Whether a row has changed since the read began.</summary>
     public bool IsOutdated { get; private set; }
 
-    /// <summary>Whether a row is left out because it is damaged: the others still say what they hold.</summary>
+    /// <summary>Whether a corrupt row was omitted from the result.</summary>
     public bool IsDamaged { get; private set; }
 
-    /// <summary>The damaged rows that were met.</summary>
+    /// <summary>The corrupt rows that the read found.</summary>
     public List<Key> Damaged { get; } = [];
 
-    /// <summary>How many rows of its own the replica has, once all are read.</summary>
+    /// <summary>The number of rows read, excluding hints.</summary>
     public int Count { get; private set; }
 
-    /// <summary>What is there, once all is read; null where nothing but the digest was kept.</summary>
+    /// <summary>The result once the read is complete, or null if only the digest was computed.</summary>
     public Record? Record { get; private set; }
 
-    /// <summary>Its digest, once all is read; 0 where nothing is there, or none was asked for.</summary>
+    /// <summary>The digest once the read is complete, or 0 if there are no rows or none was requested.</summary>
     public ulong Digest { get; private set; }
 
-    /// <summary>Reads a page; whether it was the last.</summary>
-    /// <exception cref="StoreFailedException">The store cannot be read, or has lost what may have been read before.</exception>
+    /// <summary>Reads a page and returns whether it was the last.</summary>
+    /// <exception cref="StoreFailedException">The store cannot be read, or may have lost rows already read.</exception>
     public bool Go(INodeStore store, PartitionId partition, int limit)
     {
-        if (store.FailedTransactions != failures) throw new StoreFailedException("The store has failed while a data type was read.");
+        if (store.FailedTransactions != failures)
+            throw new StoreFailedException("The store failed while a data type was being read.");
         BeginPage();
-        if (store.ReadRows(partition, whole, _after, limit, Take))
+        if (store.ReadRows(partition, crdtKey, _cursor, limit, OnRow))
         {
-            _after = whole.Row(_last.AsSpan(whole.PathAt.._lastLength));
+            _cursor = crdtKey.Row(_lastName.AsSpan(crdtKey.PathAt.._lastLength));
             _pages.Add(_page.ToArray());
             return false;
         }
 
-        while (_before is { Count: > 0 }) TakeBefore();
-        End();
+        while (_oldRecords is { Count: > 0 }) AppendOldRecord();
+        Complete();
         return true;
     }
 
-    /// <summary>Takes the only row that there can be.</summary>
+    /// <summary>Completes the read for a path that has only one row.</summary>
     public void Go(StoreRead only)
     {
         BeginPage();
         IsDamaged = only.Status == StoreReadStatus.Corrupt;
-        if (only.Stored is { } stored) Keep(whole.Path, RecordCodec.ToBytes(stored.Record));
-        End();
+        if (only.Stored is { } stored) Append(crdtKey.Path, RecordCodec.ToBytes(stored.Record));
+        Complete();
     }
 
-    /// <summary>A row is about to change.</summary>
-    /// <param name="key">Its key.</param>
-    /// <param name="before">What it holds; empty when it is not there.</param>
+    /// <summary>Saves the old record (empty if there is none) of an unread row that is about to change.</summary>
     public void OnChange(Key key, Record before)
     {
-        if (!key.IsRowOf(whole)) return;
+        if (!key.IsRowOf(crdtKey)) return;
         IsOutdated = true;
-        if (key.CompareTo(_after) > 0) (_before ??= []).TryAdd(key, before);
+        if (key.CompareTo(_cursor) > 0) (_oldRecords ??= []).TryAdd(key, before);
     }
 
-    /// <summary>A row was found to be damaged, and may be mended before its turn.</summary>
-    public void OnDamage(Key key) => IsDamaged |= key.IsRowOf(whole);
+    /// <summary>Records that a row is corrupt, since it may be repaired before the read reaches it.</summary>
+    public void OnDamage(Key key) => IsDamaged |= key.IsRowOf(crdtKey);
 
     private void BeginPage()
     {
-        if (t_page is not { Length: <= LargestKept }) t_page = new WireWriter(4096);
+        if (t_page is not { Length: <= MaxReusedPageBytes }) t_page = new WireWriter(4096);
         _page = t_page;
         _page.Clear();
     }
 
-    private void Take(ReadOnlySpan<byte> name, ReadOnlySpan<byte> record)
+    private void OnRow(ReadOnlySpan<byte> name, ReadOnlySpan<byte> record)
     {
-        if (_last.Length < name.Length) _last = new byte[2 * name.Length];
-        name.CopyTo(_last);
+        if (_lastName.Length < name.Length) _lastName = new byte[2 * name.Length];
+        name.CopyTo(_lastName);
         _lastLength = name.Length;
-        while (_before is { Count: > 0 } before)
+        while (_oldRecords is { Count: > 0 } before)
         {
             var order = before.First().Key.Name.SequenceCompareTo(name);
             if (order > 0) break;
-            TakeBefore();
+            AppendOldRecord();
             if (order == 0) return;
         }
 
         if (!record.IsEmpty)
         {
-            Keep(name[whole.PathAt..], record);
+            Append(name[crdtKey.PathAt..], record);
             return;
         }
 
         IsDamaged = true;
-        Damaged.Add(whole.Row(name[whole.PathAt..]));
+        Damaged.Add(crdtKey.Row(name[crdtKey.PathAt..]));
     }
 
-    private void TakeBefore()
+    private void AppendOldRecord()
     {
-        var (key, record) = _before!.First();
-        _before!.Remove(key);
-        if (!record.IsEmpty) Keep(key.Path, RecordCodec.ToBytes(record));
+        var (key, record) = _oldRecords!.First();
+        _oldRecords!.Remove(key);
+        if (!record.IsEmpty) Append(key.Path, RecordCodec.ToBytes(record));
     }
 
-    private void Keep(ReadOnlySpan<byte> path, ReadOnlySpan<byte> record)
+    private void Append(ReadOnlySpan<byte> path, ReadOnlySpan<byte> record)
     {
         Count++;
         _page.Bytes(path);
-        if (!_keepsDigests)
+        if (!_isDigestOnly)
         {
             _page.Raw(record);
             return;
@@ -150,9 +149,9 @@ internal sealed class RowsRead(NodeId from, RequestId id, Key whole, bool isDige
         _page.Fixed64(RecordCodec.DigestOfNext(ref reader));
     }
 
-    private void End()
+    private void Complete()
     {
-        if (_keepsDigests)
+        if (_isDigestOnly)
         {
             Digest = (ulong)Count;
             foreach (var page in _pages) AddToDigest(page);

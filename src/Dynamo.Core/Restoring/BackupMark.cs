@@ -1,31 +1,31 @@
 namespace Dynamo.Core;
 
-/// <summary>What a backup says about itself, in a cell beside the rows that it speaks of.</summary>
-/// <param name="Node">The node whose store it is a copy of.</param>
-/// <param name="ClusterId">Its cluster.</param>
-/// <param name="Ring">The <see cref="RingVersion.Digest"/> of the ring that the node had settled on; 0 where membership never changes.</param>
-/// <param name="TakenAt">When, by the node's clock; for people, nothing is decided by it.</param>
+/// <summary>The description of a backup, stored as a metadata entry in the backup itself.</summary>
+/// <param name="Node">The node that was backed up.</param>
+/// <param name="ClusterId">The node's cluster.</param>
+/// <param name="Ring">The settled ring's <see cref="RingVersion.Digest"/>, or 0 if membership is static.</param>
+/// <param name="TakenAt">The time on the node's clock, for information only.</param>
 public sealed record BackupMark(NodeId Node, string ClusterId, ulong Ring, Instant TakenAt)
 {
-    /// <summary>The name of the cell.</summary>
+    /// <summary>The name of the metadata entry.</summary>
     public const string Cell = "backup";
 
     private const int MaxTextBytes = 1024;
 
-    /// <summary>The cluster that the node's own was linked with; "" for none.</summary>
+    /// <summary>The name of the linked cluster, or "" if there was none.</summary>
     public string LinkedWith { get; init; } = "";
 
-    /// <summary>The mark of a backup that is taken of a node now.</summary>
+    /// <summary>Returns the mark for a backup that is taken now.</summary>
     public static BackupMark Of(ClusterView view, Founding founding, Instant now) =>
         new(view.Self, founding.ClusterId, RingOf(view), now) { LinkedWith = view.Rings?.Settled.Link?.Name ?? "" };
 
-    /// <summary>The digest of the ring that a node has settled on, as marks bear it.</summary>
+    /// <summary>Returns the value of <see cref="Ring"/> for a cluster view.</summary>
     public static ulong RingOf(ClusterView view) => view.Rings?.Settled.Digest ?? 0;
 
-    /// <summary>The mark in a store; null when it is no backup.</summary>
+    /// <summary>Returns a store's mark, or null if the store is not a backup.</summary>
     public static BackupMark? In(INodeStore store) => store.Cell(Cell) is { } bytes ? Read(bytes.Span) : null;
 
-    /// <summary>The mark with these bytes; null when they are none.</summary>
+    /// <summary>Decodes a mark, or returns null if the bytes are invalid.</summary>
     public static BackupMark? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new WireReader(bytes);
@@ -35,7 +35,7 @@ public sealed record BackupMark(NodeId Node, string ClusterId, ulong Ring, Insta
         return reader.Failed ? null : mark;
     }
 
-    /// <summary>The bytes of the cell.</summary>
+    /// <summary>Encodes the mark.</summary>
     public ReadOnlyMemory<byte> ToBytes()
     {
         var writer = new WireWriter();
@@ -48,30 +48,30 @@ public sealed record BackupMark(NodeId Node, string ClusterId, ulong Ring, Insta
     }
 }
 
-/// <summary>How far a node has come with a backup of its store.</summary>
-/// <param name="Folder">Where it goes, on the node's machine.</param>
-/// <param name="IsRunning">Whether it is still being written.</param>
-/// <param name="Bytes">Bytes written.</param>
-/// <param name="BytesInAll">Bytes that there are, as far as is known yet.</param>
-/// <param name="Error">Why it failed, one sentence; empty when it did not.</param>
+/// <summary>The progress of a node's backup.</summary>
+/// <param name="Folder">The destination directory on the node's host.</param>
+/// <param name="IsRunning">Whether the backup is still being written.</param>
+/// <param name="Bytes">The number of bytes written.</param>
+/// <param name="BytesInAll">The total number of bytes, as far as it is known.</param>
+/// <param name="Error">The error message, or "" if the backup has not failed.</param>
 public sealed record BackupProgress(string Folder, bool IsRunning, long Bytes, long BytesInAll, string Error);
 
-/// <summary>A node's database as it is at one moment, to be read while the node goes on.</summary>
-/// <remarks>Used by one thread at a time.</remarks>
+/// <summary>A snapshot of a node's database, which can be read while the node keeps running.</summary>
+/// <remarks>Not thread-safe.</remarks>
 public interface IStoreImage : IDisposable
 {
-    /// <summary>Whose it is.</summary>
+    /// <summary>The description of the snapshot.</summary>
     BackupMark Mark { get; }
 
-    /// <summary>The runtime that the node's folder belongs to: "akka" or "embedded".</summary>
+    /// <summary>The runtime that owns the node's data directory: "akka" or "embedded".</summary>
     string Runtime { get; }
 
-    /// <summary>Its length.</summary>
+    /// <summary>The size of the snapshot.</summary>
     long Bytes { get; }
 
-    /// <summary>Some of its bytes, which are good until the next call.</summary>
-    /// <param name="at">A multiple of 64 KiB.</param>
-    /// <param name="count">1 MiB at most.</param>
-    /// <exception cref="StoreFailedException">They cannot be read.</exception>
+    /// <summary>Reads a range of bytes, which remain valid until the next call.</summary>
+    /// <param name="at">The offset, a multiple of 64 KiB.</param>
+    /// <param name="count">The length, at most 1 MiB.</param>
+    /// <exception cref="StoreFailedException">The snapshot cannot be read.</exception>
     ReadOnlyMemory<byte> Read(long at, int count);
 }

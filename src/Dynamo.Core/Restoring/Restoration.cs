@@ -2,44 +2,40 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Gives a node back, out of a backup, what nobody else may have, and nothing that was deleted since.</summary>
+/// <summary>The state machine that restores a node from a backup without resurrecting deleted keys.</summary>
 /// <remarks>
 /// <code>
-///   a backup's key                            the others, when asked             what is done
-///   written at this node alone                reaped nothing there since         merged: it comes back
-///   overwritten or deleted since              have what replaced it              merged: theirs wins
-///   deleted since, and its tombstone reaped   know of a later removal            its partition is left out:
-///                                                                                they give what they hold
+///   key in the backup                     the other members           result
+///   written only on this node             have reaped nothing since   merged and restored
+///   overwritten or deleted since          hold the newer version      merged; the newer version wins
+///   deleted since, and tombstone reaped   know of a later removal     partition skipped and refilled from them
 /// </code>
-/// The node starts empty, as after the loss of its disk, and the backup lies beside its store, read by nobody else. Per partition every other
-/// member says which removal it knows last and promises to carry out none that was agreed on before. When none is later than
-/// the backup, its records come in as any replica's would. Until all are in, this node objects to every removal
-/// (<see cref="ReapStage.IdleSync"/>), so that none can come between the answers and the rows. A ring that has changed since has other owners,
-/// who may know nothing of earlier removals: then all is left out.
-/// Source: none; Dynamo (SOSP 2007) says nothing of backups.
+/// The node starts empty, as after a disk loss, with the backup beside its store. For each partition, every other
+/// member reports its latest removal and promises not to execute any that was agreed on earlier. If no removal is later
+/// than the backup, the records are merged like any replica write. Until the restore ends, this node vetoes all reaping
+/// (<see cref="ReapStage.IdleSync"/>), so no removal can happen between the check and the merge. If the ring has
+/// changed since the backup, its new owners may not know of earlier removals, so every partition is skipped.
+/// Source: none; Dynamo (SOSP 2007) does not discuss backups.
 /// </remarks>
 public sealed class Restoration
 {
     private const int PageKeys = 64;
-    private static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private readonly NodeId _self;
     private readonly INodeStore _backup;
     private readonly Func<RequestId> _nextId;
     private readonly BackupMark? _mark;
     private readonly RestorePages _pages;
-    private readonly SortedDictionary<int, bool> _verdicts = [];
-    private readonly SortedDictionary<ulong, ReplicaPut> _open = [];
-    private readonly SortedDictionary<ulong, NodeId> _asked = [];
+    private readonly SortedDictionary<int, bool> _isRestorable = [];
+    private readonly SortedDictionary<ulong, ReplicaPut> _pendingPuts = [];
+    private readonly SortedDictionary<ulong, NodeId> _pendingChecks = [];
     private ImmutableArray<RestoreRow> _page = [];
-    private PartitionId _question;
-    private ulong _latest;
-    private long _taken;
+    private PartitionId _checkedPartition;
+    private ulong _latestRemoval;
+    private long _restoredCount;
     private ClusterView? _view;
 
-    /// <summary>Over a backup that nobody has looked at yet.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="backup">The backup.</param>
-    /// <param name="nextId">Numbers for messages that are answered to this machine.</param>
+    /// <summary>Creates a restore. Responses to the ids from <paramref name="nextId"/> must be routed to it.</summary>
     public Restoration(NodeId self, INodeStore backup, Func<RequestId> nextId)
     {
         _self = self;
@@ -49,62 +45,62 @@ public sealed class Restoration
         _pages = new RestorePages(backup);
     }
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline { get; private set; }
 
-    /// <summary>Whether nothing is left to be looked at: the backup may go.</summary>
+    /// <summary>Whether the restore is complete, so that the backup is no longer needed.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>How far it has come.</summary>
+    /// <summary>The current progress.</summary>
     public RestoreProgress Progress => new(
-        IsOver, _pages.Partitions, IsOver ? 0 : _pages.PartitionsLeft, _verdicts.Values.Count(static taken => !taken), _taken,
-        IsOver ? "" : string.Join(", ", _asked.Values.Distinct()));
+        IsOver, _pages.Partitions, IsOver ? 0 : _pages.PartitionsLeft, _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount,
+        IsOver ? "" : string.Join(", ", _pendingChecks.Values.Distinct()));
 
-    /// <summary>A new view of the cluster.</summary>
+    /// <summary>Applies a new cluster view.</summary>
     public void OnView(ClusterView view) => _view = view;
 
-    /// <summary>Takes an answer, late and repeated ones are welcome; false when it is none to this machine.</summary>
+    /// <summary>Handles a response, which may be late or a duplicate. Returns false for unrelated messages.</summary>
     public bool OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message)
         {
             case ReapedReply reply:
-                if (!_asked.TryGetValue(reply.Id.Value, out var node) || node != from) return true;
-                _asked.Remove(reply.Id.Value);
-                _latest = Math.Max(_latest, reply.Reaped);
-                if (_asked.Count == 0) Judge();
+                if (!_pendingChecks.TryGetValue(reply.Id.Value, out var node) || node != from) return true;
+                _pendingChecks.Remove(reply.Id.Value);
+                _latestRemoval = Math.Max(_latestRemoval, reply.Reaped);
+                if (_pendingChecks.Count == 0) DecidePartition();
                 break;
-            case ReplicaPutReply reply when _open.ContainsKey(reply.Id.Value):
+            case ReplicaPutReply reply when _pendingPuts.ContainsKey(reply.Id.Value):
                 if (!reply.Durable && reply.Refusal != WriteRefusal.Outdated) return true;
-                _open.Remove(reply.Id.Value);
-                if (reply.Durable) _taken++;
+                _pendingPuts.Remove(reply.Id.Value);
+                if (reply.Durable) _restoredCount++;
                 break;
             default:
                 return false;
         }
 
-        if (_asked.Count == 0 && _open.Count == 0) GoOn(now, effects);
+        if (_pendingChecks.Count == 0 && _pendingPuts.Count == 0) Advance(now, effects);
         return true;
     }
 
-    /// <summary>Tells the time: what is not answered is asked again.</summary>
+    /// <summary>Resends the requests that have no response yet, or continues the restore.</summary>
     public void OnTime(Instant now, Effects effects)
     {
         if (IsOver || now < Deadline) return;
-        Deadline = now + Again;
-        foreach (var (id, node) in _asked) effects.Send(node, new ReapedAsk(new RequestId(id), _question));
-        foreach (var put in _open.Values) effects.Send(_self, put);
-        if (_asked.Count == 0 && _open.Count == 0) GoOn(now, effects);
+        Deadline = now + RetryInterval;
+        foreach (var (id, node) in _pendingChecks) effects.Send(node, new ReapedAsk(new RequestId(id), _checkedPartition));
+        foreach (var put in _pendingPuts.Values) effects.Send(_self, put);
+        if (_pendingChecks.Count == 0 && _pendingPuts.Count == 0) Advance(now, effects);
     }
 
-    private void GoOn(Instant now, Effects effects)
+    private void Advance(Instant now, Effects effects)
     {
-        Deadline = now + Again;
-        // While rings change, or this node does not know its own, nobody can say who the owners are.
+        Deadline = now + RetryInterval;
+        // The owners are unknown while the ring is changing or this node has not learned it yet.
         if (_view is not { SelfIndex: >= 0, Other: null } || _view.Rings is { IsAsking: true } or { Absence.Length: > 0 }) return;
         try
         {
-            while (!IsOver && _asked.Count == 0 && _open.Count == 0)
+            while (!IsOver && _pendingChecks.Count == 0 && _pendingPuts.Count == 0)
             {
                 if (_page.IsEmpty) _page = _pages.Next(PageKeys);
                 if (_page.IsEmpty)
@@ -112,8 +108,8 @@ public sealed class Restoration
                     IsOver = true;
                     Deadline = Instant.Never;
                 }
-                else if (_page.FirstOrDefault(row => !_verdicts.ContainsKey(row.Partition.Index)) is { } unknown) Ask(unknown.Partition, effects);
-                else TakeIn(effects);
+                else if (_page.FirstOrDefault(row => !_isRestorable.ContainsKey(row.Partition.Index)) is { } undecided) CheckPartition(undecided.Partition, effects);
+                else RestorePage(effects);
             }
         }
         catch (StoreFailedException fault)
@@ -122,12 +118,12 @@ public sealed class Restoration
         }
     }
 
-    private void Ask(PartitionId partition, Effects effects)
+    private void CheckPartition(PartitionId partition, Effects effects)
     {
-        (_question, _latest) = (partition, 0);
+        (_checkedPartition, _latestRemoval) = (partition, 0);
         if (_mark is null || _mark.Node != _self || _mark.Ring != BackupMark.RingOf(_view!))
         {
-            _verdicts[partition.Index] = false;
+            _isRestorable[partition.Index] = false;
             return;
         }
 
@@ -135,30 +131,30 @@ public sealed class Restoration
         {
             if (node == _self) continue;
             var id = _nextId();
-            _asked.Add(id.Value, node);
+            _pendingChecks.Add(id.Value, node);
             effects.Send(node, new ReapedAsk(id, partition));
         }
 
-        if (_asked.Count == 0) Judge();
+        if (_pendingChecks.Count == 0) DecidePartition();
     }
 
-    // Who remembers less than the backup has lost its store since, and may have forgotten later removals as well.
-    private void Judge()
+    // If the others know of fewer removals than the backup does, they have lost data and may have forgotten later ones.
+    private void DecidePartition()
     {
-        var known = ReapMark.Of(_backup, _question);
-        _verdicts[_question.Index] = _view!.Ring.Nodes.Length == 1 || (_latest <= known.Term && _latest >= known.Reaped);
+        var known = ReapMark.Of(_backup, _checkedPartition);
+        _isRestorable[_checkedPartition.Index] = _view!.Ring.Nodes.Length == 1 || (_latestRemoval <= known.Term && _latestRemoval >= known.Reaped);
     }
 
-    private void TakeIn(Effects effects)
+    private void RestorePage(Effects effects)
     {
         foreach (var row in _page)
         {
-            if (!_verdicts[row.Partition.Index]) continue;
+            if (!_isRestorable[row.Partition.Index]) continue;
             foreach (var owner in OwnersOf(row))
             {
                 var put = new ReplicaPut(
                     _nextId(), row.Partition, row.Key, row.Record, owner == _self ? default : owner, PutReason.AntiEntropy);
-                _open.Add(put.Id.Value, put);
+                _pendingPuts.Add(put.Id.Value, put);
                 effects.Send(_self, put);
             }
         }
@@ -166,7 +162,7 @@ public sealed class Restoration
         _page = [];
     }
 
-    // An owner keeps its row, and its exchanges tell the other owners; anything else becomes hints here.
+    // A row or hint keeps its destination if that is still an owner. Otherwise it is stored for all current owners.
     private ImmutableArray<NodeId> OwnersOf(RestoreRow row)
     {
         var owners = _view!.Ring.PreferenceList(row.Partition, _view.PropertiesOf(row.Key.Bucket).NVal);
@@ -175,20 +171,16 @@ public sealed class Restoration
     }
 }
 
-/// <summary>One record or hint of a backup.</summary>
-/// <param name="Partition">The partition.</param>
-/// <param name="Key">The key.</param>
-/// <param name="Record">What the backup holds.</param>
-/// <param name="HintFor">The owner that it was kept for; none for the node's own row.</param>
+/// <summary>A row of a backup. <paramref name="HintFor"/> is a hint's owner, or default for an own record.</summary>
 internal sealed record RestoreRow(PartitionId Partition, Key Key, Record Record, NodeId HintFor);
 
-/// <summary>Reads a backup from its first to its last row, records first, then hints.</summary>
+/// <summary>A cursor over all rows of a backup: first the records, then the hints.</summary>
 internal sealed class RestorePages
 {
     private readonly INodeStore _backup;
     private readonly Queue<PartitionId> _partitions;
     private readonly Queue<NodeId> _owners;
-    private Key? _after;
+    private Key? _cursor;
 
     public RestorePages(INodeStore backup)
     {
@@ -202,48 +194,48 @@ internal sealed class RestorePages
 
     public int PartitionsLeft => _partitions.Count;
 
-    /// <summary>Some rows, of one partition or for one owner; none at the end. What cannot be read throws, and is tried again.</summary>
+    /// <summary>Returns the next page, which is empty at the end. After an exception, it can be retried.</summary>
     public ImmutableArray<RestoreRow> Next(int limit)
     {
         while (_partitions.TryPeek(out var partition))
         {
-            var page = _backup.Scan(partition, _after, limit);
+            var page = _backup.Scan(partition, _cursor, limit);
             if (page.Count > 0)
             {
-                _after = page[^1].Key;
+                _cursor = page[^1].Key;
                 return [.. page.Select(row => new RestoreRow(partition, row.Key, row.Stored.Record, default))];
             }
 
             _partitions.Dequeue();
-            _after = null;
+            _cursor = null;
         }
 
         while (_owners.TryPeek(out var owner))
         {
-            var page = _backup.ScanHints(owner, _after, limit);
+            var page = _backup.ScanHints(owner, _cursor, limit);
             if (page.Count > 0)
             {
-                _after = page[^1].Key;
+                _cursor = page[^1].Key;
                 return [.. page.Select(hint => new RestoreRow(hint.Partition, hint.Key, hint.Stored.Record, owner))];
             }
 
             _owners.Dequeue();
-            _after = null;
+            _cursor = null;
         }
 
         return [];
     }
 }
 
-/// <summary>How far a node has come with the backup that it is being restored from.</summary>
-/// <param name="IsOver">Whether nothing of it is left to be looked at.</param>
-/// <param name="Partitions">Partitions of the backup.</param>
-/// <param name="PartitionsLeft">How many of them are not dealt with.</param>
+/// <summary>The progress of a node's restore from a backup.</summary>
+/// <param name="IsOver">Whether the restore is complete.</param>
+/// <param name="Partitions">The number of partitions in the backup.</param>
+/// <param name="PartitionsLeft">The number of partitions not processed yet.</param>
 /// <param name="PartitionsLeftOut">
-/// How many were not taken from the backup, since keys were reaped in them, or the ring has changed, after it was made; the other owners give
-/// what they hold.
+/// The number of partitions skipped because keys were reaped or the ring changed after the backup was taken. They are
+/// refilled from the other owners.
 /// </param>
-/// <param name="KeysTaken">Records and hints that were merged into what the node holds.</param>
-/// <param name="WaitsFor">Nodes whose answer is missing, the names joined; empty when it waits for nobody.</param>
+/// <param name="KeysTaken">The number of records and hints restored.</param>
+/// <param name="WaitsFor">The comma-separated names of the nodes whose response is awaited, or "".</param>
 public sealed record RestoreProgress(
     bool IsOver, int Partitions, int PartitionsLeft, int PartitionsLeftOut, long KeysTaken, string WaitsFor);
