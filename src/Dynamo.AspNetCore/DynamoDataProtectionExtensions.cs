@@ -8,15 +8,16 @@ using Microsoft.Extensions.Options;
 
 namespace Microsoft.AspNetCore.DataProtection;
 
-/// <summary>Where the keys lie that cookies are protected with.</summary>
+/// <summary>Extension methods that store ASP.NET Core Data Protection keys in a Dynamo cluster.</summary>
 public static class DynamoDataProtectionExtensions
 {
     /// <summary>
-    /// Keeps the keys in the cluster of the registered <see cref="DynamoClient"/>, so that each instance of the application reads the cookies of all.
+    /// Stores the keys through the registered <see cref="DynamoClient"/>, so that every instance of the application can
+    /// read cookies that another instance protected.
     /// </summary>
-    /// <param name="builder">What <c>AddDataProtection</c> gave; <c>SetApplicationName</c> gives all instances one name.</param>
-    /// <param name="bucket">The bucket of the keys; whoever may read it can forge cookies.</param>
-    /// <param name="key">Under which all of them lie.</param>
+    /// <param name="builder">The builder. Give all instances the same name with <c>SetApplicationName</c>.</param>
+    /// <param name="bucket">The bucket for the key ring. Anyone who can read it can forge cookies.</param>
+    /// <param name="key">The key under which the whole key ring is stored.</param>
     public static IDataProtectionBuilder PersistKeysToDynamo(this IDataProtectionBuilder builder, string bucket = "data-protection", string key = "keys")
     {
         ArgumentNullException.ThrowIfNull(builder);

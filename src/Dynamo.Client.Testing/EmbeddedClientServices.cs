@@ -3,12 +3,12 @@ using Dynamo.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Has an application under test use a cluster within the same process.</summary>
+/// <summary>Extension methods that connect an application under test to an embedded cluster.</summary>
 public static class EmbeddedClientServices
 {
     /// <summary>
-    /// Leads the client that the application registers itself to a node of a cluster, or to another one while that is
-    /// down. Its settings and merge functions stay in force; contacts and TLS are not used.
+    /// Redirects the application's registered client to a node of an embedded cluster, or to another node while that
+    /// one is down. The client keeps its settings and merge functions, but ignores its contacts and TLS options.
     /// </summary>
     /// <remarks>
     /// <code>
@@ -16,9 +16,9 @@ public static class EmbeddedClientServices
     ///     .WithWebHostBuilder(host => host.ConfigureServices(services => services.UseEmbeddedDynamo(cluster)));
     /// </code>
     /// </remarks>
-    /// <param name="services">The application's services; it does not matter whether the client is among them yet.</param>
-    /// <param name="cluster">The cluster, which outlives the application.</param>
-    /// <param name="node">The node on whose side of a partition the application is.</param>
+    /// <param name="services">The service collection. The client may be registered before or after this call.</param>
+    /// <param name="cluster">The cluster, which must outlive the application.</param>
+    /// <param name="node">The node to use, which determines the application's side of a network partition.</param>
     public static IServiceCollection UseEmbeddedDynamo(
         this IServiceCollection services, EmbeddedCluster cluster, string node = "node1")
     {

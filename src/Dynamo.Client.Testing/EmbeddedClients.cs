@@ -3,7 +3,7 @@ using Dynamo.Client;
 
 namespace Dynamo.Embedded;
 
-/// <summary>Gives the client of an application a cluster within the same process.</summary>
+/// <summary>Extension methods that connect a <see cref="DynamoClient"/> to an embedded cluster.</summary>
 public static class EmbeddedClients
 {
     private const string Settings = """
@@ -15,7 +15,7 @@ public static class EmbeddedClients
         }
         """;
 
-    /// <summary>A client that asks the first node, or another one while that is down.</summary>
+    /// <summary>Creates a client that uses the first node, or another node while that one is down.</summary>
     /// <inheritdoc cref="Connect(EmbeddedCluster,string,Func{DynamoClientOptions,DynamoClientOptions})"/>
     public static DynamoClient Connect(
         this EmbeddedCluster cluster, Func<DynamoClientOptions, DynamoClientOptions>? configure = null)
@@ -24,19 +24,17 @@ public static class EmbeddedClients
         return cluster.Connect(cluster.Nodes[0].Name.Name, configure);
     }
 
-    /// <summary>
-    /// A client that asks one node, or another one while that is down: so it is on that node's side of a partition.
-    /// </summary>
+    /// <summary>Creates a client that uses the given node, or another node while that one is down.</summary>
     /// <remarks>
     /// <code>
     /// await using var client = cluster.Connect("node2", o => o.Merge&lt;Cart&gt;("carts", Cart.Merge));
     /// </code>
-    /// It is the client that applications have, with all of its calls. Dispose it before the cluster.
+    /// The client supports the same calls as one that is connected to a real cluster. Dispose it before the cluster.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="node">The node.</param>
-    /// <param name="configure">Gives the options in force, made of the standard ones; for merge functions.</param>
-    /// <exception cref="ArgumentException">There is no such node, or the options are wrong.</exception>
+    /// <param name="node">The node to use, which determines the client's side of a network partition.</param>
+    /// <param name="configure">A function that modifies the default options, such as by adding merge functions.</param>
+    /// <exception cref="ArgumentException">The node does not exist, or the options are invalid.</exception>
     public static DynamoClient Connect(
         this EmbeddedCluster cluster, string node, Func<DynamoClientOptions, DynamoClientOptions>? configure = null)
     {
@@ -47,7 +45,7 @@ public static class EmbeddedClients
         {
             cluster.Lead(system, node);
             var client = DynamoClient.Start(system, configure is null ? options : configure(options));
-            system.ActorOf(Props.Create(() => new LastOne(client.Actor)));
+            system.ActorOf(Props.Create(() => new SystemTerminator(client.Actor)));
             return client;
         }
         catch
@@ -57,7 +55,7 @@ public static class EmbeddedClients
         }
     }
 
-    /// <summary>Leads all clients that start in an actor system from now on to a node.</summary>
+    /// <summary>Redirects all clients that start in the actor system from now on to a node.</summary>
     internal static void Lead(this EmbeddedCluster cluster, ActorSystem system, string node)
     {
         var member = cluster[node];
@@ -65,10 +63,10 @@ public static class EmbeddedClients
         ClientDoor.Of(system).Lead(gateway, cluster.Founding.Members[0].Node);
     }
 
-    // Nobody else has a use for the client's actor system.
-    private sealed class LastOne : UntypedActor
+    // Terminates the client's private actor system when the client stops.
+    private sealed class SystemTerminator : UntypedActor
     {
-        public LastOne(IActorRef client) => Context.Watch(client);
+        public SystemTerminator(IActorRef client) => Context.Watch(client);
 
         protected override void OnReceive(object message)
         {

@@ -5,12 +5,10 @@ using Dynamo.Http;
 
 namespace Dynamo.Embedded;
 
-/// <summary>Takes what clients send to a node, and has a member of an embedded cluster carry it out.</summary>
-/// <remarks>
-/// A client sees one node: the ring that it is told is that of the founding, in which the first member speaks for all.
-/// </remarks>
+/// <summary>A client gateway that executes requests on a member of an embedded cluster.</summary>
+/// <remarks>The client is given the bootstrap ring, and sees every response as coming from its first member.</remarks>
 /// <param name="cluster">The cluster.</param>
-/// <param name="preferred">Whom to ask while it is up.</param>
+/// <param name="preferred">The member that executes requests while it is up.</param>
 internal sealed class EmbeddedGateway(EmbeddedCluster cluster, EmbeddedMember preferred) : UntypedActor
 {
     private const int MaxTransferBytes = 64 << 20;
@@ -31,29 +29,29 @@ internal sealed class EmbeddedGateway(EmbeddedCluster cluster, EmbeddedMember pr
                 Sender.Tell(Ring, Self);
                 break;
             case ClientRequests requests:
-                Answer(requests.Bytes.Span);
+                Respond(requests.Bytes.Span);
                 break;
             case ClientChunk chunk:
                 _assembler.Add(Sender, chunk.Bytes.Span, default, out var whole, out _);
-                if (whole is not null) Answer(whole);
+                if (whole is not null) Respond(whole);
                 break;
         }
     }
 
-    private void Answer(ReadOnlySpan<byte> batch)
+    private void Respond(ReadOnlySpan<byte> batch)
     {
         if (!ClientCodec.TryRead(batch, out List<(ulong Correlation, ClientRequest Request)> requests, out var error))
             throw new InvalidOperationException(error);
         var node = preferred.IsUp ? preferred : cluster.Nodes.FirstOrDefault(static m => m.IsUp) ?? preferred;
-        foreach (var (correlation, request) in requests) _ = Answer(node.Port, correlation, request, Sender, Self);
+        foreach (var (correlation, request) in requests) _ = Respond(node.Port, correlation, request, Sender, Self);
     }
 
-    private async Task Answer(INodePort node, ulong correlation, ClientRequest request, IActorRef client, IActorRef self)
+    private async Task Respond(INodePort node, ulong correlation, ClientRequest request, IActorRef client, IActorRef self)
     {
         var outcome = await (request is ReadListing step ? _listings.Take(node, step) : node.Execute(request)).ConfigureAwait(false);
-        var answer = new WireWriter();
-        ClientCodec.WriteReplyHead(answer, ringVersion: 0, count: 1);
-        ClientCodec.Write(answer, correlation, outcome);
-        client.Tell(new ClientReplies(answer.ToArray()), self);
+        var response = new WireWriter();
+        ClientCodec.WriteReplyHead(response, ringVersion: 0, count: 1);
+        ClientCodec.Write(response, correlation, outcome);
+        client.Tell(new ClientReplies(response.ToArray()), self);
     }
 }

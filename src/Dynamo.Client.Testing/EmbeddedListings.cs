@@ -4,12 +4,12 @@ using Dynamo.Http;
 
 namespace Dynamo.Embedded;
 
-/// <summary>Listings that clients read page by page. The node itself gives up one that nobody reads any more.</summary>
+/// <summary>The listings that clients are paging through. The node itself expires abandoned listings.</summary>
 internal sealed class EmbeddedListings
 {
     private readonly ConcurrentDictionary<ulong, IAsyncEnumerator<Outcome>> _open = new();
 
-    /// <summary>Takes a step of a listing; a client waits for one before it asks for the next.</summary>
+    /// <summary>Executes one step of a listing. Clients never send two steps of a listing concurrently.</summary>
     public async Task<Outcome> Take(INodePort node, ReadListing step)
     {
         if (step.Step == ListingStep.Begin)

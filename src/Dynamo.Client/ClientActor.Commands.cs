@@ -30,7 +30,7 @@ internal sealed partial class ClientActor
 
     private void StartNext(PendingCommand completed)
     {
-        // After a restart, the previous instance's commands say nothing about this instance's queues.
+        // A command from before an actor restart is not in this instance's queues.
         if (!ReferenceEquals(completed.Owner, this)) return;
         var now = _clock.Now;
         if (_sequencer.Complete(completed.Sender, completed.Command.Key, now, Reply) is { } next) Start(next, now);

@@ -5,33 +5,29 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// The client's shell: requests in, batches per node out, and all that is to be decided asked of <see
-/// cref="RequestRouter"/>.
-/// </summary>
+/// <summary>The client's actor. It executes the effects of <see cref="RequestRouter"/> and batches requests.</summary>
 /// <remarks>
-/// Requests are gathered per node until the mailbox has drained, then a message to itself flushes them: the number of
-/// remote messages is the cost. Answers find their request by number; nothing is asked with Ask, and no node is
-/// watched.
+/// The cost of remoting is per message, so requests are collected per node until a flush message, sent to this actor,
+/// has passed through the mailbox. Responses are matched by correlation ID, without Ask or death watch.
 /// </remarks>
 internal sealed partial class ClientActor : UntypedActor
 {
-    /// <summary>By what name the client's lines in the log are known.</summary>
+    /// <summary>The source name of the client's log messages.</summary>
     public const string LogSource = "dynamo.client";
 
     private const int MaxTransferBytes = 64 << 20;
     private const long MaxReassemblyBytes = 256L << 20;
-    private const int MaxSaid = 16;
+    private const int MaxWarnings = 16;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ShortestSleep = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
     private readonly ILoggingAdapter _log = Logging.GetLogger(Context.System, LogSource);
     private readonly ClientClock _clock = new();
     private readonly DynamoClientOptions _options;
     private readonly string _protocol;
     private readonly List<Place> _contacts;
-    private readonly Ways _ways;
-    private readonly OwnSystem _own;
-    private readonly OpenQuestions _questions;
+    private readonly Ways _connections;
+    private readonly OwnSystem _privateSystem;
+    private readonly OpenQuestions _asyncRequests;
     private readonly RequestRouter _router;
     private readonly List<RouterEffect> _effects = [];
     private readonly SortedDictionary<NodeId, NodeOutbox> _outboxes = [];
@@ -39,57 +35,57 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly List<(NodeId Node, NodeOutbox Outbox)> _dirty = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
-    private readonly SortedSet<string> _said = new(StringComparer.Ordinal);
-    private readonly InnerWay? _inner;
+    private readonly SortedSet<string> _loggedWarnings = new(StringComparer.Ordinal);
+    private readonly InnerWay? _localChannel;
     private readonly IActorRef? _fallback;
     private readonly bool _isFallback;
-    private bool _saidThere;
+    private bool _reportedAvailable;
     private readonly Action _flush;
-    private ICancelable? _alarm;
-    private Instant _alarmAt = Instant.Never;
+    private ICancelable? _timer;
+    private Instant _timerDeadline = Instant.Never;
     private bool _flushing;
 
     public ClientActor(
         DynamoClientOptions options, IReadOnlyList<Contact> contacts, DynamoClientTls? tls, ClientHandshake? handshake,
-        OpenQuestions questions, bool isFallback = false)
+        OpenQuestions asyncRequests, bool isFallback = false)
     {
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
         _options = options;
         _protocol = tls is null ? "akka.tcp" : "akka.ssl.tcp";
-        _contacts = [.. contacts.Select(PlaceOf)];
-        // Whoever names the very system that he lives in means the node in it.
-        var here = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
-        var isNamed = _contacts.Any(c => c.Address.Host == here.Host && c.Address.Port == here.Port);
+        _contacts = [.. contacts.Select(EndpointOf)];
+        // A contact with this actor system's own address refers to the node that runs in it.
+        var ownAddress = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
+        var isLocalContact = _contacts.Any(c => c.Address.Host == ownAddress.Host && c.Address.Port == ownAddress.Port);
         _isFallback = isFallback;
-        _inner = isFallback && !isNamed ? null : ClientDoor.Of(Context.System).WayOf(self, isNamed);
-        _questions = questions;
+        _localChannel = isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).WayOf(self, isLocalContact);
+        _asyncRequests = asyncRequests;
         _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
-        _own = new OwnSystem(Context.System.Settings.Config, tls, handshake, self);
-        _ways = new Ways(Context.System, self, options, handshake, _own);
+        _privateSystem = new OwnSystem(Context.System.Settings.Config, tls, handshake, self);
+        _connections = new Ways(Context.System, self, options, handshake, _privateSystem);
         if (options.FallbackContacts.Count == 0) return;
-        var there = options with { Contacts = options.FallbackContacts, FallbackContacts = [] };
+        var fallbackOptions = options with { Contacts = options.FallbackContacts, FallbackContacts = [] };
         _fallback = Context.ActorOf(
-            Props.Create(() => new ClientActor(there, there.Check(), tls, handshake, questions, true)).WithDispatcher(Context.Props.Dispatcher).WithDeploy(Deploy.Local));
+            Props.Create(() => new ClientActor(fallbackOptions, fallbackOptions.Check(), tls, handshake, asyncRequests, true)).WithDispatcher(Context.Props.Dispatcher).WithDeploy(Deploy.Local));
     }
 
     protected override void PreStart()
     {
         _router.OnTime(_clock.Now, _effects);
-        CarryOut();
+        ExecuteEffects();
     }
 
-    // What is still in the mailbox survives a restart, so only what this instance knows of ends here.
+    // The mailbox survives a restart, so only the requests that this instance has accepted are completed here.
     protected override void PreRestart(Exception reason, object message)
     {
         foreach (var child in Context.GetChildren()) Context.Stop(child);
-        EndAll();
+        CompleteAll();
     }
 
     protected override void PostStop()
     {
-        EndAll();
-        if (!_isFallback) _questions.Close();
+        CompleteAll();
+        if (!_isFallback) _asyncRequests.Close();
     }
 
     protected override void OnReceive(object message)
@@ -97,8 +93,8 @@ internal sealed partial class ClientActor : UntypedActor
         var now = _clock.Now;
         switch (message)
         {
-            case Question question:
-                _router.Request(question.Request, question, now, _effects, question.Coordinate);
+            case Question asyncRequest:
+                _router.Request(asyncRequest.Request, asyncRequest, now, _effects, asyncRequest.Coordinate);
                 break;
             case DynamoCommand command:
                 OnCommand(command, now);
@@ -106,7 +102,7 @@ internal sealed partial class ClientActor : UntypedActor
             case CompletedByFallback completed:
                 StartNext(completed.Pending);
                 break;
-            case FallbackSeen seen:
+            case FallbackAvailability seen:
                 _router.IsFallbackThere = seen.IsThere;
                 break;
             case RouterEffect.FallBack request:
@@ -133,12 +129,12 @@ internal sealed partial class ClientActor : UntypedActor
                 OnDialled(dialled, now);
                 break;
             case LineEnded ended:
-                OnEnded(ended.Line, now);
+                OnConnectionClosed(ended.Line, now);
                 break;
-            case Alarm:
-                _alarmAt = Instant.Never;
+            case TimerTick:
+                _timerDeadline = Instant.Never;
                 _assembler.Expire(now);
-                _ways.Expire(now);
+                _connections.Expire(now);
                 _router.OnTime(now, _effects);
                 break;
             default:
@@ -146,7 +142,7 @@ internal sealed partial class ClientActor : UntypedActor
                 return;
         }
 
-        CarryOut();
+        ExecuteEffects();
     }
 
     private void OnReplies(ReadOnlySpan<byte> bytes, Instant now)
@@ -154,14 +150,14 @@ internal sealed partial class ClientActor : UntypedActor
         var read = ClientCodec.TryRead(
             bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out var ringVersion, out var error);
         if (!read) Warn("a batch of answers", error);
-        var from = Speaker();
+        var from = SendingNode();
         foreach (var (correlation, outcome) in outcomes) _router.OnOutcome(from, correlation, outcome, now, _effects);
         if (read) _router.OnRingVersion(ringVersion, now);
     }
 
-    private void CarryOut()
+    private void ExecuteEffects()
     {
-        // Carrying one out may bring about more.
+        // Executing an effect may append more.
         for (var i = 0; i < _effects.Count; i++)
         {
             switch (_effects[i])
@@ -170,40 +166,40 @@ internal sealed partial class ClientActor : UntypedActor
                     Enqueue(send.To, send);
                     break;
                 case RouterEffect.Done done:
-                    Answer(done);
+                    Complete(done);
                     break;
                 case RouterEffect.FallBack request:
                     _fallback!.Tell(request);
                     break;
-                case RouterEffect.AskRing or RouterEffect.AskContacts when _inner is not null:
-                    _contacts[0].Way = _inner;
-                    _inner.TryTell(_router.AskForRing());
+                case RouterEffect.AskRing or RouterEffect.AskContacts when _localChannel is not null:
+                    _contacts[0].Way = _localChannel;
+                    _localChannel.TryTell(_router.AskForRing());
                     break;
                 case RouterEffect.AskRing ask:
                     Ask(_outboxes[ask.Node]);
                     break;
                 case RouterEffect.AskContacts when _options.UseClusterClient:
-                    _own.AskReceptionists([.. _contacts.Select(static c => c.Address)], _router.AskForRing());
+                    _privateSystem.AskReceptionists([.. _contacts.Select(static c => c.Address)], _router.AskForRing());
                     break;
                 case RouterEffect.AskContacts:
-                    foreach (var contact in _contacts) _ways.Ask(contact, _router.AskForRing(), _clock.Now);
+                    foreach (var contact in _contacts) _connections.Ask(contact, _router.AskForRing(), _clock.Now);
                     break;
             }
         }
 
         _effects.Clear();
-        SetAlarm();
-        if (!_isFallback || _router.IsThere == _saidThere) return;
-        _saidThere = _router.IsThere;
-        Context.Parent.Tell(new FallbackSeen(_saidThere));
+        ScheduleTimer();
+        if (!_isFallback || _router.IsThere == _reportedAvailable) return;
+        _reportedAvailable = _router.IsThere;
+        Context.Parent.Tell(new FallbackAvailability(_reportedAvailable));
     }
 
-    // At all places where it may be: one may have become reachable, or better than the other.
+    // Requests the ring at each of the node's endpoints, since a preferred one may have become reachable.
     private void Ask(NodeOutbox outbox)
     {
         var request = _router.AskForRing();
-        if (outbox.Own is { } own) _ways.Ask(own, request, _clock.Now);
-        if (outbox.Detour is { } detour && outbox.Via != outbox.Own) _ways.Ask(detour, request, _clock.Now);
+        if (outbox.Own is { } own) _connections.Ask(own, request, _clock.Now);
+        if (outbox.Detour is { } detour && outbox.Via != outbox.Own) _connections.Ask(detour, request, _clock.Now);
     }
 
     private void Enqueue(NodeId node, RouterEffect.Send send)
@@ -222,18 +218,18 @@ internal sealed partial class ClientActor : UntypedActor
         Context.Dispatcher.Schedule(_flush);
     }
 
-    // What has not left is for another node.
+    // Requests that could not be sent go back to the router, which tries another node.
     private void Send(NodeId node, NodeOutbox outbox)
     {
         foreach (var correlation in outbox.Flush(_writer)) _router.OnUnsent(node, correlation, _clock.Now, _effects);
     }
 
-    private void Answer(RouterEffect.Done done)
+    private void Complete(RouterEffect.Done done)
     {
         switch (done.Asker)
         {
-            case Question question:
-                _questions.End(question, done.Outcome);
+            case Question asyncRequest:
+                _asyncRequests.End(asyncRequest, done.Outcome);
                 break;
             case PendingCommand pending:
                 OnCompleted(pending, done.Outcome);
@@ -241,54 +237,53 @@ internal sealed partial class ClientActor : UntypedActor
         }
     }
 
-    private void EndAll()
+    private void CompleteAll()
     {
-        _alarm?.Cancel();
+        _timer?.Cancel();
         var queued = _sequencer.Clear();
         _router.Stop(_effects);
         foreach (var effect in _effects)
-            if (effect is RouterEffect.Done done) Answer(done);
+            if (effect is RouterEffect.Done done) Complete(done);
         _effects.Clear();
         foreach (var pending in queued) Reply(pending, RequestRouter.Stopped);
-        _ways.Close();
-        _own.Close();
+        _connections.Close();
+        _privateSystem.Close();
     }
 
-    // One timer for all: it is set to the earliest deadline, and one that has become needless does nothing when it
-    // rings.
-    private void SetAlarm()
+    // A single timer, set to the earliest deadline. Firing after that deadline has become obsolete is harmless.
+    private void ScheduleTimer()
     {
         var deadline = _router.Deadline;
-        if (deadline >= _alarmAt) return;
-        _alarm?.Cancel();
-        _alarmAt = deadline;
+        if (deadline >= _timerDeadline) return;
+        _timer?.Cancel();
+        _timerDeadline = deadline;
         var sleep = deadline - _clock.Now;
-        _alarm = Context.System.Scheduler.ScheduleTellOnceCancelable(
-            sleep > ShortestSleep ? sleep : ShortestSleep, Self, Alarm.Instance, ActorRefs.NoSender);
+        _timer = Context.System.Scheduler.ScheduleTellOnceCancelable(
+            sleep > MinTimerDelay ? sleep : MinTimerDelay, Self, TimerTick.Instance, ActorRefs.NoSender);
     }
 
-    // Each kind of nonsense once, so that a stranger cannot fill the log.
-    private void Warn(string what, string why) =>
-        Warn($"Refused {what} of {Sender?.Path.Address}: {(why.EndsWith('.') ? why : why + ".")}");
+    // Each distinct warning is logged once, up to a limit, so that a misbehaving peer cannot flood the log.
+    private void Warn(string what, string reason) =>
+        Warn($"Refused {what} of {Sender?.Path.Address}: {(reason.EndsWith('.') ? reason : reason + ".")}");
 
-    private void Warn(string sentence)
+    private void Warn(string message)
     {
-        if (_said.Count < MaxSaid && _said.Add(sentence)) _log.Warning("{0}", sentence);
+        if (_loggedWarnings.Count < MaxWarnings && _loggedWarnings.Add(message)) _log.Warning("{0}", message);
     }
 
-    private sealed record FallbackSeen(bool IsThere) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+    private sealed record FallbackAvailability(bool IsThere) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
     private sealed class Flush : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {
         public static readonly Flush Instance = new();
     }
 
-    private sealed class Alarm : INoSerializationVerificationNeeded, IDeadLetterSuppression
+    private sealed class TimerTick : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {
-        public static readonly Alarm Instance = new();
+        public static readonly TimerTick Instance = new();
     }
 
-    // Where nodes are, and by which connection each is reached.
+    // Node addresses, and the connection that is used for each node.
 
     private void OnRing(RingSnapshot snapshot, Instant now)
     {
@@ -302,18 +297,18 @@ internal sealed partial class ClientActor : UntypedActor
             return;
         }
 
-        // In one's own system nobody introduces himself, and nothing is kept back.
-        if (_inner?.IsOf(Sender) == true) snapshot = snapshot with { Teller = _inner.Node };
-        // An older ring has older addresses, too.
-        if (snapshot.Version >= _router.RingVersion) TakeAddresses(snapshot);
-        if (_inner is { } inner && inner.IsOf(Sender))
+        // A ring from a node in this actor system has not passed through a connection, which would add the node's name.
+        if (_localChannel?.IsOf(Sender) == true) snapshot = snapshot with { Teller = _localChannel.Node };
+        // An older ring may have outdated addresses.
+        if (snapshot.Version >= _router.RingVersion) UpdateAddresses(snapshot);
+        if (_localChannel is { } local && local.IsOf(Sender))
         {
-            Bind(inner.Node, _contacts[0], now);
+            Bind(local.Node, _contacts[0], now);
         }
-        else if (Sender is ClientLine line)
+        else if (Sender is ClientLine connection)
         {
-            line.Node = snapshot.Teller;
-            Bind(line.Node, line.Place!, now);
+            connection.Node = snapshot.Teller;
+            Bind(connection.Node, connection.Place!, now);
         }
         else if (_nodesAt.TryGetValue(Sender.Path.Address, out var node) && _outboxes[node].Own is { } own)
         {
@@ -321,15 +316,15 @@ internal sealed partial class ClientActor : UntypedActor
             Bind(node, own, now);
         }
 
-        _router.OnRing(Speaker(), snapshot, now, _effects);
+        _router.OnRing(SendingNode(), snapshot, now, _effects);
     }
 
-    private void TakeAddresses(RingSnapshot snapshot)
+    private void UpdateAddresses(RingSnapshot snapshot)
     {
         foreach (var node in snapshot.Nodes)
         {
             if (!_outboxes.TryGetValue(node.Id, out var outbox)) _outboxes.Add(node.Id, outbox = new NodeOutbox());
-            // Nodes may spell one address differently; it is good as long as the node answers there.
+            // Nodes may spell the same address differently, so keep the current one while the node responds there.
             if (outbox.Own is { IsOpen: true, AskedSince: null }) continue;
             if (!Address.TryParse(node.Address, out var address) || address == outbox.Own?.Address) continue;
             if (Contact.Parse(node.Address) is not { } contact) continue;
@@ -339,86 +334,84 @@ internal sealed partial class ClientActor : UntypedActor
         }
     }
 
-    // The node is there. Its own address is preferred to a contact that leads to it, a hop more perhaps.
-    private void Bind(NodeId node, Place place, Instant now)
+    // Records that the node responded at an endpoint. Its ring address is preferred to a contact, which may add a hop.
+    private void Bind(NodeId node, Place endpoint, Instant now)
     {
         if (!_outboxes.TryGetValue(node, out var outbox)) return;
-        place.AskedSince = null;
-        if (place != outbox.Own && outbox.Own is { IsOpen: false } own && own.Contact.IsAt(place.Way?.End))
+        endpoint.AskedSince = null;
+        if (endpoint != outbox.Own && outbox.Own is { IsOpen: false } own && own.Contact.IsAt(endpoint.Way?.End))
         {
-            own.Way = place.Way;
-            place = own;
+            own.Way = endpoint.Way;
+            endpoint = own;
         }
 
-        if (place != outbox.Own) outbox.Detour = place;
-        if (outbox.Via == place || (outbox.Via is { IsOpen: true } && place != outbox.Own)) return;
-        if (outbox.Via is { } former && former != outbox.Detour) _ways.Retire(former.Way, now);
-        outbox.Via = place;
+        if (endpoint != outbox.Own) outbox.Detour = endpoint;
+        if (outbox.Via == endpoint || (outbox.Via is { IsOpen: true } && endpoint != outbox.Own)) return;
+        if (outbox.Via is { } former && former != outbox.Detour) _connections.Retire(former.Way, now);
+        outbox.Via = endpoint;
     }
 
     private void OnDialled(Dialled dialled, Instant now)
     {
-        var place = dialled.Place;
-        var wasSilent = place is { IsOpen: true, AskedSince: not null };
-        _ways.OnDialled(dialled, _router.AskForRing(), now);
-        if (wasSilent && dialled.Line is not null)
+        var endpoint = dialled.Place;
+        var wasUnresponsive = endpoint is { IsOpen: true, AskedSince: not null };
+        _connections.OnDialled(dialled, _router.AskForRing(), now);
+        if (wasUnresponsive && dialled.Line is not null)
         {
-            foreach (var (node, _) in _outboxes.Where(o => o.Value.Via == place))
+            foreach (var (node, _) in _outboxes.Where(o => o.Value.Via == endpoint))
                 _router.OnReconnected(node, now, _effects);
         }
 
         if (dialled.Fault is { Ends: not null })
         {
-            Warn($"{place.Contact} closes the connection, as a port does behind which no node has started, or a node of an earlier version. It is "
+            Warn($"{endpoint.Contact} closes the connection, as a port does behind which no node has started, or a node of an earlier version. It is "
                 + "tried again, and asked over Akka.Remote, which is answered if it reaches this host.");
         }
-        else if (place.Trouble.Length > 0)
+        else if (endpoint.Trouble.Length > 0)
         {
-            Warn($"Cannot connect to {place.Contact}: {place.Trouble}.");
+            Warn($"Cannot connect to {endpoint.Contact}: {endpoint.Trouble}.");
         }
 
-        var troubled = _contacts.Where(static c => c.Trouble.Length > 0);
-        _router.Trouble = string.Concat(troubled.Select(static c => $" {c.Contact}: {c.Trouble}."));
+        var failing = _contacts.Where(static c => c.Trouble.Length > 0);
+        _router.Trouble = string.Concat(failing.Select(static c => $" {c.Contact}: {c.Trouble}."));
     }
 
-    private void OnEnded(ClientLine line, Instant now)
+    private void OnConnectionClosed(ClientLine connection, Instant now)
     {
         foreach (var (node, outbox) in _outboxes)
         {
-            if (outbox.Via?.Way != line) continue;
+            if (outbox.Via?.Way != connection) continue;
             outbox.Via = null;
             _router.OnLost(node, now, _effects);
         }
     }
 
-    // The node that the message comes from; none when it came through a receptionist's tunnel, or late from where
-    // nothing can be sent any more.
-    private NodeId Speaker()
+    // Returns the node that sent the current message. Returns default if the message came through a receptionist, or
+    // arrived late from a node that no longer has an open connection.
+    private NodeId SendingNode()
     {
-        if (_inner is { } inner && inner.IsOf(Sender)) return inner.Node;
-        if (Sender is not ClientLine line)
+        if (_localChannel is { } local && local.IsOf(Sender)) return local.Node;
+        if (Sender is not ClientLine connection)
             return Sender is { } sender ? _nodesAt.GetValueOrDefault(sender.Path.Address) : default;
-        if (line.Place!.Way == line) line.Place.AskedSince = null;
-        return _outboxes.TryGetValue(line.Node, out var outbox) && outbox.Via is { IsOpen: true } ? line.Node : default;
+        if (connection.Place!.Way == connection) connection.Place.AskedSince = null;
+        return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.Via is { IsOpen: true } ? connection.Node : default;
     }
 
     private static string NameOf(Founding founding) => $"{founding.ClusterName} ({founding.ClusterId})";
 
-    private Place PlaceOf(Contact contact)
+    private Place EndpointOf(Contact contact)
     {
         var host = contact.Host.Contains(':', StringComparison.Ordinal) ? $"[{contact.Host}]" : contact.Host;
         return new Place(contact, new Address(_protocol, _options.SystemName, host, contact.Port));
     }
 }
 
-/// <summary>The client's clock: it never runs backwards, and nothing but deadlines is read from it.</summary>
+/// <summary>The client's monotonic clock, used only for deadlines.</summary>
 internal sealed class ClientClock
 {
     private readonly long _started = Stopwatch.GetTimestamp();
 
-    /// <summary>
-    /// The time since the client was started. It begins at an hour, so that "long ago" can be told from "never".
-    /// </summary>
+    /// <summary>The time since the client started plus one hour, so that a default instant is long past.</summary>
     public Instant Now =>
         new Instant(3_600_000_000) + Stopwatch.GetElapsedTime(_started);
 }

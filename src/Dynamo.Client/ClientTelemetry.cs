@@ -4,14 +4,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>What the client tells of its requests: an <see cref="ActivitySource"/> and a <see cref="Meter"/>, both named <c>Dynamo.Client</c>.</summary>
+/// <summary>The client's <see cref="ActivitySource"/> and <see cref="Meter"/>.</summary>
 /// <remarks>
-/// Names of instruments and attributes are OpenTelemetry's for database clients. The bucket stands in activities alone: applications may have
-/// as many buckets as they like, and a time series for each would be too many. Without a listener nothing is measured.
+/// Names follow OpenTelemetry's conventions for database clients. Only activities carry the bucket, because it would
+/// give metrics unbounded cardinality. Nothing is measured without a listener.
 /// </remarks>
 internal static class ClientTelemetry
 {
-    /// <summary>What listeners know both by.</summary>
+    /// <summary>The name of both the activity source and the meter.</summary>
     public const string Name = "Dynamo.Client";
 
     private const string System = "dynamo";
@@ -24,10 +24,10 @@ internal static class ClientTelemetry
             HistogramBucketBoundaries = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10],
         });
 
-    /// <summary>Whether anybody listens.</summary>
+    /// <summary>Whether the metric or the activities have a listener.</summary>
     public static bool IsOn => Duration.Enabled || Source.HasListeners();
 
-    /// <summary>Carries out a request and tells of it.</summary>
+    /// <summary>Executes a request within an activity and records its duration.</summary>
     public static async Task<Outcome> Watch(string operation, Key key, Func<Task<Outcome>> request)
     {
         var began = Stopwatch.GetTimestamp();

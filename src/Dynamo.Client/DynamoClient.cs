@@ -9,14 +9,12 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// A Dynamo cluster, as another actor system sees it: gets, puts and deletes that go straight to a replica.
-/// Thread-safe.
-/// </summary>
+/// <summary>A thread-safe client of a Dynamo cluster. Create one and share it across the application.</summary>
 /// <remarks>
-/// It asks a contact for the ring, refreshes it every ten seconds, and sends each request to an owner of its key, the first that
-/// is reachable and not held up; so it saves the hop that a request to any other node costs. Every task ends with an answer that says how
-/// the request ended; a task fails only when the application's own <see cref="Resolver"/> does.
+/// The client fetches the ring from a contact, refreshes it periodically, and sends each request directly to a healthy
+/// owner of its key, which saves a network hop. <c>Get</c>, <c>Put</c>, <c>Delete</c> and <c>Increment</c> report
+/// failures in their result, and throw only for invalid arguments, cancellation or a failing <see cref="Resolver"/>.
+/// <c>Read</c>, <c>Write</c> and <c>Update</c> work with objects, and throw <see cref="DynamoException"/> on failure.
 /// <code>
 /// var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = ["127.0.0.1:18098"] });
 /// var read = await client.Get("carts", "alice");
@@ -27,18 +25,18 @@ namespace Dynamo.Client;
 public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
-    private readonly OpenQuestions _questions;
+    private readonly OpenQuestions _asyncRequests;
     private readonly ImmutableSortedDictionary<string, Resolver> _resolvers;
     private readonly ImmutableSortedDictionary<string, BucketIndex> _indexes;
     private readonly IValueFormat _format;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<string, bool> _warned = new(StringComparer.Ordinal);
-    private readonly KeyTurns _turns = new();
+    private readonly KeyTurns _updateLocks = new();
 
-    private DynamoClient(IActorRef actor, OpenQuestions questions, DynamoClientOptions options, ILoggingAdapter log)
+    private DynamoClient(IActorRef actor, OpenQuestions asyncRequests, DynamoClientOptions options, ILoggingAdapter log)
     {
         (Actor, Timeout, _log) = (actor, options.Timeout, log);
-        _questions = questions;
+        _asyncRequests = asyncRequests;
         _resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal);
         _indexes = options.Indexes;
         _format = options.Format;
@@ -50,30 +48,25 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// </summary>
     public IActorRef Actor { get; }
 
-    /// <summary>
-    /// What an application needs that tells actors of nodes by their paths; a client needs none of it.
-    /// </summary>
+    /// <summary>Returns the fallback configuration for applications that address a node's actors by path.</summary>
     /// <remarks>
-    /// A serializer for the messages of <see cref="ClientProtocol"/>, a dispatcher, and Akka.Remote on a free port of
-    /// 127.0.0.1 where the application has no <c>akka.actor.provider</c>. What it has configured itself stays as it is.
+    /// The client does not need it. It adds the serializers of <see cref="ClientProtocol"/> and a dispatcher. Unless
+    /// the application sets <c>akka.actor.provider</c>, it also enables Akka.Remote on a free port of 127.0.0.1.
     /// </remarks>
     public static Config DefaultConfig() => ConfigurationFactory.ParseString(ClientProtocol.Additions)
         .WithFallback(ConfigurationFactory.ParseString(ReleasedProvider.Setting));
 
-    /// <summary>
-    /// <see cref="DynamoClientOptions.Tls"/> as HOCON, and the same certificate for the Akka.Remote of the application
-    /// itself, if it has one.
-    /// </summary>
-    /// <remarks>
-    /// Settings of the application win where they come first. Whoever wants TLS for the client alone uses the options.
-    /// </remarks>
-    /// <param name="certificate">A PKCS #12 file with a certificate and its private key.</param>
-    /// <param name="password">The file's password; "" for none.</param>
+    /// <summary>Returns a configuration that enables TLS for the client and the application's Akka.Remote.</summary>
+    /// <remarks>To enable TLS for the client alone, use <see cref="DynamoClientOptions.Tls"/> instead.</remarks>
+    /// <param name="certificate">The path of a PKCS #12 file with a certificate and its private key.</param>
+    /// <param name="password">The file's password; empty for none.</param>
     /// <param name="verifyDialled">
-    /// Whether to speak only to nodes whose certificate this machine trusts and that bears the first DNS name of this one.
+    /// Whether to connect only to nodes whose certificate is trusted and carries this certificate's first DNS name.
     /// </param>
-    /// <param name="verifyCallers">Whether to listen only to nodes that show such a certificate; not without <paramref name="verifyDialled"/>.</param>
-    /// <exception cref="ArgumentException">Callers are to be verified, and those who are called are not.</exception>
+    /// <param name="verifyCallers">Whether to require such a certificate on incoming connections too.</param>
+    /// <exception cref="ArgumentException">
+    /// <paramref name="verifyCallers"/> is set without <paramref name="verifyDialled"/>.
+    /// </exception>
     public static Config TlsConfig(string certificate, string password = "", bool verifyDialled = false, bool verifyCallers = false)
     {
         if (verifyCallers && !verifyDialled) throw new ArgumentException("Whoever verifies callers verifies whom it calls.", nameof(verifyCallers));
@@ -84,37 +77,30 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         return tls.ToConfig().WithFallback(OwnSystem.Tls(tls));
     }
 
-    /// <summary>
-    /// Starts a client in an actor system, of which it uses and changes nothing but that its actor lives there. It returns at once; requests wait until a contact has told the ring.
-    /// </summary>
-    /// <param name="system">Any actor system.</param>
-    /// <param name="options">Where the cluster is, times and limits.</param>
-    /// <exception cref="ArgumentException">The options are wrong.</exception>
+    /// <summary>Starts a client and returns immediately. Requests wait until a contact has sent the ring.</summary>
+    /// <param name="system">The actor system that hosts the client's actor. It needs no special configuration.</param>
+    /// <param name="options">The contacts, timeouts and limits.</param>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
     public static DynamoClient Start(ActorSystem system, DynamoClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(options);
-        var places = options.Check();
+        var contacts = options.Check();
         var tls = options.Tls ?? DynamoClientTls.Of(system.Settings.Config);
         var handshake = tls is null ? null : new ClientHandshake(tls);
-        var questions = new OpenQuestions();
-        var props = Props.Create(() => new ClientActor(options, places, tls, handshake, questions)).WithDeploy(Deploy.Local);
+        var asyncRequests = new OpenQuestions();
+        var props = Props.Create(() => new ClientActor(options, contacts, tls, handshake, asyncRequests)).WithDeploy(Deploy.Local);
         if (system.Dispatchers.HasDispatcher(ClientProtocol.Dispatcher)) props = props.WithDispatcher(ClientProtocol.Dispatcher);
         var actor = system.ActorOf(props);
-        return new DynamoClient(actor, questions, options, Logging.GetLogger(system, ClientActor.LogSource));
+        return new DynamoClient(actor, asyncRequests, options, Logging.GetLogger(system, ClientActor.LogSource));
     }
 
-    /// <summary>Reads a key.</summary>
+    /// <summary>Reads a key's value or siblings, and the causal context for the next write.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
     /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="writeBack">
-    /// Whether siblings that the bucket's resolver has merged are replaced by the merged value in the store; without a
-    /// resolver it does nothing.
-    /// </param>
-    /// <param name="coordinate">
-    /// Whether the client coordinates it without a node in between; <see cref="DynamoClientOptions.CoordinateGets"/> when null.
-    /// </param>
+    /// <param name="writeBack">Whether to store the value that the bucket's resolver merges from siblings.</param>
+    /// <param name="coordinate">Overrides <see cref="DynamoClientOptions.CoordinateGets"/> for this read.</param>
     public Task<ReadAnswer> Get(
         string bucket, string key, GetOptions? options = null, bool writeBack = false, bool? coordinate = null) =>
         Get(Key.Of(bucket, key), options, writeBack, coordinate);
@@ -123,31 +109,27 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     public Task<ReadAnswer> Get(Key key, GetOptions? options = null, bool writeBack = false, bool? coordinate = null) =>
         Get(key, CancellationToken.None, options, writeBack, coordinate);
 
-    /// <summary>Writes bytes.</summary>
+    /// <summary>Writes bytes to a key, replacing the versions that the causal context covers.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="body">The bytes; not changed afterwards.</param>
-    /// <param name="context">
-    /// The token that a get of this key returned: the put replaces what it covers. Empty makes it a concurrent write.
-    /// </param>
+    /// <param name="body">The bytes to store. The caller must not modify them afterwards.</param>
+    /// <param name="context">The context from a read of this key. An empty one makes the write concurrent.</param>
     /// <param name="options">Overrides of the bucket's properties.</param>
     public Task<WriteAnswer> Put(
         string bucket, string key, ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> context = default,
         PutOptions? options = null) =>
         Put(Key.Of(bucket, key), new Value { Body = body }, context, options);
 
-    /// <summary>Writes a value.</summary>
+    /// <summary>Writes a value to a key, replacing the versions that the causal context covers.</summary>
     /// <inheritdoc cref="Put(string,string,ReadOnlyMemory{byte},ReadOnlyMemory{byte},PutOptions)"/>
     public Task<WriteAnswer> Put(
         Key key, Value value, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Put(key, value, context, CancellationToken.None, options);
 
-    /// <summary>Deletes a key.</summary>
+    /// <summary>Deletes the versions of a key that the causal context covers.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="context">
-    /// The token that a get of this key returned; empty covers what the node reads at that moment.
-    /// </param>
+    /// <param name="context">The context from a read of this key. If it is empty, the node reads the key first.</param>
     /// <param name="options">Overrides of the bucket's properties.</param>
     public Task<WriteAnswer> Delete(
         string bucket, string key, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
@@ -159,13 +141,13 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
 
     /// <summary>Adds to a counter.</summary>
     /// <remarks>
-    /// Acknowledged, it counts exactly once. A failure that may take effect counts once or not at all, so whoever tries again
-    /// may count twice; the client itself never does.
+    /// An acknowledged increment is counted exactly once. Increments are not idempotent: after a failure with
+    /// <see cref="WriteAnswer.MayTakeEffect"/>, a retry may count twice, so the client never retries in that case.
     /// </remarks>
-    /// <param name="bucket">The bucket, 1..255 bytes; it must keep siblings.</param>
+    /// <param name="bucket">The bucket, 1..255 bytes. It must allow siblings.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="delta">What to add; negative takes away.</param>
-    /// <param name="options">Overrides; with ReturnBody the answer has a <see cref="WriteAnswer.Count"/>.</param>
+    /// <param name="delta">The amount to add; may be negative.</param>
+    /// <param name="options">Overrides for the write. Set ReturnBody to get <see cref="WriteAnswer.Count"/>.</param>
     public Task<WriteAnswer> Increment(string bucket, string key, long delta = 1, PutOptions? options = null) =>
         Increment(Key.Of(bucket, key), delta, options);
 
@@ -173,26 +155,20 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     public Task<WriteAnswer> Increment(Key key, long delta = 1, PutOptions? options = null) =>
         Increment(key, delta, CancellationToken.None, options);
 
-    /// <summary>
-    /// Stops the client; requests under way end at once, writes among them as time-outs that may take effect.
-    /// </summary>
-    // Akka awaits in there on the thread that calls, which may be one that waits for this.
+    /// <summary>Stops the client. Requests in flight fail at once, though their writes may still take effect.</summary>
+    // GracefulStop resumes on the caller's synchronization context, which may be blocked waiting for this method.
     public async ValueTask DisposeAsync() => await Task.Run(() => Actor.GracefulStop(StopTimeout)).ConfigureAwait(false);
 
-    // The calls with a CancellationToken, which stands before what may be left out.
-    //
-    // Cancelled, a call ends at once with OperationCanceledException; a write that has left may take effect all the same. Overloads
-    // of the same name without a token come first where an old program says default.
+    // Overloads with a CancellationToken, which precedes the optional parameters. Cancellation throws
+    // OperationCanceledException at once. Their lower priority keeps existing calls that pass `default` unambiguous.
 
-    /// <summary>Reads a key.</summary>
+    /// <summary>Reads a key's value or siblings, and the causal context for the next write.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait for the result.</param>
     /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="writeBack">Whether siblings that the bucket's resolver has merged are replaced by the merged value in the store.</param>
-    /// <param name="coordinate">
-    /// Whether the client coordinates it without a node in between; <see cref="DynamoClientOptions.CoordinateGets"/> when null.
-    /// </param>
+    /// <param name="writeBack">Whether to store the value that the bucket's resolver merges from siblings.</param>
+    /// <param name="coordinate">Overrides <see cref="DynamoClientOptions.CoordinateGets"/> for this read.</param>
     [OverloadResolutionPriority(-1)]
     public Task<ReadAnswer> Get(
         string bucket, string key, CancellationToken cancellationToken, GetOptions? options = null, bool writeBack = false, bool? coordinate = null) =>
@@ -212,12 +188,12 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         return new ReadAnswer(key, outcome, merged) { WrittenBack = written.Outcome };
     }
 
-    /// <summary>Writes bytes.</summary>
+    /// <summary>Writes bytes to a key, replacing the versions that the causal context covers.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="body">The bytes; not changed afterwards.</param>
-    /// <param name="context">The token that a get of this key returned; <c>default</c> makes it a concurrent write.</param>
-    /// <param name="cancellationToken">Ends the waiting; the write may take effect.</param>
+    /// <param name="body">The bytes to store. The caller must not modify them afterwards.</param>
+    /// <param name="context">The context from a read of this key. An empty one makes the write concurrent.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
     /// <param name="options">Overrides of the bucket's properties.</param>
     [OverloadResolutionPriority(-1)]
     public Task<WriteAnswer> Put(
@@ -225,7 +201,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         Put(Key.Of(bucket, key), new Value { Body = body }, context, cancellationToken, options);
 
     /// <inheritdoc cref="Put(string,string,ReadOnlyMemory{byte},ReadOnlyMemory{byte},CancellationToken,PutOptions)"/>
-    /// <summary>Writes a value.</summary>
+    /// <summary>Writes a value to a key, replacing the versions that the causal context covers.</summary>
     [OverloadResolutionPriority(-1)]
     public async Task<WriteAnswer> Put(
         Key key, Value value, ReadOnlyMemory<byte> context, CancellationToken cancellationToken, PutOptions? options = null)
@@ -236,11 +212,11 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         return new WriteAnswer(key, await Ask("put", key, new Question(request), cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Deletes a key.</summary>
+    /// <summary>Deletes the versions of a key that the causal context covers.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="context">The token that a get of this key returned; <c>default</c> covers what the node reads at that moment.</param>
-    /// <param name="cancellationToken">Ends the waiting; the delete may take effect.</param>
+    /// <param name="context">The context from a read of this key. If it is empty, the node reads the key first.</param>
+    /// <param name="cancellationToken">Cancels the wait. The delete may still take effect.</param>
     /// <param name="options">Overrides of the bucket's properties.</param>
     [OverloadResolutionPriority(-1)]
     public Task<WriteAnswer> Delete(
@@ -257,11 +233,11 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     }
 
     /// <summary>Adds to a counter; see <see cref="Increment(string,string,long,PutOptions)"/>.</summary>
-    /// <param name="bucket">The bucket, 1..255 bytes; it must keep siblings.</param>
+    /// <param name="bucket">The bucket, 1..255 bytes. It must allow siblings.</param>
     /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="delta">What to add; negative takes away.</param>
-    /// <param name="cancellationToken">Ends the waiting; the increment may count.</param>
-    /// <param name="options">Overrides; with ReturnBody the answer has a <see cref="WriteAnswer.Count"/>.</param>
+    /// <param name="delta">The amount to add; may be negative.</param>
+    /// <param name="cancellationToken">Cancels the wait. The increment may still take effect.</param>
+    /// <param name="options">Overrides for the write. Set ReturnBody to get <see cref="WriteAnswer.Count"/>.</param>
     [OverloadResolutionPriority(-1)]
     public Task<WriteAnswer> Increment(string bucket, string key, long delta, CancellationToken cancellationToken, PutOptions? options = null) =>
         Increment(Key.Of(bucket, key), delta, cancellationToken, options);
@@ -275,56 +251,56 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         return new WriteAnswer(key, await Ask("increment", key, new Question(request), cancellationToken).ConfigureAwait(false));
     }
 
-    private Task<Outcome> Ask(string operation, Key key, Question question, CancellationToken cancellationToken)
+    private Task<Outcome> Ask(string operation, Key key, Question asyncRequest, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<Outcome>(cancellationToken);
         var outcome = ClientTelemetry.IsOn
-            ? ClientTelemetry.Watch(operation, key, () => _questions.Ask(question, Actor))
-            : _questions.Ask(question, Actor);
+            ? ClientTelemetry.Watch(operation, key, () => _asyncRequests.Ask(asyncRequest, Actor))
+            : _asyncRequests.Ask(asyncRequest, Actor);
         return cancellationToken.CanBeCanceled ? outcome.WaitAsync(cancellationToken) : outcome;
     }
 
-    // Lists of keys and buckets.
+    // Key and bucket listing.
 
-    /// <summary>The keys of a bucket, each once and in no order that means anything; got as they are read.</summary>
+    /// <summary>Streams the keys of a bucket, each once and in no particular order.</summary>
     /// <remarks>
-    /// It has every key that a get would find, or ends with an exception: then what came before is not all. Nodes read
-    /// through all that they have for it, so it is for chores and not for each request of an application.
+    /// The listing contains every key that a get would find, or else ends with an exception. Nodes scan their data to
+    /// produce it, so use it for maintenance tasks and not on an application's request path.
     /// <code>
     /// await foreach (var key in client.Keys("carts")) Console.WriteLine(key.NameText);
     /// </code>
     /// </remarks>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
-    /// <param name="cancellationToken">Ends the listing.</param>
-    /// <exception cref="DynamoException">The list cannot be told whole, or not any further.</exception>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <exception cref="DynamoException">The listing failed, and the keys returned so far are incomplete.</exception>
     public IAsyncEnumerable<Key> Keys(string bucket, CancellationToken cancellationToken = default) =>
         Keys(TypedBucket.Default, bucket, cancellationToken);
 
-    /// <summary>The same for a bucket of a type.</summary>
-    /// <param name="type">The bucket's type.</param>
+    /// <summary>Streams the keys of a bucket in a bucket type, each once and in no particular order.</summary>
+    /// <param name="type">The bucket type.</param>
     /// <param name="bucket">The bucket.</param>
-    /// <param name="cancellationToken">Ends the listing.</param>
-    /// <exception cref="DynamoException">The list cannot be told whole, or not any further.</exception>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <exception cref="DynamoException">The listing failed, and the keys returned so far are incomplete.</exception>
     public async IAsyncEnumerable<Key> Keys(string type, string bucket, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (var name in Names(TypedBucket.Name(type, bucket), cancellationToken).ConfigureAwait(false))
             if (Key.TryCreate(type, bucket, name.Span, out var key, out _)) yield return key;
     }
 
-    /// <summary>The buckets that have keys, each once.</summary>
-    /// <remarks>As <see cref="Keys(string,CancellationToken)"/>, and slower: nodes read through the keys of all buckets.</remarks>
-    /// <param name="cancellationToken">Ends the listing.</param>
-    /// <exception cref="DynamoException">The list cannot be told whole, or not any further.</exception>
+    /// <summary>Streams the names of the buckets that contain keys, each once.</summary>
+    /// <remarks>This scans the keys of all buckets, so it costs more than listing one bucket's keys.</remarks>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <exception cref="DynamoException">The listing failed, and the names returned so far are incomplete.</exception>
     public async IAsyncEnumerable<string> Buckets(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (var name in Names(null, cancellationToken).ConfigureAwait(false)) yield return Encoding.UTF8.GetString(name.Span);
     }
 
-    /// <summary>The buckets of a type that have keys, each once.</summary>
-    /// <param name="type">The type.</param>
-    /// <param name="cancellationToken">Ends the listing.</param>
-    /// <exception cref="DynamoException">The list cannot be told whole, or not any further.</exception>
+    /// <summary>Streams the names of a bucket type's buckets that contain keys, each once.</summary>
+    /// <param name="type">The bucket type.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <exception cref="DynamoException">The listing failed, and the names returned so far are incomplete.</exception>
     public async IAsyncEnumerable<string> Buckets(string type, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (var name in Names(type == TypedBucket.Default ? null : TypedBucket.OfType(type), cancellationToken).ConfigureAwait(false))
@@ -355,10 +331,10 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         }
     }
 
-    // The node keeps a page for whoever has not read to the end. The one on its way is waited for: it names the node.
+    // Releases an unfinished listing. The page in flight is awaited first, since it identifies the node to notify.
     private async Task Leave(ReadListing listing, Task<Outcome> page)
     {
         if (await page.ConfigureAwait(false) is not Listing { Last: false }) return;
-        await _questions.Ask(new Question(listing with { Step = ListingStep.Leave }), Actor).ConfigureAwait(false);
+        await _asyncRequests.Ask(new Question(listing with { Step = ListingStep.Leave }), Actor).ConfigureAwait(false);
     }
 }

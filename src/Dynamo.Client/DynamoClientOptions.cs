@@ -5,86 +5,77 @@ using Dynamo.Platform;
 
 namespace Dynamo.Client;
 
-/// <summary>What a <see cref="DynamoClient"/> must know.</summary>
+/// <summary>The options of a <see cref="DynamoClient"/>.</summary>
 public sealed record DynamoClientOptions
 {
-    /// <summary>
-    /// Where to find the cluster at first: <c>host:port</c> of some nodes' Akka.Remote, 9001 without a port. One that answers is enough; the ring names the others.
-    /// </summary>
+    /// <summary>The nodes to contact first, as <c>host:port</c> of their Akka.Remote port (9001 if omitted).</summary>
     /// <remarks>
-    /// A host is a name, also one that stands for several addresses, an address of IPv4, or one of IPv6, in brackets before a port. It may be a published port, a forwarded one or a load
-    /// balancer: nodes that cannot be reached where the ring says are asked through it. Whole addresses such as <c>akka.tcp://dynamo@10.0.0.1:9001</c> do as well.
+    /// One reachable contact is enough, because the client discovers the other nodes from the ring. A host is a DNS
+    /// name with one or more addresses, an IPv4 address, or an IPv6 address (in brackets if a port follows). Addresses
+    /// such as <c>akka.tcp://dynamo@10.0.0.1:9001</c> are accepted too. A contact may be a forwarded port or a load
+    /// balancer; the client keeps using it for a node whose address in the ring is unreachable.
     /// </remarks>
     public required IReadOnlyList<string> Contacts { get; init; }
 
-    /// <summary>
-    /// Where requests go while no node of the cluster can be reached: nodes of the one that it is linked with, as <see cref="Contacts"/> are written; none by default.
-    /// </summary>
-    /// <remarks>What was written last on either side may take a moment to be on the other. Contexts are good in both.</remarks>
+    /// <summary>Contacts of a linked cluster, used while no node of this one is reachable; none by default.</summary>
+    /// <remarks>Replication is asynchronous, so recent writes may be missing there. Contexts work in both.</remarks>
     public IReadOnlyList<string> FallbackContacts { get; init; } = [];
 
-    /// <summary>How to speak to nodes that speak TLS; null, the default, for plain text, or for what <see cref="DynamoClient.TlsConfig"/> has put into the settings.</summary>
+    /// <summary>The TLS options; null by default.</summary>
+    /// <remarks>If null, the client uses <see cref="DynamoClient.TlsConfig"/> if present, or else plain text.</remarks>
     public DynamoClientTls? Tls { get; init; }
 
-    /// <summary>
-    /// Whether the first contact goes through Akka's ClusterClient and the receptionist of the contact, which knows
-    /// further nodes, instead of straight to the contact itself; false by default. Requests go straight to the nodes in
-    /// either case. The receptionist answers on a connection of its own, to a port of this host.
-    /// </summary>
+    /// <summary>Whether to discover the cluster through Akka's ClusterClient receptionists; false by default.</summary>
+    /// <remarks>Requests still go directly to nodes. The receptionist must be able to connect to this host.</remarks>
     public bool UseClusterClient { get; init; }
 
-    /// <summary>The name of the nodes' actor systems; <c>dynamo</c> unless they were embedded in another.</summary>
+    /// <summary>The name of the nodes' actor system; <c>dynamo</c> by default.</summary>
     public string SystemName { get; init; } = "dynamo";
 
-    /// <summary>How long a call may take that does not say, with all requests that it makes, 1 ms..1 h; 10 s by default.</summary>
+    /// <summary>The default timeout of a call, including all of its requests, 1 ms..1 h; 10 s by default.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long a node may say nothing at all before another one is asked, 50 ms..1 min; 1 s by default. A node
-    /// replaces a silent replica after its own <c>replica-timeout</c> (500 ms), so this should be longer.
+    /// The time that a node may be unresponsive before another is tried, 50 ms..1 min; 1 s by default. It should exceed
+    /// the nodes' <c>replica-timeout</c> (500 ms), after which a node itself replaces an unresponsive replica.
     /// </summary>
     public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// How often the ring is asked for, 100 ms..1 h; 10 s by default [S6.4]. A node that is silent or ahead makes it at
-    /// once.
-    /// </summary>
+    /// <summary>The interval between ring refreshes, 100 ms..1 h; 10 s by default (Dynamo paper, 6.4).</summary>
+    /// <remarks>An unresponsive node, or one with a newer ring, triggers an immediate refresh.</remarks>
     public TimeSpan RingRefresh { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// Requests under way at a time, 1..1,000,000; more are refused with <see cref="Core.Overloaded"/>; 10,000 by
-    /// default.
-    /// </summary>
+    /// <summary>The maximum number of requests in flight, 1..1,000,000; 10,000 by default.</summary>
+    /// <remarks>Further requests are rejected with <see cref="Core.Overloaded"/>.</remarks>
     public int MaxInFlight { get; init; } = 10_000;
 
-    /// <summary>The most nodes that one request is sent to, 1..16; 5 by default.</summary>
+    /// <summary>The maximum number of nodes that one request is sent to, 1..16; 5 by default.</summary>
     public int MaxAttempts { get; init; } = 5;
 
-    /// <summary>
-    /// Whether the client coordinates gets itself, without a node in between; false by default, and each get may say otherwise [S6.4].
-    /// </summary>
+    /// <summary>Whether the client coordinates gets itself; false by default. Each get can override it.</summary>
     /// <remarks>
-    /// It asks every owner what it holds and answers when R of them agree, after one round trip instead of two. Where they differ, too few
-    /// answer, an owner cannot be reached or the ring is changing, a node coordinates the get as it does without this. The client takes part
-    /// in three small requests instead of one, which costs throughput where the processors and not the network are what takes time. Nodes
-    /// of a version that does not know such gets drop them, so nodes are updated first.
+    /// The client queries all owners and returns when R of them agree, which takes one round trip instead of two
+    /// (Dynamo paper, 6.4). If the owners disagree, too few respond, one is unreachable or the ring is changing, a node
+    /// coordinates the get as usual. The client sends N requests instead of one, which lowers throughput when CPU is
+    /// the bottleneck. Nodes that predate this feature drop such gets, so upgrade the nodes first.
     /// </remarks>
     public bool CoordinateGets { get; init; }
 
-    /// <summary>Which node a request goes to first, unless the client coordinates it; an owner of its key by default.</summary>
+    /// <summary>The policy that chooses the first node for a request; an owner of its key by default.</summary>
     public RequestRouting Routing { get; init; }
 
-    /// <summary>Which writes may be sent twice when a node is silent.</summary>
+    /// <summary>The writes that may be resent when a node is unresponsive; by default those with a context.</summary>
     public ResendPolicy Resend { get; init; } = ResendPolicy.WithContext;
 
-    /// <summary>The application's merge functions, bucket to function; none by default.</summary>
+    /// <summary>The merge functions that resolve siblings, by bucket; none by default.</summary>
     public IReadOnlyDictionary<string, Resolver> Resolvers { get; init; } =
         ImmutableSortedDictionary<string, Resolver>.Empty;
 
-    /// <summary>How objects are stored that the typed calls write and read; JSON by default. Set it before <see cref="Merging"/>.</summary>
+    /// <summary>The serialization format of objects; JSON by default.</summary>
+    /// <remarks>Set it before calling the methods of <see cref="Merging"/>, which capture it.</remarks>
     public IValueFormat Format { get; init; } = JsonFormat.Web;
 
-    /// <summary>By what objects can be found, by bucket; see <see cref="Indexing"/>.</summary>
+    /// <summary>The secondary index definitions, by bucket; see <see cref="Indexing"/>.</summary>
     internal ImmutableSortedDictionary<string, BucketIndex> Indexes { get; init; } =
         ImmutableSortedDictionary.Create<string, BucketIndex>(StringComparer.Ordinal);
 
@@ -102,8 +93,8 @@ public sealed record DynamoClientOptions
         HasFallback = FallbackContacts.Count > 0,
     };
 
-    /// <summary>Where the contacts are.</summary>
-    /// <exception cref="ArgumentException">Some options are wrong; it says everything at once.</exception>
+    /// <summary>Validates the options and returns the parsed <see cref="Contacts"/>.</summary>
+    /// <exception cref="ArgumentException">Options are invalid. The message lists every error.</exception>
     internal IReadOnlyList<Contact> Check()
     {
         List<string> errors = [];
@@ -131,49 +122,44 @@ public sealed record DynamoClientOptions
     }
 }
 
-/// <summary>How a client speaks to a cluster whose nodes speak TLS.</summary>
+/// <summary>The options for connecting to nodes over TLS.</summary>
 public sealed record DynamoClientTls
 {
     private const string Section = "dynamo-client.tls";
 
-    /// <summary>
-    /// A PKCS #12 file with the certificate, and its private key, that the client shows to nodes with
-    /// <c>verify-callers</c>; "" for none.
-    /// </summary>
+    /// <summary>The path of a PKCS #12 file with the client certificate and its private key; empty for none.</summary>
+    /// <remarks>Nodes that are configured with <c>verify-callers</c> require one.</remarks>
     public string Certificate { get; init; } = "";
 
-    /// <summary>The file's password; "" for none.</summary>
+    /// <summary>The password of the <see cref="Certificate"/> file; empty for none.</summary>
     public string Password { get; init; } = "";
 
     /// <summary>
-    /// Whether to speak only to nodes whose certificate is trusted and bears <see cref="ServerName"/>; true by default.
-    /// Otherwise TLS keeps out who listens, and nobody who pretends to be a node.
+    /// Whether a node's certificate must be trusted and carry <see cref="ServerName"/>; true by default. Without
+    /// verification, TLS prevents eavesdropping but not impersonation of a node.
     /// </summary>
     public bool VerifyNodes { get; init; } = true;
 
     /// <summary>
-    /// A file with the certificates of the authorities that are trusted, PEM or DER, such as the <c>ca.crt</c> of
-    /// <c>dynamo certificates create</c>; "" for those that this machine trusts.
+    /// The path of a PEM or DER file with the trusted CA certificates, such as the <c>ca.crt</c> from
+    /// <c>dynamo certificates create</c>. If it is empty, the operating system's trust store is used.
     /// </summary>
     public string Authority { get; init; } = "";
 
     /// <summary>
-    /// The DNS name that all nodes' certificates have in common; "" for the first one of <see cref="Certificate"/>, or
-    /// <c>dynamo-node</c> without a certificate.
+    /// The DNS name that all node certificates share. If it is empty, the first DNS name of <see cref="Certificate"/>
+    /// is used, or <c>dynamo-node</c> without a client certificate.
     /// </summary>
     public string ServerName { get; init; } = "";
 
-    /// <summary>Says nothing of the password, so that options can be logged.</summary>
+    /// <summary>Returns a summary that omits the password, so that options can be logged.</summary>
     public override string ToString() =>
         $"TLS with {(Certificate.Length > 0 ? Certificate : "no certificate")}, nodes {(VerifyNodes ? "" : "not ")}verified";
 
-    /// <summary>
-    /// Whether an actor system of the client's own, which nodes of earlier versions call, asks them for a certificate
-    /// as well.
-    /// </summary>
+    /// <summary>Whether the private actor system requires a certificate from nodes that connect back to it.</summary>
     internal bool VerifyCallers { get; init; }
 
-    /// <summary>What <see cref="ToConfig"/> has put into settings; null when there is nothing of it.</summary>
+    /// <summary>Reads the section that <see cref="ToConfig"/> produces; null if it is absent.</summary>
     internal static DynamoClientTls? Of(Config settings) => !settings.HasPath(Section) ? null : new DynamoClientTls
     {
         Certificate = settings.GetString($"{Section}.certificate", ""),
@@ -182,7 +168,7 @@ public sealed record DynamoClientTls
         VerifyCallers = settings.GetBoolean($"{Section}.verify-callers"),
     };
 
-    /// <summary>A section of its own: what holds for the client's connections, whatever Akka.Remote is told.</summary>
+    /// <summary>Returns the options as a HOCON section that is independent of Akka.Remote's settings.</summary>
     internal Config ToConfig() => ConfigurationFactory.ParseString($$"""
         {{Section}} {
           certificate = {{Quoted(Certificate)}}
@@ -192,64 +178,60 @@ public sealed record DynamoClientTls
         }
         """);
 
-    /// <summary>A text as HOCON takes it.</summary>
+    /// <summary>Returns a quoted and escaped HOCON string.</summary>
     internal static string Quoted(string text) =>
         $"\"{text.Replace("\\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 }
 
-/// <summary>Merges the siblings of a key into one value: what an application knows and the store cannot.</summary>
+/// <summary>An application's function that merges the siblings of a key into one value.</summary>
 /// <remarks>
-/// It must give the same value for the same siblings in any order, and for a value merged once more with one it came
-/// from: another client may merge the same siblings at the same time. It is called on a thread of .NET's pool, and what it
-/// throws comes to whoever awaits the get.
+/// It must be commutative and idempotent, because other clients may merge the same siblings concurrently: neither the
+/// order of the siblings nor merging the result with one of them again may change the result. It runs on a thread pool
+/// thread, and its exceptions propagate to the caller that awaits the read.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
 /// </remarks>
 /// <param name="key">The key.</param>
-/// <param name="siblings">Two live versions or more, in the order of their dots.</param>
-/// <returns>The value that stands for all of them.</returns>
+/// <param name="siblings">Two or more live versions, ordered by their dots.</param>
+/// <returns>The merged value.</returns>
 public delegate Value Resolver(Key key, ImmutableArray<Sibling> siblings);
 
-/// <summary>
-/// Which puts a client sends to another node when the first one stays silent, so that nobody knows whether they took
-/// effect.
-/// </summary>
+/// <summary>The writes that a client resends to another node when the first is unresponsive.</summary>
 /// <remarks>
-/// A put that is sent twice may be written twice, as two siblings of the same value: each writing has a dot of its own.
-/// Nothing newer is overwritten by it, but a value that somebody has replaced between the two comes back as a sibling
-/// [S4.4], and in a last-write-wins bucket the second writing may win over a put that came between. Whoever gives a
-/// context reads before he writes, and clears up when he reads again; blind puts that nobody reads would pile up. So
-/// blind puts are not sent twice unless asked for. A put that a node <i>refused</i> goes to the next one in any case:
-/// nothing was written. A delete without a context is never sent twice: it covers whatever it finds when it arrives.
-/// Nor is an increment, under any policy: it would count twice.
+/// A resent put may be stored twice, as two siblings with the same value. It overwrites nothing newer, but a value that
+/// was replaced between the two attempts reappears as a sibling (Dynamo paper, 4.4). In a last-write-wins bucket, the
+/// second attempt may win over an intervening put. A writer that passes contexts resolves such siblings with its next
+/// read and write, whereas those of blind puts would accumulate, so blind puts are not resent by default.
+/// <para>Under every policy, a write that a node rejected is sent to the next node, since nothing was stored.
+/// Increments, and deletes without a context, are never resent after a timeout, because they are not idempotent.</para>
 /// </remarks>
 public enum ResendPolicy
 {
-    /// <summary>Puts and deletes that bear a context.</summary>
+    /// <summary>Resend puts and deletes that carry a causal context.</summary>
     WithContext,
 
-    /// <summary>None: silence ends as <see cref="Core.TimedOut"/> with <c>MayTakeEffect</c>.</summary>
+    /// <summary>Resend no writes. They end as <see cref="Core.TimedOut"/> with <c>MayTakeEffect</c>.</summary>
     Never,
 
-    /// <summary>All puts, blind ones too; for values that are the same however often they are written.</summary>
+    /// <summary>Also resend puts without a context. Use this if writing a value twice is harmless.</summary>
     Always,
 }
 
-/// <summary>Which node a client sends a request to first.</summary>
+/// <summary>The policy that chooses the first node for a request.</summary>
 /// <remarks>
-/// A node that does not own the key coordinates a get all the same, and forwards a put to an owner, so every choice gives the same answers.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.5 and 6.4: a load balancer in front of any node, or a client that knows the ring.
+/// Any node can serve any request, so the policy affects performance but not results.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.5 and 6.4 (load balancer or partition-aware client).
 /// </remarks>
 public enum RequestRouting
 {
     /// <summary>
-    /// The first healthy owner of the key, or another owner while more than twice as many requests of this client wait at the first: no node in
-    /// between that is not needed, and none that is held up.
+    /// The key's first healthy owner, which avoids an extra hop. Another owner is chosen while the first has more than
+    /// twice as many of this client's requests in flight.
     /// </summary>
     Owners,
 
     /// <summary>
-    /// All healthy nodes in turn, whatever the key, as through a load balancer: a hop more for many requests, and gets of a key that
-    /// everybody asks for are coordinated by all nodes instead of by one. The next one after a refusal or a silence is an owner.
+    /// All healthy nodes round-robin, like a load balancer. This often adds a hop, but spreads the coordination of a
+    /// hot key's gets over all nodes. A retry after a rejection or timeout goes to an owner.
     /// </summary>
     AnyNode,
 }

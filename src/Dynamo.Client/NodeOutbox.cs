@@ -2,23 +2,22 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>What waits to be sent to one node, and how it is reached.</summary>
+/// <summary>The requests that are queued for one node, and the endpoints at which it is reached.</summary>
 internal sealed class NodeOutbox
 {
     private readonly Outbox _requests = new(ClientCodec.MaxEntries);
     private readonly List<ulong> _correlations = [];
     private ulong _transfers;
 
-    /// <summary>The address that the ring has of the node; null when it has none.</summary>
+    /// <summary>The node's address from the ring; null if the ring has none.</summary>
     public Place? Own { get; set; }
 
-    /// <summary>A contact that has led to the node: a published port, or a load balancer; null when none has.</summary>
+    /// <summary>A contact that reached the node, such as a published port or a load balancer; null if none.</summary>
     public Place? Detour { get; set; }
 
-    /// <summary>The one of them that it is reached by; null when it is not.</summary>
+    /// <summary>The one of those two endpoints that is in use; null if the node is not connected.</summary>
     public Place? Via { get; set; }
 
-    /// <summary>Whether nothing waits.</summary>
     public bool IsEmpty => _requests.Count == 0;
 
     /// <inheritdoc cref="Outbox.IsFull"/>
@@ -32,13 +31,13 @@ internal sealed class NodeOutbox
         _correlations.Add(correlation);
     }
 
-    /// <summary>Sends what waits, in chunks when it is too large for one frame.</summary>
-    /// <returns>The numbers of what surely has not left.</returns>
+    /// <summary>Sends the queued requests, in chunks if a batch is too large for one frame.</summary>
+    /// <returns>The correlation IDs of the requests that were definitely not sent.</returns>
     public IReadOnlyList<ulong> Flush(WireWriter writer)
     {
         if (IsEmpty) return [];
-        var left = _requests.Flush((count, entries) => Send(writer, count, entries));
-        ulong[] unsent = [.. _correlations.Skip(left)];
+        var sent = _requests.Flush((count, entries) => Send(writer, count, entries));
+        ulong[] unsent = [.. _correlations.Skip(sent)];
         _correlations.Clear();
         return unsent;
     }
@@ -49,10 +48,10 @@ internal sealed class NodeOutbox
         ClientCodec.WriteHead(writer, count);
         writer.Raw(entries);
         var bytes = writer.ToArray();
-        if (Via?.Way is not { } way) return false;
-        if (bytes.Length <= Chunks.MaxBytes) return way.TryTell(new ClientRequests(bytes));
+        if (Via?.Way is not { } channel) return false;
+        if (bytes.Length <= Chunks.MaxBytes) return channel.TryTell(new ClientRequests(bytes));
         foreach (var chunk in Chunks.Split(++_transfers, bytes, room: 0))
-            if (!way.TryTell(new ClientChunk(chunk) { MayBePassed = true })) return false;
+            if (!channel.TryTell(new ClientChunk(chunk) { MayBePassed = true })) return false;
         return true;
     }
 }

@@ -5,45 +5,45 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>A request of the typed client on its way to the actor, and the task that waits for its outcome.</summary>
-/// <remarks>Whoever awaits it goes on elsewhere: the actor's thread is not his.</remarks>
+/// <summary>A request from a <see cref="DynamoClient"/> method to its actor, with the task for its outcome.</summary>
+/// <remarks>Continuations run asynchronously, so that application code never runs on the actor's thread.</remarks>
 internal sealed class Question(ClientRequest request, bool? coordinate = null)
     : TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously),
         INoSerializationVerificationNeeded, IDeadLetterSuppression
 {
     public ClientRequest Request { get; } = request;
 
-    /// <summary>Whether the client coordinates it, when it is a get; null for the setting.</summary>
+    /// <summary>Whether the client coordinates this get itself; null to use the client's option.</summary>
     public bool? Coordinate { get; } = coordinate;
 }
 
-/// <summary>All questions without an outcome, so that none is left waiting when the actor stops. Thread-safe.</summary>
+/// <summary>Tracks unfinished requests, so that all of them complete when the actor stops. Thread-safe.</summary>
 internal sealed class OpenQuestions
 {
     private static readonly NotReady Closed = new("The client has stopped.");
     private readonly ConcurrentDictionary<Question, byte> _open = new();
     private volatile bool _closed;
 
-    /// <summary>Hands a question to the actor; its task always ends.</summary>
-    public Task<Outcome> Ask(Question question, IActorRef actor)
+    /// <summary>Sends a request to the actor. The returned task always completes.</summary>
+    public Task<Outcome> Ask(Question asyncRequest, IActorRef actor)
     {
-        _open.TryAdd(question, 0);
-        actor.Tell(question, ActorRefs.NoSender);
-        // Told after the actor had stopped, it would lie among the dead letters for ever.
-        if (_closed) End(question, Closed);
-        return question.Task;
+        _open.TryAdd(asyncRequest, 0);
+        actor.Tell(asyncRequest, ActorRefs.NoSender);
+        // If the actor has already stopped, the request went to dead letters and would never complete.
+        if (_closed) End(asyncRequest, Closed);
+        return asyncRequest.Task;
     }
 
-    public void End(Question question, Outcome outcome)
+    public void End(Question asyncRequest, Outcome outcome)
     {
-        _open.TryRemove(question, out _);
-        question.TrySetResult(outcome);
+        _open.TryRemove(asyncRequest, out _);
+        asyncRequest.TrySetResult(outcome);
     }
 
-    /// <summary>Ends what the actor has not seen, and everything from now on.</summary>
+    /// <summary>Fails all unfinished and future requests.</summary>
     public void Close()
     {
         _closed = true;
-        foreach (var question in _open.Keys) End(question, Closed);
+        foreach (var asyncRequest in _open.Keys) End(asyncRequest, Closed);
     }
 }

@@ -4,7 +4,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>What a get of a <see cref="DynamoClient"/> brought.</summary>
+/// <summary>The result of a get: the key's value or siblings and its causal context, or a failure.</summary>
 public sealed class ReadAnswer
 {
     private readonly ReadOnlyMemory<byte> _context;
@@ -25,37 +25,29 @@ public sealed class ReadAnswer
     /// <summary>The key.</summary>
     public Key Key { get; }
 
-    /// <summary>How it ended: Found, NotFound or a failure.</summary>
+    /// <summary>The outcome: Found, NotFound or a failure.</summary>
     public Outcome Outcome { get; }
 
-    /// <summary>The live versions in the order of their dots; none when there is no value or the get failed.</summary>
+    /// <summary>The live versions, ordered by their dots; empty if the key was not found or the get failed.</summary>
     public ImmutableArray<Sibling> Siblings { get; }
 
-    /// <summary>What the counter comes to; null when the key is no counter. Meaningless when the get failed.</summary>
+    /// <summary>The value of the counter; null if the key holds no counter or the get failed.</summary>
     public Int128? Count => Counter.ValueOf(Siblings);
 
-    /// <summary>Whether the get did what it was asked, "there is nothing" included.</summary>
+    /// <summary>Whether the get succeeded. A key that was not found counts as success.</summary>
     public bool IsSuccess => Outcome.IsSuccess;
 
-    /// <summary>
-    /// Whether none of the key's owners could be asked: they may hold another value, or one where there seems to be none.
-    /// </summary>
+    /// <summary>Whether no owner of the key was reachable, so that the result may be stale or wrongly empty.</summary>
     public bool IsWithoutOwners => Outcome is Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true };
 
-    /// <summary>
-    /// What the bucket's <see cref="Resolver"/> made of several siblings; null when it had nothing to do.
-    /// </summary>
+    /// <summary>The result of the bucket's <see cref="Resolver"/>; null if no siblings were merged.</summary>
     public Value? Merged { get; }
 
-    /// <summary>
-    /// How the merged value's way back ended; null when it was not asked for or there was nothing to merge.
-    /// </summary>
+    /// <summary>The outcome of writing <see cref="Merged"/> back; null if no write-back was attempted.</summary>
     public Outcome? WrittenBack { get; init; }
 
-    /// <summary>
-    /// The one value, merged when there were several and the bucket has a resolver; null when there is none.
-    /// </summary>
-    /// <exception cref="InvalidOperationException">There are several and no resolver, or the get failed.</exception>
+    /// <summary>The value, merged if there are several siblings; null if the key was not found.</summary>
+    /// <exception cref="InvalidOperationException">The get failed, or there are siblings and no resolver.</exception>
     public Value? Value => Succeeded().Merged ?? Siblings switch
     {
         [] => null,
@@ -64,15 +56,12 @@ public sealed class ReadAnswer
             $"{Key} has {Siblings.Length} siblings and its bucket no resolver; look at Siblings and merge them."),
     };
 
-    /// <summary><see cref="Value"/> read as UTF-8; null when there is none.</summary>
+    /// <summary><see cref="Value"/> decoded as UTF-8; null if the key was not found.</summary>
     public string? Text => Value is { } value ? Encoding.UTF8.GetString(value.Body.Span) : null;
 
-    /// <summary>
-    /// The token to give back with a put, covering all <see cref="Siblings"/>; empty when nothing is known of the key.
-    /// </summary>
+    /// <summary>The causal context to pass with the next write, which then replaces all siblings read here.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The get failed. A put with an empty token instead would be a blind write, and that should not happen by
-    /// accident.
+    /// The get failed. Returning an empty context instead would make the next write a blind one.
     /// </exception>
     public ReadOnlyMemory<byte> Context => WrittenBack is Stored stored ? stored.Context : Succeeded()._context;
 
@@ -80,32 +69,26 @@ public sealed class ReadAnswer
         IsSuccess ? this : throw new InvalidOperationException($"The get of {Key} failed. {Outcome.Sentence}");
 }
 
-/// <summary>What a put, delete or increment of a <see cref="DynamoClient"/> brought.</summary>
+/// <summary>The result of a put, delete or increment.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Outcome">How it ended: Stored, NotFound (a delete of nothing) or a failure.</param>
+/// <param name="Outcome">The outcome: Stored, NotFound (nothing to delete) or a failure.</param>
 public sealed record WriteAnswer(Key Key, Outcome Outcome)
 {
-    /// <summary>Whether as many replicas as asked for have acknowledged, or there was nothing to delete.</summary>
+    /// <summary>Whether the write quorum acknowledged the write, or there was nothing to delete.</summary>
     public bool IsSuccess => Outcome.IsSuccess;
 
-    /// <summary>
-    /// Whether the write is, or may yet be, in the store: it failed, and some replica may hold it all the same.
-    /// </summary>
+    /// <summary>Whether the write succeeded, or failed but may still have reached a replica.</summary>
     public bool MayTakeEffect =>
         IsSuccess || Outcome is TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
 
-    /// <summary>
-    /// The live versions after the write when <see cref="PutOptions.ReturnBody"/> asked for them, else none.
-    /// </summary>
+    /// <summary>The live versions after the write; empty unless <see cref="PutOptions.ReturnBody"/> was set.</summary>
     public ImmutableArray<Sibling> Siblings => Outcome is Stored stored ? stored.Siblings : [];
 
-    /// <summary>What the counter comes to after an increment that asked for the body; null when that was not asked for.</summary>
+    /// <summary>The counter's value after an increment; null unless <see cref="PutOptions.ReturnBody"/> is set.</summary>
     public Int128? Count => Counter.ValueOf(Siblings);
 
-    /// <summary>
-    /// Covers the context given and this write; all siblings when they are shown. Good for the next put of the same
-    /// writer.
-    /// </summary>
+    /// <summary>The causal context for this writer's next write of the key.</summary>
+    /// <remarks>It covers this write, the context passed with it, and any returned <see cref="Siblings"/>.</remarks>
     /// <exception cref="InvalidOperationException">The write failed.</exception>
     public ReadOnlyMemory<byte> Context => Outcome switch
     {

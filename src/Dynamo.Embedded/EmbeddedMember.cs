@@ -8,90 +8,90 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Dynamo.Embedded;
 
-/// <summary>One node of an embedded cluster, up or down.</summary>
+/// <summary>A node of an embedded cluster. The object stays valid when the node is killed and restarted.</summary>
 public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
 {
-    private const int FirstIdleChecks = 50;
-    private static readonly TimeSpan RepairCheckEvery = TimeSpan.FromMilliseconds(20);
+    private const int InitialMaxIdlePolls = 50;
+    private static readonly TimeSpan RepairPollInterval = TimeSpan.FromMilliseconds(20);
     private readonly EmbeddedNodePort _port;
     private readonly Func<bool, IReadOnlyList<StoreChange>, EmbeddedNode> _boot;
     private readonly Lock _lock = new();
     private DynamoHttp? _http;
     private DynamoRiak? _riak;
 
-    internal EmbeddedMember(EmbeddedNodePort port, Func<bool, IReadOnlyList<StoreChange>, EmbeddedNode> boot, TimeSpan usualTimeout)
+    internal EmbeddedMember(EmbeddedNodePort port, Func<bool, IReadOnlyList<StoreChange>, EmbeddedNode> boot, TimeSpan defaultTimeout)
     {
         _port = port;
         _boot = boot;
-        UsualTimeout = usualTimeout;
+        UsualTimeout = defaultTimeout;
     }
 
     /// <summary>The node's name.</summary>
     public NodeId Name => _port.Self;
 
-    /// <summary>Whether the node runs.</summary>
+    /// <summary>Whether the node is running.</summary>
     public bool IsUp => _port.IsUp;
 
-    /// <summary>Where it serves HTTP; empty when it does not.</summary>
+    /// <summary>The base URL of the node's HTTP API; empty if it serves none.</summary>
     public string Url => _http?.Url ?? "";
 
-    /// <summary>The port where it serves Riak's protocol buffers; 0 when it does not.</summary>
+    /// <summary>The port of the node's Riak-compatible Protocol Buffers API; 0 if it serves none.</summary>
     public int RiakPort => _riak?.Port ?? 0;
 
-    /// <summary>The node for code that speaks the port's language: requests with all options, listings, status.</summary>
+    /// <summary>The node's low-level API, for arbitrary requests, listings and status.</summary>
     public INodePort Port => _port;
 
-    /// <summary>The cluster as the node sees it; null while it is down.</summary>
+    /// <summary>The node's view of the cluster; null while it is down.</summary>
     internal ClusterView? View => _port.Node?.View;
 
     /// <summary>Reads a key.</summary>
     public Task<Outcome> Get(string bucket, string key, GetOptions? options = null) =>
         Get(Key.Of(bucket, key), options);
 
-    /// <summary>Reads a key, in a bucket of a type for instance: <c>Key.Of("type", "bucket", "key")</c>.</summary>
+    /// <summary>Reads a key, which may include a bucket type: <c>Key.Of("type", "bucket", "key")</c>.</summary>
     public Task<Outcome> Get(Key key, GetOptions? options = null) => _port.Execute(new GetRequest(key, options ?? GetOptions.None));
 
-    /// <summary>Writes a value; with the context of a get it replaces what that get showed.</summary>
+    /// <summary>Writes bytes, replacing the versions that the causal context from a get covers.</summary>
     public Task<Outcome> Put(
         string bucket, string key, ReadOnlyMemory<byte> value,
         ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Put(Key.Of(bucket, key), value, context, options);
 
-    /// <summary>Writes bytes to a key, in a bucket of a type for instance.</summary>
+    /// <summary>Writes bytes to a key, which may include a bucket type.</summary>
     public Task<Outcome> Put(Key key, ReadOnlyMemory<byte> value, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Put(key, new Value { Body = value }, context, options);
 
-    /// <summary>Writes a value to a key, in a bucket of a type for instance.</summary>
+    /// <summary>Writes a value to a key, which may include a bucket type.</summary>
     public Task<Outcome> Put(Key key, Value value, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         _port.Execute(new PutRequest(key, context, value, options ?? PutOptions.None));
 
-    /// <summary>Writes a text.</summary>
+    /// <summary>Writes a string as UTF-8 plain text.</summary>
     public Task<Outcome> Put(
         string bucket, string key, string text, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Put(Key.Of(bucket, key), text, context, options);
 
-    /// <summary>Writes a text to a key, in a bucket of a type for instance.</summary>
+    /// <summary>Writes a string as UTF-8 plain text to a key, which may include a bucket type.</summary>
     public Task<Outcome> Put(Key key, string text, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Put(key, new Value { Body = Encoding.UTF8.GetBytes(text), ContentType = "text/plain; charset=utf-8" }, context, options);
 
-    /// <summary>Deletes a key; without a context, what the node reads at that moment.</summary>
+    /// <summary>Deletes a key. Without a context, the node deletes the versions that it reads first.</summary>
     public Task<Outcome> Delete(
         string bucket, string key, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Delete(Key.Of(bucket, key), context, options);
 
-    /// <summary>Deletes a key, in a bucket of a type for instance.</summary>
+    /// <summary>Deletes a key, which may include a bucket type.</summary>
     public Task<Outcome> Delete(Key key, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         _port.Execute(new DeleteRequest(key, context, options ?? PutOptions.None, GetOptions.None));
 
-    /// <summary>Adds to a counter; what it comes to is <see cref="Counter.ValueOf"/> of a get's siblings.</summary>
+    /// <summary>Adds to a counter. To read it, pass a get's siblings to <see cref="Counter.ValueOf"/>.</summary>
     public Task<Outcome> Increment(string bucket, string key, long delta = 1, PutOptions? options = null) =>
         Increment(Key.Of(bucket, key), delta, options);
 
-    /// <summary>Adds to a counter, in a bucket of a type for instance.</summary>
+    /// <summary>Adds to a counter whose key may include a bucket type.</summary>
     public Task<Outcome> Increment(Key key, long delta = 1, PutOptions? options = null) =>
         _port.Execute(new IncrementRequest(key, delta, options ?? PutOptions.None));
 
-    /// <summary>Whether this node believes that it can reach another.</summary>
+    /// <summary>Returns whether this node's failure detector considers another node reachable.</summary>
     public bool CanReach(NodeId other) => _port.Node?.View?.IsReachable(other) ?? false;
 
     private protected override TimeSpan UsualTimeout { get; }
@@ -99,17 +99,17 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     private protected override Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken) =>
         _port.Execute(request).WaitAsync(cancellationToken);
 
-    // A node that is no member reaches nobody, and is reached by nobody.
+    // Non-members have no peer connections, so they are exempt.
     internal bool CanReachOrNeedNot(NodeId other) => _port.Node?.View is { } view
         && (!view.Everybody.Contains(Name) || !view.Everybody.Contains(other) || view.IsReachable(other));
 
-    // Makes the node without starting it, over an empty folder when it is to be wiped; null when it is up already.
+    // Creates the node without starting it, optionally deleting its data first. Returns null if it is already up.
     internal EmbeddedNode? Boot(bool wipe = false)
     {
         lock (_lock) return _port.Node is null ? _port.Node = _boot(wipe, []) : null;
     }
 
-    // Ends the node and begins it again over an empty folder; nothing when it has been stopped or started anew meanwhile.
+    // Restarts the node with an empty store, unless it has been stopped or restarted in the meantime.
     internal void StartOver(EmbeddedNode node, IReadOnlyList<StoreChange> first)
     {
         lock (_lock)
@@ -128,29 +128,28 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         }
     }
 
-    // Repairs, and says what was done meanwhile; nothing when the node is killed before it is finished, since one that
-    // was started again knows of no repair.
+    // Runs a repair and returns its progress, which is empty if the node is killed before it finishes.
     internal async Task<SyncProgress> Repair(CancellationToken cancel)
     {
         var before = await _port.RepairProgress().ConfigureAwait(false);
-        var now = await _port.Repair().ConfigureAwait(false);
-        for (var (idle, most) = (0, FirstIdleChecks); now is { PairsOfRepair: > 0, PairsLeft: > 0 };)
+        var progress = await _port.Repair().ConfigureAwait(false);
+        for (var (idle, maxIdle) = (0, InitialMaxIdlePolls); progress is { PairsOfRepair: > 0, PairsLeft: > 0 };)
         {
-            var ended = now.Exchanges + now.Failed;
-            await Task.Delay(RepairCheckEvery, cancel).ConfigureAwait(false);
-            now = await _port.RepairProgress().ConfigureAwait(false);
-            idle = now is not null && now.Exchanges + now.Failed == ended ? idle + 1 : 0;
-            if (idle < most) continue;
-            // A member has come back meanwhile; what it shares with this one would wait for its hints.
-            now = await _port.Repair().ConfigureAwait(false);
-            (idle, most) = (0, most * 2);
+            var ended = progress.Exchanges + progress.Failed;
+            await Task.Delay(RepairPollInterval, cancel).ConfigureAwait(false);
+            progress = await _port.RepairProgress().ConfigureAwait(false);
+            idle = progress is not null && progress.Exchanges + progress.Failed == ended ? idle + 1 : 0;
+            if (idle < maxIdle) continue;
+            // Stalled: exchanges with a member that has just returned wait for its hints, unless repair is requested again.
+            progress = await _port.Repair().ConfigureAwait(false);
+            (idle, maxIdle) = (0, maxIdle * 2);
         }
 
-        return before is null || now is not { PairsOfRepair: > 0 } ? new SyncProgress() : now with
+        return before is null || progress is not { PairsOfRepair: > 0 } ? new SyncProgress() : progress with
         {
-            Exchanges = now.Exchanges - before.Exchanges,
-            Failed = now.Failed - before.Failed,
-            KeysRepaired = now.KeysRepaired - before.KeysRepaired,
+            Exchanges = progress.Exchanges - before.Exchanges,
+            Failed = progress.Failed - before.Failed,
+            KeysRepaired = progress.KeysRepaired - before.KeysRepaired,
         };
     }
 
@@ -168,7 +167,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
 
     internal async Task Serve(int port, int? riakPort, EmbeddedOptions options)
     {
-        var served = new HttpOptions
+        var httpOptions = new HttpOptions
         {
             Port = port,
             MaxValueBytes = options.Settings.MaxValueBytes,
@@ -178,11 +177,11 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
             RequireStartTls = options.RiakRequiresTls,
             Log = options.Log is { } log ? new HttpLog(log) : NullLogger.Instance,
         };
-        _http = await DynamoHttp.StartAsync(_port, served).ConfigureAwait(false);
-        if (riakPort is { } at) _riak = await DynamoRiak.StartAsync(_port, served with { Port = at }).ConfigureAwait(false);
+        _http = await DynamoHttp.StartAsync(_port, httpOptions).ConfigureAwait(false);
+        if (riakPort is { } at) _riak = await DynamoRiak.StartAsync(_port, httpOptions with { Port = at }).ConfigureAwait(false);
     }
 
-    /// <summary>Stops the node and what it serves.</summary>
+    /// <summary>Stops the node and its HTTP and Protocol Buffers servers.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_riak is not null) await _riak.DisposeAsync().ConfigureAwait(false);

@@ -2,24 +2,23 @@ using Dynamo.Core;
 
 namespace Dynamo.Embedded;
 
-/// <summary>The links between the nodes of one process: in order, without loss, until somebody cuts them.</summary>
-/// <remarks>Thread-safe. A message to a node that is down, or over a cut link, is lost without a word, as on a real network.</remarks>
+/// <summary>The in-process network of an embedded cluster. Thread-safe.</summary>
+/// <remarks>Messages arrive in order. Those to a stopped node or across a partition are silently dropped.</remarks>
 internal sealed class EmbeddedNetwork
 {
     private readonly Lock _lock = new();
     private Dictionary<NodeId, EmbeddedNode> _nodes = [];
     private HashSet<(NodeId From, NodeId To)> _cuts = [];
 
-    /// <summary>Gives the cluster an address for others of this process.</summary>
     public EmbeddedNetwork() => Address = EmbeddedLinks.Add(this);
 
-    /// <summary>Where a linked cluster finds this one.</summary>
+    /// <summary>The address at which a linked cluster reaches this one.</summary>
     public string Address { get; }
 
-    /// <summary>Whether nothing goes to a linked cluster.</summary>
+    /// <summary>Whether messages to and from the linked cluster are dropped.</summary>
     public bool IsCutAbroad { get; set; }
 
-    /// <summary>A node that is up, by its name, or any one when that is none; null when there is none.</summary>
+    /// <summary>Returns the named node, or any node if no name is given; null if no such node is running.</summary>
     public EmbeddedNode? Find(NodeId node)
     {
         var nodes = Volatile.Read(ref _nodes);
@@ -47,7 +46,7 @@ internal sealed class EmbeddedNetwork
         lock (_lock) Volatile.Write(ref _cuts, []);
     }
 
-    // Readers take no lock: a change replaces the whole map.
+    // Copy-on-write, so readers take no lock.
     private void Change(Action<Dictionary<NodeId, EmbeddedNode>> change)
     {
         lock (_lock)

@@ -7,10 +7,10 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Embedded;
 
-/// <summary>One node of an embedded cluster: a thread that feeds Core's machines and carries out what they want.</summary>
+/// <summary>A running embedded node: one thread that drives the state machines and executes their effects.</summary>
 internal sealed class EmbeddedNode : IDisposable
 {
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
     private readonly object _gate = new();
     private readonly DynamoNode _node;
     private readonly IStorageEngine _store;
@@ -26,24 +26,24 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private List<Action<Instant>> _inbox = [];
     private List<Action<Instant>> _batch = [];
-    private ClusterView? _told;
-    private Instant _looked;
-    private long _asOf;
+    private ClusterView? _reportedView;
+    private Instant _lastSampled;
+    private long _failedTransactionsAtStep;
 
-    // The door: requests wait in the inbox before the machines see them, and to be refused there would take as long as to be answered.
-    private int _open, _turnedAway;
+    // Admission control runs before the inbox, because rejecting a queued request would be as slow as serving it.
+    private int _inFlight, _rejectedCount;
     private volatile int _limit;
     private bool _stopping;
 
-    /// <summary>A node that has not started yet.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="founding">The cluster.</param>
-    /// <param name="store">Its store, which it disposes.</param>
-    /// <param name="network">The links to the others.</param>
-    /// <param name="clock">The time.</param>
-    /// <param name="options">Times and limits, and where its events go.</param>
-    /// <param name="startOver">Told, from the node's thread, when it must end and begin again over an empty store that holds this.</param>
-    /// <param name="folder">Its data folder; null in memory.</param>
+    /// <summary>Creates a node without starting it.</summary>
+    /// <param name="self">The node's name.</param>
+    /// <param name="founding">The cluster's bootstrap configuration.</param>
+    /// <param name="store">The storage engine, which the node disposes.</param>
+    /// <param name="network">The cluster's network.</param>
+    /// <param name="clock">The cluster's clock.</param>
+    /// <param name="options">The cluster's options.</param>
+    /// <param name="startOver">Called on the node's thread to restart it with only the given changes stored.</param>
+    /// <param name="folder">The data directory; null for in-memory storage.</param>
     public EmbeddedNode(
         NodeId self, Founding founding, IStorageEngine store, EmbeddedNetwork network, NodeClock clock, EmbeddedOptions options,
         Action<EmbeddedNode, IReadOnlyList<StoreChange>> startOver, string? folder = null)
@@ -58,7 +58,7 @@ internal sealed class EmbeddedNode : IDisposable
         _store = store;
         _network = network;
         _clock = clock;
-        // All nodes of a new cluster are this program, so nobody need be asked what he can read.
+        // All nodes of a new embedded cluster run this version, so the protocol level needs no negotiation.
         if (store.Cell(Membership.Cell) is null && store.Partitions().Count == 0)
             store.Enqueue([Membership.Begun(options.Settings.FormatLevel)], static _ => { });
         if (StoreInfo.Of(store).Id is null)
@@ -69,18 +69,17 @@ internal sealed class EmbeddedNode : IDisposable
             self, founding, "embedded", store, new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys });
         _thread = new Thread(Run) { Name = $"dynamo {self}", IsBackground = true };
         Post(now => _node.Start(now, _effects));
-        // From here on messages wait in the inbox, so that nodes made together hear each other's first words.
+        // Messages queue in the inbox from now on, so nodes that are created together miss no initial messages.
         _network.Attach(this);
     }
 
     public NodeId Self { get; }
 
-    /// <summary>What the node tells of itself.</summary>
     public NodeTelemetry Telemetry { get; }
 
     public Ring Ring => _node.Ring;
 
-    /// <summary>Every node of any ring that follows from what is committed, as it stands now.</summary>
+    /// <summary>The members of the settled ring and of all later committed rings.</summary>
     public IEnumerable<NodeId> Everybody => _node.Membership.State.Settled.Members
         .Concat(_node.Membership.History.Fold().Versions.Where(v => v.Number > _node.Membership.State.Settled.Number)
             .SelectMany(static version => version.Members))
@@ -90,7 +89,7 @@ internal sealed class EmbeddedNode : IDisposable
 
     public BackupJob Backups { get; }
 
-    /// <summary>The view in force; the machines replace it, nobody changes it.</summary>
+    /// <summary>The current, immutable view of the cluster.</summary>
     public ClusterView? View { get; private set; }
 
     public void Start()
@@ -104,19 +103,20 @@ internal sealed class EmbeddedNode : IDisposable
 
     public void Deliver(NodeId from, Message message) => Post(now => _node.OnMessage(from, message, now, _effects));
 
-    /// <summary>Takes a message of a node of a linked cluster.</summary>
+    /// <summary>Queues a message from a node of the linked cluster.</summary>
     public void Deliver(ulong link, NodeId from, Message message) => Post(now => _node.OnMessage(link, from, message, now, _effects));
 
-    /// <summary>How the link with another cluster stands; null before the node has a view.</summary>
+    /// <summary>The status of cross-cluster replication; null until the node has a view.</summary>
     public LinkStanding? Link => View is { } view ? LinkStanding.Of(view, [_network.Address], Telemetry.Linked.Progress, Telemetry.Linked.Behind) : null;
 
-    /// <summary>Carries out a request other than a listing; <paramref name="answer"/> is called from the node's thread.</summary>
-    public bool Request(ClientRequest request, Action<Outcome> answer)
+    /// <summary>Submits a request other than a listing. Returns false if the node has stopped.</summary>
+    /// <remarks>Unless the request is rejected at once, the callback runs on the node's thread.</remarks>
+    public bool Request(ClientRequest request, Action<Outcome> respond)
     {
-        if (Interlocked.Increment(ref _open) > _limit)
+        if (Interlocked.Increment(ref _inFlight) > _limit)
         {
-            Interlocked.Decrement(ref _open);
-            answer(TurnAway());
+            Interlocked.Decrement(ref _inFlight);
+            respond(Reject());
             return true;
         }
 
@@ -129,48 +129,48 @@ internal sealed class EmbeddedNode : IDisposable
                 Telemetry.Follow(id, activity);
             })) return true;
         activity?.Dispose();
-        Interlocked.Decrement(ref _open);
+        Interlocked.Decrement(ref _inFlight);
         return false;
 
         void Leave(Outcome outcome)
         {
-            Interlocked.Decrement(ref _open);
-            answer(outcome);
+            Interlocked.Decrement(ref _inFlight);
+            respond(outcome);
         }
     }
 
-    /// <summary>Why a request that came now would be refused as too much, which is then counted; null when it would be taken.</summary>
-    public Overloaded? Refusal() => Volatile.Read(ref _open) < _limit ? null : TurnAway();
+    /// <summary>Returns and counts a rejection if the node is at its concurrency limit; otherwise null.</summary>
+    public Overloaded? Refusal() => Volatile.Read(ref _inFlight) < _limit ? null : Reject();
 
-    private Overloaded TurnAway()
+    private Overloaded Reject()
     {
-        Interlocked.Increment(ref _turnedAway);
+        Interlocked.Increment(ref _rejectedCount);
         return AdmissionControl.Refusal(Self);
     }
 
-    public bool SetProperties(string bucket, BucketProperties? properties, Action<Outcome> answer) =>
-        Post(now => _clients[_node.SetProperties(bucket, properties, now, _effects)] = answer);
+    public bool SetProperties(string bucket, BucketProperties? properties, Action<Outcome> respond) =>
+        Post(now => _clients[_node.SetProperties(bucket, properties, now, _effects)] = respond);
 
-    /// <summary>Asks the machines something from their own thread.</summary>
-    /// <exception cref="ObjectDisposedException">The node is stopped, or was before the question's turn came.</exception>
-    public async Task<T> Ask<T>(Func<DynamoNode, Instant, T> question)
+    /// <summary>Queries the state machines on the node's thread.</summary>
+    /// <exception cref="ObjectDisposedException">The node stopped before the query ran.</exception>
+    public async Task<T> Ask<T>(Func<DynamoNode, Instant, T> query)
     {
-        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (Post(now => answer.SetResult(question(_node, now)))
-            && await Task.WhenAny(answer.Task, _stopped.Task).ConfigureAwait(false) == answer.Task)
-            return await answer.Task.ConfigureAwait(false);
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Post(now => result.SetResult(query(_node, now)))
+            && await Task.WhenAny(result.Task, _stopped.Task).ConfigureAwait(false) == result.Task)
+            return await result.Task.ConfigureAwait(false);
         throw new ObjectDisposedException(Self.Name);
     }
 
-    /// <summary>Lets the machines do something that has effects, and hear what they say to it.</summary>
-    /// <exception cref="ObjectDisposedException">The node is stopped, or was before its turn came.</exception>
+    /// <summary>Runs an operation on the node's thread, executes its effects and returns its result.</summary>
+    /// <exception cref="ObjectDisposedException">The node stopped before the operation ran.</exception>
     public Task<T> Change<T>(Func<DynamoNode, Instant, Effects, T> change) =>
         Ask((node, now) => change(node, now, _effects));
 
-    /// <summary>Stops at once, as a killed process would; whoever waits here is told what may have become of the request.</summary>
+    /// <summary>Stops the node as if it had been killed. Requests in flight complete with a failure.</summary>
     public void Dispose() => Stop(inOrder: false);
 
-    /// <summary>Stops; in order when the store is to be closed as one that has lost nothing.</summary>
+    /// <summary>Stops the node. A graceful stop records in the store that no data was lost.</summary>
     public void Stop(bool inOrder)
     {
         _network.Detach(Self);
@@ -183,10 +183,10 @@ internal sealed class EmbeddedNode : IDisposable
 
         if (_thread.IsAlive) _thread.Join();
         _stopped.SetResult();
-        TakeInWhatWaits();
+        DrainInbox();
         _node.Stop(_clock.Now, _effects);
         foreach (var effect in _effects.List)
-            if (inOrder && effect is Effect.Write seal) _store.Enqueue(seal.Changes, static _ => { }, _asOf);
+            if (inOrder && effect is Effect.Write seal) _store.Enqueue(seal.Changes, static _ => { }, _failedTransactionsAtStep);
         Backups.Dispose();
         _backup?.Dispose();
         Telemetry.Say(new NodeEvent(
@@ -195,14 +195,14 @@ internal sealed class EmbeddedNode : IDisposable
         _store.Dispose();
         foreach (var effect in _effects.List)
             if (effect is Effect.Reply reply && _clients.Remove(reply.Request, out var waiting)) waiting(reply.Outcome);
-        foreach (var answer in _clients.Values) answer(new NotReady($"{Self} was stopped."));
+        foreach (var respond in _clients.Values) respond(new NotReady($"{Self} was stopped."));
         _clients.Clear();
     }
 
-    // Who has been told that his request is in the inbox waits for its answer: what was not dealt with any more is taken in,
-    // so that the machine knows whom to answer, and nothing of it is carried out.
-    [SuppressMessage("Design", "CA1031", Justification = "A fault in one input must not leave the others without an answer.")]
-    private void TakeInWhatWaits()
+    // Every queued request must get a response. The remaining inputs are passed to the state machines so that stopping
+    // them fails those requests, but no effects other than replies are executed.
+    [SuppressMessage("Design", "CA1031", Justification = "One failing input must not leave the others unanswered.")]
+    private void DrainInbox()
     {
         foreach (var input in (IEnumerable<Action<Instant>>)[.. _batch, .. _inbox])
         {
@@ -245,9 +245,9 @@ internal sealed class EmbeddedNode : IDisposable
             _batch.Clear();
             if (_clock.Now >= _node.Deadline) Step(now => _node.OnTime(now, _effects));
             if (_backup is { } read && _node.Restore is { IsOver: true }) Discard(read);
-            for (var count = Interlocked.Exchange(ref _turnedAway, 0); count > 0; count--)
+            for (var count = Interlocked.Exchange(ref _rejectedCount, 0); count > 0; count--)
                 Telemetry.Observe(new Observation.Shed(ShedPlace.Door));
-            Tell();
+            PublishState();
         }
     }
 
@@ -257,16 +257,16 @@ internal sealed class EmbeddedNode : IDisposable
         RestoredFolder.Discard(_folder!, backup);
     }
 
-    // Waits for input until the machines' next deadline.
+    // Waits for input or the state machines' next deadline. Returns false when the node is stopping.
     private bool Take()
     {
         lock (_gate)
         {
             while (!_stopping && _inbox.Count == 0)
             {
-                var wait = _node.Deadline == Instant.Never ? LongestWait : _node.Deadline - _clock.Now;
+                var wait = _node.Deadline == Instant.Never ? MaxWait : _node.Deadline - _clock.Now;
                 if (wait <= TimeSpan.Zero) break;
-                Monitor.Wait(_gate, wait < LongestWait ? wait : LongestWait);
+                Monitor.Wait(_gate, wait < MaxWait ? wait : MaxWait);
             }
 
             (_inbox, _batch) = (_batch, _inbox);
@@ -274,18 +274,18 @@ internal sealed class EmbeddedNode : IDisposable
         }
     }
 
-    [SuppressMessage("Design", "CA1031", Justification = "A fault in one input must not silence the node for all others.")]
+    [SuppressMessage("Design", "CA1031", Justification = "One failing input must not stop the node's thread.")]
     private void Step(Action<Instant> input)
     {
-        _asOf = _store.FailedTransactions;
+        _failedTransactionsAtStep = _store.FailedTransactions;
         try
         {
             input(_clock.Now);
-            CarryOut();
+            ExecuteEffects();
         }
         catch (StoreFailedException)
         {
-            // The store says in its own status what is wrong; the input counts as lost, as a message may always be.
+            // The store reports the failure in its own status. The input is treated like a lost message.
             _effects.Clear();
         }
         catch (Exception fault)
@@ -305,20 +305,20 @@ internal sealed class EmbeddedNode : IDisposable
             Console.Error.WriteLine($"{Self}: {fault}");
     }
 
-    // What the machines do not say themselves. The view is replaced only when something in it has changed.
-    private void Tell()
+    // Publishes the view and updates the gauges. An unchanged view is the same instance.
+    private void PublishState()
     {
         View = _node.View;
         Telemetry.RequestsInFlight = _node.RequestsInFlight;
-        if (View is { } view && !ReferenceEquals(view, _told)) Telemetry.OnView(_told = view);
-        if (_clock.Now - _looked < LongestWait) return;
-        _looked = _clock.Now;
+        if (View is { } view && !ReferenceEquals(view, _reportedView)) Telemetry.OnView(_reportedView = view);
+        if (_clock.Now - _lastSampled < MaxWait) return;
+        _lastSampled = _clock.Now;
         Telemetry.Look();
         var linked = _node.Link;
-        Telemetry.Linked = (linked, linked?.BehindAt(_looked) ?? default);
+        Telemetry.Linked = (linked, linked?.BehindAt(_lastSampled) ?? default);
     }
 
-    private void CarryOut()
+    private void ExecuteEffects()
     {
         foreach (var effect in _effects.List)
         {
@@ -332,11 +332,11 @@ internal sealed class EmbeddedNode : IDisposable
                     break;
                 case Effect.Write write:
                     var id = write.Id;
-                    _store.Enqueue(write.Changes, result => Post(now => _node.OnWritten(id, result, now, _effects)), _asOf);
+                    _store.Enqueue(write.Changes, result => Post(now => _node.OnWritten(id, result, now, _effects)), _failedTransactionsAtStep);
                     break;
-                case Effect.Reply reply when _clients.TryGetValue(reply.Request, out var answer):
+                case Effect.Reply reply when _clients.TryGetValue(reply.Request, out var respond):
                     if (reply.Outcome is not Listing { Last: false }) _clients.Remove(reply.Request);
-                    answer(reply.Outcome);
+                    respond(reply.Outcome);
                     break;
                 case Effect.StartOver over:
                     _startOver(this, over.First);
@@ -350,11 +350,10 @@ internal sealed class EmbeddedNode : IDisposable
         _effects.Clear();
     }
 
-    // Listings, whose pages come as they are read.
 
-    /// <summary>Begins a listing whose pages come as they are read; null when the node has stopped.</summary>
-    /// <remarks>It may last for minutes, so it takes no place from other requests.</remarks>
-    public EmbeddedListing? List(ListRequest request, Action<Outcome> answer)
+    /// <summary>Starts a listing whose pages are produced on demand. Returns null if the node has stopped.</summary>
+    /// <remarks>A listing may last minutes, so it does not count towards the concurrency limit.</remarks>
+    public EmbeddedListing? List(ListRequest request, Action<Outcome> respond)
     {
         var listing = new EmbeddedListing(this);
         var activity = Telemetry.Arrived(request);
@@ -362,37 +361,37 @@ internal sealed class EmbeddedNode : IDisposable
         if (Post(now =>
             {
                 listing.Request = _node.Request(request with { WaitsForReader = true }, now, _effects, arrival);
-                _clients[listing.Request] = answer;
+                _clients[listing.Request] = respond;
                 Telemetry.Follow(listing.Request, activity);
             })) return listing;
         activity?.Dispose();
         return null;
     }
 
-    /// <summary>Whoever reads a listing wants its next page.</summary>
+    /// <summary>Requests a listing's next page.</summary>
     public void ReadOn(EmbeddedListing listing) => Post(now => _node.ReadOn(listing.Request, now, _effects));
 
-    /// <summary>Nobody reads a listing any more.</summary>
+    /// <summary>Cancels a listing.</summary>
     public void Leave(EmbeddedListing listing) => Post(now =>
     {
         if (_clients.Remove(listing.Request)) _node.Leave(listing.Request, now, _effects);
     });
 }
 
-/// <summary>A listing under way at a node, in the hands of whoever reads it.</summary>
+/// <summary>The reader's handle to a listing in progress.</summary>
 internal sealed class EmbeddedListing(EmbeddedNode node) : IDisposable
 {
-    /// <summary>The node's number for it, known to its thread alone.</summary>
+    /// <summary>The listing's request ID. Accessed only on the node's thread.</summary>
     public RequestId Request { get; set; }
 
-    /// <summary>The last page was read, and the next is wanted.</summary>
+    /// <summary>Requests the next page.</summary>
     public void ReadOn() => node.ReadOn(this);
 
-    /// <summary>Nothing more is wanted.</summary>
+    /// <summary>Cancels the listing if it has not finished.</summary>
     public void Dispose() => node.Leave(this);
 }
 
-/// <summary>The time by which the nodes of a cluster work: <see cref="SteadyClock"/>.</summary>
+/// <summary>The <see cref="SteadyClock"/> that the nodes of a cluster share.</summary>
 internal sealed class NodeClock
 {
     private readonly SteadyClock _clock = new(TimeProvider.System);
@@ -400,18 +399,17 @@ internal sealed class NodeClock
     public Instant Now => new(_clock.Now);
 }
 
-/// <summary>Opens a node's folder for this runtime.</summary>
+/// <summary>Opens and deletes the data directories of embedded nodes.</summary>
 internal static class NodeFolder
 {
-    /// <exception cref="StorageOpenException">The folder cannot be used, or belongs to somebody else.</exception>
+    /// <exception cref="StorageOpenException">The directory is unusable or belongs to another node.</exception>
     public static IStorageEngine Open(string path, NodeId node, Founding founding, BufferLimits? buffer)
     {
         DataFolder.Claim(path, "embedded", node, founding);
         return SqliteEngine.Open(new SqliteOptions { Folder = path, Buffer = buffer });
     }
 
-    /// <summary>Removes a folder and all that is in it.</summary>
-    /// <exception cref="StorageOpenException">It cannot be removed.</exception>
+    /// <exception cref="StorageOpenException">The directory cannot be deleted.</exception>
     public static void Wipe(string path)
     {
         try

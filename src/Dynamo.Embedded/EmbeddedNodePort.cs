@@ -8,13 +8,13 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Embedded;
 
-/// <summary>A node of an embedded cluster as its clients and its HTTP side see it, alive or not.</summary>
-/// <param name="self">The node.</param>
-/// <param name="founding">The cluster.</param>
-/// <param name="urlOf">Where a node serves HTTP; "" when it does not.</param>
-/// <param name="bringUp">Makes sure that a node runs which is about to become a member; "" or one sentence.</param>
+/// <summary>The <see cref="INodePort"/> of an embedded node. It stays valid while the node is down.</summary>
+/// <param name="self">The node's name.</param>
+/// <param name="founding">The cluster's bootstrap configuration.</param>
+/// <param name="urlOf">Returns a node's HTTP URL; empty if it has none.</param>
+/// <param name="startJoiningNode">Starts a joining node if necessary. Returns an error message, or "" on success.</param>
 internal sealed class EmbeddedNodePort(
-    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string>> bringUp) : INodePort
+    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string>> startJoiningNode) : INodePort
 {
     private volatile EmbeddedNode? _node;
     private volatile Ring _lastRing = founding.ToRing();
@@ -37,7 +37,7 @@ internal sealed class EmbeddedNodePort(
         }
     }
 
-    public Task<Outcome> Execute(ClientRequest request) => Call((node, answer) => node.Request(request, answer));
+    public Task<Outcome> Execute(ClientRequest request) => Call((node, response) => node.Request(request, response));
 
     public Overloaded? Refusal() => _node?.Refusal();
 
@@ -71,7 +71,7 @@ internal sealed class EmbeddedNodePort(
 
     public async Task<string> SetProperties(string bucket, BucketProperties? properties)
     {
-        var outcome = await Call((node, answer) => node.SetProperties(bucket, properties, answer)).ConfigureAwait(false);
+        var outcome = await Call((node, response) => node.SetProperties(bucket, properties, response)).ConfigureAwait(false);
         return outcome.IsSuccess ? "" : outcome.Sentence;
     }
 
@@ -141,7 +141,7 @@ internal sealed class EmbeddedNodePort(
         if (_node is not { View: { } view } node) return (null, Down().Reason);
         var mark = await node.Ask((_, now) => BackupMark.Of(view, founding, now)).ConfigureAwait(false);
         await BackupJob.Flush(node.Store).ConfigureAwait(false);
-        return (node.Backups.OpenImage(mark, out var refusal), refusal);
+        return (node.Backups.OpenImage(mark, out var error), error);
     }
 
     public bool IsRefilling => _node is { } node && StoreInfo.Of(node.Store).IsRefilling;
@@ -184,65 +184,65 @@ internal sealed class EmbeddedNodePort(
 
     private Task<Outcome> Call(Func<EmbeddedNode, Action<Outcome>, bool> call)
     {
-        var answer = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_node is not { } node || !call(node, outcome => answer.TrySetResult(outcome))) answer.TrySetResult(Down());
-        return answer.Task;
+        var response = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (_node is not { } node || !call(node, outcome => response.TrySetResult(outcome))) response.TrySetResult(Down());
+        return response.Task;
     }
 
-    // The administration of the membership. Whatever is asked is asked of the machines in their own thread.
+    // Membership administration. Every operation runs on the node's thread.
 
-    public Task<MembershipAnswer<MembershipStatus>> Membership() => Ask(static (node, _, _) => Answer(node));
+    public Task<MembershipAnswer<MembershipStatus>> Membership() => Ask(static (node, _, _) => StatusOf(node));
 
     public Task<MembershipAnswer<MembershipStatus>> Stage(MembershipChange change, bool force) =>
-        Ask((node, _, _) => node.Stage(change, force) is { Length: > 0 } refusal
-            ? Refuse<MembershipStatus>(refusal)
-            : Answer(node));
+        Ask((node, _, _) => node.Stage(change, force) is { Length: > 0 } error
+            ? Reject<MembershipStatus>(error)
+            : StatusOf(node));
 
     public Task<MembershipAnswer<MembershipStatus>> ClearStaged() => Ask(static (node, _, _) =>
     {
         node.Staged.Clear();
-        return Answer(node);
+        return StatusOf(node);
     });
 
     public Task<MembershipAnswer<MembershipPlan>> Plan() =>
         Ask(static (node, _, _) => new MembershipAnswer<MembershipPlan>(node.Plan()));
 
-    /// <remarks>Nodes that join are started first: in this runtime nobody else could.</remarks>
+    /// <remarks>Joining nodes are started first, because an embedded cluster has no operator to start them.</remarks>
     public async Task<MembershipAnswer<MembershipPlan>> Commit(ulong? basedOn)
     {
         while (true)
         {
             var planned = await Plan().ConfigureAwait(false);
             if (planned.Value is not { } plan) return planned;
-            if (PlanMark.Check(plan, basedOn) is { Length: > 0 } stale) return Refuse<MembershipPlan>(stale);
+            if (PlanMark.Check(plan, basedOn) is { Length: > 0 } stale) return Reject<MembershipPlan>(stale);
             foreach (var row in plan.Nodes.Where(static row => row.State == PlannedState.Joining))
-                if (await bringUp(row.Node).ConfigureAwait(false) is { Length: > 0 } refusal) return Refuse<MembershipPlan>(refusal);
-            // While a node was starting, something may have been staged here or committed elsewhere: then all begins again.
-            var answer = await Ask((node, now, effects) => PlanMark.Of(node.Plan()) != PlanMark.Of(plan)
+                if (await startJoiningNode(row.Node).ConfigureAwait(false) is { Length: > 0 } error) return Reject<MembershipPlan>(error);
+            // If another change was staged or committed while nodes were starting, plan again.
+            var response = await Ask((node, now, effects) => PlanMark.Of(node.Plan()) != PlanMark.Of(plan)
                 ? new MembershipAnswer<MembershipPlan>(null)
-                : node.Commit(plan, now, effects) is { Length: > 0 } error ? Refuse<MembershipPlan>(error)
+                : node.Commit(plan, now, effects) is { Length: > 0 } error ? Reject<MembershipPlan>(error)
                 : new MembershipAnswer<MembershipPlan>(plan)).ConfigureAwait(false);
-            if (answer.Value is not null || answer.Sentence.Length > 0) return answer;
+            if (response.Value is not null || response.Sentence.Length > 0) return response;
         }
     }
 
-    private static MembershipAnswer<MembershipStatus> Answer(DynamoNode node) => new(MembershipStatus.Of(
+    private static MembershipAnswer<MembershipStatus> StatusOf(DynamoNode node) => new(MembershipStatus.Of(
         node.Membership.History, node.Membership.State, node.Membership.Standings, node.TransfersLeft,
         node.Membership.StagedBy(node.View)));
 
-    private static MembershipAnswer<T> Refuse<T>(string sentence)
-        where T : class => new(null, sentence);
+    private static MembershipAnswer<T> Reject<T>(string message)
+        where T : class => new(null, message);
 
-    private async Task<MembershipAnswer<T>> Ask<T>(Func<DynamoNode, Instant, Effects, MembershipAnswer<T>> question)
+    private async Task<MembershipAnswer<T>> Ask<T>(Func<DynamoNode, Instant, Effects, MembershipAnswer<T>> operation)
         where T : class
     {
         try
         {
-            if (_node is { } running) return await running.Change(question).ConfigureAwait(false);
+            if (_node is { } running) return await running.Change(operation).ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
         {
-            // It was killed before it could answer.
+            // The node was killed before it responded.
         }
 
         return new MembershipAnswer<T>(null, Down().Reason, IsReady: false);

@@ -4,37 +4,37 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Embedded;
 
-/// <summary>How an embedded cluster is made.</summary>
+/// <summary>The options of an <see cref="EmbeddedCluster"/>.</summary>
 public sealed record EmbeddedOptions
 {
-    /// <summary>Nodes, 1..64, named node1, node2 and so on; 3 by default. A folder that already holds a cluster must have begun with the same ones; those that joined since are started as well.</summary>
+    /// <summary>The number of initial nodes, 1..64, named node1, node2 and so on; 3 by default.</summary>
+    /// <remarks>Existing data must have been created with the same number. Nodes that joined later start too.</remarks>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>Q, a power of two, 8..65536; 256 by default. Fixed when the cluster is created.</summary>
+    /// <summary>The partition count, a power of two, 8..65536; 256 by default. Fixed at creation.</summary>
     public int Partitions { get; init; } = 256;
 
     /// <summary>The cluster's name, 1..64 letters, digits, '-', '_' or '.'.</summary>
     public string ClusterName { get; init; } = "dynamo";
 
-    /// <summary>Where the nodes keep their data, a folder for each inside it; null, the default, keeps it in memory.</summary>
+    /// <summary>The data directory, with one subdirectory per node; null (default) for in-memory storage.</summary>
     public string? DataFolder { get; init; }
 
     /// <summary>
-    /// Lets the nodes answer for a write when it is in memory and say later that it is durable, as the engine <c>buffered</c> does, as long as
-    /// no more than this waits; then a request's <c>dw</c> says how many must be durable. Needs a <see cref="DataFolder"/>; null, the default, for none.
+    /// The limits of a write buffer as in the <c>buffered</c> engine; null (default) for none. Nodes then acknowledge
+    /// writes from memory, and a request's <c>dw</c> sets how many must be durable. Requires <see cref="DataFolder"/>.
     /// </summary>
     public BufferLimits? Buffer { get; init; }
 
-    /// <summary>Zones of the nodes, in their order; nodes beyond the list have none. Empty by default.</summary>
+    /// <summary>The zones of node1, node2 and so on; empty by default. Any remaining nodes have no zone.</summary>
     public IReadOnlyList<string> Zones { get; init; } = [];
 
-    /// <summary>The HTTP port of the first node, the next ones counting up; 0 takes free ports; null, the default, serves no HTTP.</summary>
+    /// <summary>The HTTP port of node1, incremented for each further node; null (default) disables HTTP.</summary>
+    /// <remarks>With 0, every node uses a free port.</remarks>
     public int? HttpPort { get; init; }
 
-    /// <summary>
-    /// The first node's port for Riak's protocol buffers, the next ones counting up; 0 takes free ports; null, the default, serves none. They stand
-    /// beside HTTP, with its token and certificate, so that needs a <see cref="HttpPort"/>.
-    /// </summary>
+    /// <summary>The Protocol Buffers port of node1, incremented for each further node; null (default): off.</summary>
+    /// <remarks>With 0, free ports are used. Requires <see cref="HttpPort"/>, whose token and TLS it shares.</remarks>
     public int? RiakPort { get; init; }
 
     /// <summary>
@@ -43,22 +43,23 @@ public sealed record EmbeddedOptions
     /// </summary>
     public bool RiakRequiresTls { get; init; }
 
-    /// <summary>What every request but /ping must bear as <c>Authorization: Bearer</c>; null by default: nothing.</summary>
+    /// <summary>The bearer token that every request except /ping must carry; null (default) for none.</summary>
     public string? HttpToken { get; init; }
 
-    /// <summary>A PKCS #12 file with a certificate and its private key: then HTTPS is served; null, the default, serves HTTP.</summary>
+    /// <summary>The path of a PKCS #12 certificate file that enables HTTPS; null (default) for plain HTTP.</summary>
     public string? HttpCertificate { get; init; }
 
-    /// <summary>The file's password; "" by default.</summary>
+    /// <summary>The password of the <see cref="HttpCertificate"/> file; empty by default.</summary>
     public string HttpCertificatePassword { get; init; } = "";
 
-    /// <summary>Takes each event of a node's life, from whichever thread; quick, and never throws. null, the default, tells of faults alone, on the standard error.</summary>
+    /// <summary>A callback for the nodes' log events. By default, only faults are logged, to standard error.</summary>
+    /// <remarks>It may be called on any thread, and must return quickly without throwing.</remarks>
     public Action<NodeEvent>? Log { get; init; }
 
-    /// <summary>Whether traces name keys, and not buckets alone; off by default, since a key may be a person's name.</summary>
+    /// <summary>Whether traces include key names; false by default, because keys may be personal data.</summary>
     public bool TraceKeys { get; init; }
 
-    /// <summary>Times and limits of the nodes.</summary>
+    /// <summary>The nodes' timeouts and limits.</summary>
     public NodeSettings Settings { get; init; } = NodeSettings.Standard;
 
     /// <summary>Returns a summary. The default of a record would print the token and the password.</summary>

@@ -9,36 +9,35 @@ using Microsoft.Extensions.Configuration;
 
 namespace Dynamo.Hosting;
 
-/// <summary>Hosts a node beside an actor system that is built with Akka.Hosting.</summary>
+/// <summary>Akka.Hosting extension methods that run a Dynamo node in the application's process.</summary>
 public static class DynamoAkkaNodeExtensions
 {
-    // After requests under way were answered: leaving the cluster, and writing what a buffered store has in memory. It takes seconds, and more on a
-    // slow disk; the phase ends when the node has.
-    private static readonly TimeSpan StoppingTakes = TimeSpan.FromMinutes(2);
+    // The time allowed after draining for leaving the cluster and flushing a buffered store, which may be on a slow disk.
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Starts a node with the actor system and stops it with that; the node has another one of its own.</summary>
+    /// <summary>Adds a node that starts and stops with the actor system, but runs in a separate one.</summary>
     /// <param name="builder">The actor system's builder.</param>
-    /// <param name="section">The node's settings, as <c>AddDynamoNode</c> reads them.</param>
+    /// <param name="section">The node's configuration section, in the format of <c>AddDynamoNode</c>.</param>
     public static AkkaConfigurationBuilder WithDynamoNode(this AkkaConfigurationBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
         return builder.WithDynamoNode(NodeSettingsSection.Read(section));
     }
 
-    /// <summary>Starts a node with the actor system and stops it with that; the node has another one of its own.</summary>
+    /// <summary>Adds a node that starts and stops with the actor system, but runs in a separate one.</summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="config">The node's settings.</param>
     public static AkkaConfigurationBuilder WithDynamoNode(this AkkaConfigurationBuilder builder, NodeConfig config)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(config);
-        // Akka gives a phase five seconds, and lets the process end then with whatever the node has not written yet.
-        var patience = $"{(config.HttpDrainTimeout + StoppingTakes).TotalMilliseconds:0} ms";
+        // Akka's default of five seconds per phase would let the process exit before the node has flushed its data.
+        var timeout = $"{(config.HttpDrainTimeout + StopTimeout).TotalMilliseconds:0} ms";
         builder.AddHocon(
-            $"akka.coordinated-shutdown.phases.{CoordinatedShutdown.PhaseBeforeActorSystemTerminate}.timeout = {patience}", HoconAddMode.Prepend);
+            $"akka.coordinated-shutdown.phases.{CoordinatedShutdown.PhaseBeforeActorSystemTerminate}.timeout = {timeout}", HoconAddMode.Prepend);
         return builder.WithActors(async (system, _) =>
         {
-            var node = await HostedNode.StartAsync(config, said => Log(system, said)).ConfigureAwait(false);
+            var node = await HostedNode.StartAsync(config, nodeEvent => Log(system, nodeEvent)).ConfigureAwait(false);
             CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "dynamo-node", async () =>
             {
                 await node.Drain().ConfigureAwait(false);
@@ -48,13 +47,13 @@ public static class DynamoAkkaNodeExtensions
         });
     }
 
-    private static void Log(ActorSystem system, NodeEvent said) => system.Log.Log(
-        said.Level switch
+    private static void Log(ActorSystem system, NodeEvent nodeEvent) => system.Log.Log(
+        nodeEvent.Level switch
         {
             EventLevel.Error => LogLevel.ErrorLevel,
             EventLevel.Warning => LogLevel.WarningLevel,
             EventLevel.Info => LogLevel.InfoLevel,
             _ => LogLevel.DebugLevel,
         },
-        said.Sentence);
+        nodeEvent.Sentence);
 }

@@ -7,20 +7,20 @@ using Microsoft.Extensions.Configuration;
 
 namespace Dynamo.Hosting;
 
-/// <summary>Puts a <see cref="DynamoClient"/> into an actor system that is built with Akka.Hosting.</summary>
+/// <summary>Akka.Hosting extension methods that add a <see cref="DynamoClient"/> to an actor system.</summary>
 public static class DynamoAkkaExtensions
 {
-    /// <summary>Starts a client with the actor system, which it leaves as it is.</summary>
+    /// <summary>Adds a client that starts with the actor system, without changing that system's settings.</summary>
     /// <remarks>
-    /// Actors tell <c>IRequiredActor&lt;DynamoClient&gt;</c> a <see cref="Dynamo.Client.Get"/> or <see cref="Dynamo.Client.Put"/>; whoever awaits asks the actor system for its
-    /// <see cref="GetDynamoClient"/>.
+    /// Actors send commands such as <see cref="Dynamo.Client.Get"/> to <c>IRequiredActor&lt;DynamoClient&gt;</c>. For
+    /// the task-based API, call <see cref="GetDynamoClient"/>.
     /// <code>
     /// services.AddAkka("shop", (akka, _) => akka.WithDynamoClient(configuration.GetSection("Dynamo")));
     /// </code>
     /// </remarks>
     /// <param name="builder">The actor system's builder.</param>
-    /// <param name="section">The client's settings, as <c>AddDynamoClient</c> reads them.</param>
-    /// <param name="configure">Gives the options in force, made of those that were read; for merge functions.</param>
+    /// <param name="section">The client's configuration section, in the format of <c>AddDynamoClient</c>.</param>
+    /// <param name="configure">A function that modifies the options, such as by adding merge functions.</param>
     public static AkkaConfigurationBuilder WithDynamoClient(
         this AkkaConfigurationBuilder builder, IConfiguration section, Func<DynamoClientOptions, DynamoClientOptions>? configure = null)
     {
@@ -31,7 +31,7 @@ public static class DynamoAkkaExtensions
 
     /// <inheritdoc cref="WithDynamoClient(AkkaConfigurationBuilder,IConfiguration,Func{DynamoClientOptions,DynamoClientOptions})"/>
     /// <param name="builder">The actor system's builder.</param>
-    /// <param name="options">Where the cluster is, times and limits.</param>
+    /// <param name="options">The contacts, timeouts and limits.</param>
     public static AkkaConfigurationBuilder WithDynamoClient(this AkkaConfigurationBuilder builder, DynamoClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -39,10 +39,10 @@ public static class DynamoAkkaExtensions
             .WithActors(static (system, registry) => registry.Register<DynamoClient>(system.GetDynamoClient().Actor));
     }
 
-    /// <summary>The client that <c>WithDynamoClient</c> has put into an actor system.</summary>
-    /// <exception cref="InvalidOperationException">There is none.</exception>
+    /// <summary>Returns the client that <c>WithDynamoClient</c> added to the actor system.</summary>
+    /// <exception cref="InvalidOperationException">The actor system has no client.</exception>
     public static DynamoClient GetDynamoClient(this ActorSystem system) =>
-        system.WithExtension<ClientOfSystem, ClientOfSystemProvider>().Client
+        system.WithExtension<ClientExtension, ClientExtensionProvider>().Client
         ?? throw new InvalidOperationException($"{system.Name} has no client of Dynamo; WithDynamoClient(…) gives it one.");
 
     private sealed class ClientSetup(DynamoClientOptions options) : Setup
@@ -50,8 +50,8 @@ public static class DynamoAkkaExtensions
         public DynamoClientOptions Options => options;
     }
 
-    // It starts when somebody first asks for it, who may be there before the actor system's own actors.
-    private sealed class ClientOfSystem(ExtendedActorSystem system) : IExtension
+    // Starts the client on first use, which may come before the WithActors callback has run.
+    private sealed class ClientExtension(ExtendedActorSystem system) : IExtension
     {
         private readonly Lazy<DynamoClient?> _client = new(() => Start(system));
 
@@ -65,8 +65,8 @@ public static class DynamoAkkaExtensions
         }
     }
 
-    private sealed class ClientOfSystemProvider : ExtensionIdProvider<ClientOfSystem>
+    private sealed class ClientExtensionProvider : ExtensionIdProvider<ClientExtension>
     {
-        public override ClientOfSystem CreateExtension(ExtendedActorSystem system) => new(system);
+        public override ClientExtension CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

@@ -4,12 +4,12 @@ using Dynamo.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers the client of the application's own actor system.</summary>
+/// <summary>Extension methods that register an actor system's Dynamo client for dependency injection.</summary>
 public static class DynamoAkkaServices
 {
     /// <summary>
-    /// Adds the <see cref="DynamoClient"/> that <c>WithDynamoClient</c> puts into the actor system, so that endpoints,
-    /// health checks and the cache find it.
+    /// Registers the <see cref="DynamoClient"/> from <c>WithDynamoClient</c> as a singleton, for use by endpoints,
+    /// health checks and the distributed cache.
     /// </summary>
     /// <remarks>
     /// <code>
@@ -17,7 +17,7 @@ public static class DynamoAkkaServices
     /// services.AddDynamoClientFromAkka().AddHealthChecks().AddDynamo();
     /// </code>
     /// </remarks>
-    /// <param name="services">The application's services; <c>AddAkka</c> may come before or after.</param>
+    /// <param name="services">The service collection. <c>AddAkka</c> may be called before or after this method.</param>
     public static IServiceCollection AddDynamoClientFromAkka(this IServiceCollection services) =>
         services.AddSingleton(static provider => (provider.GetService<ActorSystem>()
             ?? throw new InvalidOperationException("The application has no actor system; AddAkka(…) gives it one.")).GetDynamoClient());

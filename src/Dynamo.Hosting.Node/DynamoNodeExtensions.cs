@@ -7,13 +7,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers a node of the cluster in this process.</summary>
+/// <summary>Extension methods that run a Dynamo node in a .NET host.</summary>
 public static class DynamoNodeExtensions
 {
-    /// <summary>Adds a <see cref="HostedNode"/> that starts and stops with the host, with its HTTP interface and console.</summary>
+    /// <summary>Adds a <see cref="HostedNode"/>, with HTTP API and console, that runs as long as the host.</summary>
     /// <remarks>
-    /// The section has the settings of a node's file below <c>dynamo</c>, in JSON: <c>{ "node": { "name": "node1" }, "cluster": { "members":
-    /// ["node1@10.0.0.1:9001"] } }</c>. One that is wrong ends the start with a sentence that names it.
+    /// The section mirrors the <c>dynamo</c> section of a node's HOCON file. An invalid setting fails the host's start.
+    /// <code>{ "node": { "name": "node1" }, "cluster": { "members": ["node1@10.0.0.1:9001"] } }</code>
     /// </remarks>
     /// <param name="services">The application's services.</param>
     /// <param name="section">The node's settings.</param>
@@ -23,10 +23,10 @@ public static class DynamoNodeExtensions
         return services.AddDynamoNode(() => NodeSettingsSection.Read(section));
     }
 
-    /// <summary>Adds a node with the settings of a HOCON file, such as the node program reads.</summary>
+    /// <summary>Adds a node that is configured by a HOCON file, as a standalone node is.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="file">The file; null for none.</param>
-    /// <param name="settings">Settings that override it, such as <c>dynamo.node.name=node1</c>.</param>
+    /// <param name="file">The file's path; null for none.</param>
+    /// <param name="settings">Overrides of the file's settings, such as <c>dynamo.node.name=node1</c>.</param>
     public static IServiceCollection AddDynamoNode(this IServiceCollection services, string? file, params string[] settings) =>
         services.AddDynamoNode(() => NodeConfig.Load(file, settings));
 

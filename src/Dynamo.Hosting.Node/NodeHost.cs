@@ -17,7 +17,7 @@ internal sealed class NodeHost(IHostApplicationLifetime lifetime, ILoggerFactory
     public HostedNode Node => _node ?? throw new InvalidOperationException("The node starts with the host, which has not started.");
 
     /// <inheritdoc/>
-    /// <remarks>Before other services, which may have a client that asks this node.</remarks>
+    /// <remarks>The node starts before other services, whose clients may depend on it.</remarks>
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         _node = await HostedNode.StartAsync(config(), Log).ConfigureAwait(false);
@@ -31,7 +31,7 @@ internal sealed class NodeHost(IHostApplicationLifetime lifetime, ILoggerFactory
 
     public Task StoppedAsync(CancellationToken cancellationToken) => _stopping ??= Stop();
 
-    // A host that has lost its patience disposes while the node still writes what it has in memory; the process must not end before.
+    // After its shutdown timeout, the host disposes services that are still stopping. Wait until the node has flushed.
     public async ValueTask DisposeAsync() => await (_stopping ??= Stop()).ConfigureAwait(false);
 
     private async Task Stop()
@@ -41,11 +41,11 @@ internal sealed class NodeHost(IHostApplicationLifetime lifetime, ILoggerFactory
         await _node.DisposeAsync().ConfigureAwait(false);
     }
 
-    private void Log(NodeEvent said)
+    private void Log(NodeEvent nodeEvent)
     {
-        var log = logs.CreateLogger(said.Source);
-        var fields = said.Fields.Select(static f => KeyValuePair.Create<string, object?>(f.Name, f.Value)).ToList();
-        log.Log(LevelOf(said.Level), new EventId(0, said.Name), fields, null, (_, _) => said.Sentence);
+        var log = logs.CreateLogger(nodeEvent.Source);
+        var fields = nodeEvent.Fields.Select(static f => KeyValuePair.Create<string, object?>(f.Name, f.Value)).ToList();
+        log.Log(LevelOf(nodeEvent.Level), new EventId(0, nodeEvent.Name), fields, null, (_, _) => nodeEvent.Sentence);
     }
 
     private static LogLevel LevelOf(EventLevel level) => level switch

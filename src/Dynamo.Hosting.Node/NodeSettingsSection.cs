@@ -4,34 +4,34 @@ using Microsoft.Extensions.Configuration;
 
 namespace Dynamo.Hosting;
 
-/// <summary>A node's settings from a section of appsettings.json.</summary>
+/// <summary>Converts a .NET configuration section to a node's configuration.</summary>
 internal static class NodeSettingsSection
 {
-    /// <summary>The configuration; the section has what a node's file has below <c>dynamo</c>.</summary>
-    /// <exception cref="ConfigException">Something is wrong; it says everything at once.</exception>
+    /// <summary>Reads a section that mirrors the <c>dynamo</c> section of a node's HOCON file.</summary>
+    /// <exception cref="ConfigException">Settings are invalid. The message lists every error.</exception>
     public static NodeConfig Read(IConfiguration section) => NodeConfig.Load(null, Assignments(section));
 
-    // Texts stand in quotes, so that nothing in them is taken for HOCON; a list is told by its keys, which are numbers.
+    // Values are quoted so that they are not parsed as HOCON. A section whose keys are all numbers is a list.
     private static IEnumerable<string> Assignments(IConfiguration section)
     {
-        return section.GetChildren().SelectMany(static child => Below(child, $"dynamo.{child.Key.ToLowerInvariant()}"));
+        return section.GetChildren().SelectMany(static child => Flatten(child, $"dynamo.{child.Key.ToLowerInvariant()}"));
 
-        static IEnumerable<string> Below(IConfigurationSection at, string path)
+        static IEnumerable<string> Flatten(IConfigurationSection at, string path)
         {
             var children = at.GetChildren().ToList();
             if (children.Count == 0) return [$"{path}={Quoted(at.Value)}"];
             return IsList(children)
-                ? [$"{path}={Written(at)}"]
-                : children.SelectMany(child => Below(child, $"{path}.{child.Key.ToLowerInvariant()}"));
+                ? [$"{path}={ToHocon(at)}"]
+                : children.SelectMany(child => Flatten(child, $"{path}.{child.Key.ToLowerInvariant()}"));
         }
 
-        // An entry of a list may have names of its own, as members with a zone do.
-        static string Written(IConfigurationSection entry)
+        // A list element may be an object, such as a member with a zone.
+        static string ToHocon(IConfigurationSection entry)
         {
             var children = entry.GetChildren().ToList();
             return children.Count == 0 ? Quoted(entry.Value)
-                : IsList(children) ? $"[{string.Join(',', children.Select(Written))}]"
-                : $"{{{string.Join(',', children.Select(static c => $"{c.Key.ToLowerInvariant()}={Written(c)}"))}}}";
+                : IsList(children) ? $"[{string.Join(',', children.Select(ToHocon))}]"
+                : $"{{{string.Join(',', children.Select(static c => $"{c.Key.ToLowerInvariant()}={ToHocon(c)}"))}}}";
         }
 
         static bool IsList(List<IConfigurationSection> children) => children.TrueForAll(static c => int.TryParse(c.Key, out _));

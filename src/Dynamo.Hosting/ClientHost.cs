@@ -11,7 +11,7 @@ using Microsoft.Extensions.Options;
 
 namespace Dynamo.Hosting;
 
-/// <summary>A client with an actor system of its own, for as long as the host lives.</summary>
+/// <summary>The hosted service that owns the client and its private actor system.</summary>
 internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
 {
     private readonly Lazy<(ActorSystem System, DynamoClient Client)> _started;
@@ -19,12 +19,12 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
     public ClientHost(IServiceProvider services, Func<DynamoClientOptions> options) =>
         _started = new Lazy<(ActorSystem, DynamoClient)>(() => Start(services, options()));
 
-    /// <summary>The client, which starts when somebody first asks for it and the host has not started it.</summary>
-    /// <exception cref="OptionsValidationException">The settings are wrong; each is named.</exception>
+    /// <summary>The client. It starts with the host, or on first access if that is earlier.</summary>
+    /// <exception cref="OptionsValidationException">Settings are invalid. The exception names each one.</exception>
     public DynamoClient Client => _started.Value.Client;
 
     /// <inheritdoc/>
-    /// <remarks>Before all other services, so that wrong settings are told before anything is served.</remarks>
+    /// <remarks>The client starts before other services, so that invalid settings fail the start early.</remarks>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _ = Client;
@@ -37,7 +37,7 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <inheritdoc/>
-    /// <remarks>After all other services, which may have something to write when they stop.</remarks>
+    /// <remarks>The client stops after other services, which may write while they stop.</remarks>
     public Task StoppedAsync(CancellationToken cancellationToken) => DisposeAsync().AsTask();
 
     public async ValueTask DisposeAsync()
@@ -73,20 +73,18 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
     }
 }
 
-/// <summary>
-/// A cluster that no contact leads to, such as one within a test; one registered as a service is that of the
-/// application's client, whatever its settings say.
-/// </summary>
-/// <param name="Lead">Is given the actor system in which a client is about to start, and opens its door.</param>
+/// <summary>A service that redirects the application's client to an in-process cluster, such as in tests.</summary>
+/// <remarks>If it is registered, the client ignores its configured contacts and TLS options.</remarks>
+/// <param name="Lead">Called with the client's actor system before it starts; see <see cref="ClientDoor.Lead"/>.</param>
 public sealed record ClientNetwork(Action<ActorSystem> Lead);
 
-/// <summary>Where an actor system's log goes.</summary>
+/// <summary>Passes the host's logger to <see cref="HostLog"/>.</summary>
 internal sealed class HostLogSetup(ILogger log) : Setup
 {
     public ILogger Log { get; } = log;
 }
 
-/// <summary>Passes what actors log on to the host's <see cref="ILogger"/>.</summary>
+/// <summary>An Akka logger that forwards log events to the host's <see cref="ILogger"/>.</summary>
 internal sealed class HostLog : ReceiveActor
 {
     private static readonly Func<string, Exception?, string> Text = static (text, _) => text;
@@ -95,10 +93,10 @@ internal sealed class HostLog : ReceiveActor
     {
         var log = Context.System.Settings.Setup.Get<HostLogSetup>() is { HasValue: true } setup ? setup.Value.Log : NullLogger.Instance;
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(said => log.Log(LevelOf(said), default, said.Message.ToString() ?? "", said.Cause, Text));
+        Receive<LogEvent>(logEvent => log.Log(LevelOf(logEvent), default, logEvent.Message.ToString() ?? "", logEvent.Cause, Text));
     }
 
-    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent said) => said.LogLevel() switch
+    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent logEvent) => logEvent.LogLevel() switch
     {
         Akka.Event.LogLevel.DebugLevel => Microsoft.Extensions.Logging.LogLevel.Debug,
         Akka.Event.LogLevel.InfoLevel => Microsoft.Extensions.Logging.LogLevel.Information,
@@ -107,11 +105,10 @@ internal sealed class HostLog : ReceiveActor
     };
 }
 
-/// <summary>The client of an application, with what its services add.</summary>
+/// <summary>Starts clients with the application's registered merge functions and network redirection.</summary>
 internal static class ApplicationClient
 {
-    /// <summary>Starts it.</summary>
-    /// <exception cref="ArgumentException">The options are wrong.</exception>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
     public static DynamoClient Start(IServiceProvider services, ActorSystem system, DynamoClientOptions options)
     {
         var resolvers = options.Resolvers.ToDictionary(StringComparer.Ordinal);

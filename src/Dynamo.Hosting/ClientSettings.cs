@@ -8,13 +8,11 @@ using Microsoft.Extensions.Options;
 
 namespace Dynamo.Hosting;
 
-/// <summary>Reads the client's options from a section of appsettings.json, or wherever else the host has its settings from.</summary>
+/// <summary>Binds the client's options from a .NET configuration section.</summary>
 internal static class ClientSettings
 {
-    /// <summary>The options; every setting that is wrong is named with its path.</summary>
-    /// <param name="section">The section.</param>
-    /// <param name="needsContacts">Whether it must say where the cluster is.</param>
-    /// <exception cref="OptionsValidationException">Some settings are wrong.</exception>
+    /// <summary>Reads the options. Contacts are required unless <paramref name="needsContacts"/> is false.</summary>
+    /// <exception cref="OptionsValidationException">Settings are invalid. Each is named by its path.</exception>
     public static DynamoClientOptions Read(IConfiguration section, bool needsContacts = true)
     {
         var path = (section as IConfigurationSection)?.Path ?? "";
@@ -29,7 +27,7 @@ internal static class ClientSettings
             if (!known.TryGetValue(name, out var property))
                 errors.Add($"{At(path, key)} is no setting of the client; there are {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
             else if (property.PropertyType == typeof(TimeSpan) && value is not null)
-                plain[At(path, key)] = Duration.TryParse(value, out var duration) ? duration.ToString() : Refuse(key, value, "a duration, such as 500ms, 10s or 00:00:10");
+                plain[At(path, key)] = Duration.TryParse(value, out var duration) ? duration.ToString() : Reject(key, value, "a duration, such as 500ms, 10s or 00:00:10");
             else if (property.Name is nameof(DynamoClientOptions.Contacts) or nameof(DynamoClientOptions.FallbackContacts) && key == name && value is not null)
                 foreach (var (i, contact) in value.Split([',', ';', ' '], StringSplitOptions.RemoveEmptyEntries).Index()) plain[At(path, $"{key}:{i}")] = contact;
             else
@@ -38,7 +36,7 @@ internal static class ClientSettings
 
         if (needsContacts && errors.Count == 0 && !plain.Keys.Any(k => k.StartsWith(At(path, nameof(DynamoClientOptions.Contacts)), StringComparison.OrdinalIgnoreCase)))
             errors.Add($"{At(path, nameof(DynamoClientOptions.Contacts))} is not set; it names nodes of the cluster, such as [\"127.0.0.1:18098\"].");
-        if (errors.Count > 0) throw Wrong(errors);
+        if (errors.Count > 0) throw Invalid(errors);
         var settings = new ConfigurationBuilder().AddInMemoryCollection(plain).Build();
         try
         {
@@ -47,62 +45,59 @@ internal static class ClientSettings
         }
         catch (InvalidOperationException fault)
         {
-            throw Wrong([fault.Message]);
+            throw Invalid([fault.Message]);
         }
 
-        string? Refuse(string key, string value, string what)
+        string? Reject(string key, string value, string expected)
         {
-            errors.Add($"{At(path, key)} is \"{value}\", and must be {what}.");
+            errors.Add($"{At(path, key)} is \"{value}\", and must be {expected}.");
             return null;
         }
     }
 
-    private static OptionsValidationException Wrong(IEnumerable<string> errors) => new(nameof(DynamoClientOptions), typeof(DynamoClientOptions), errors);
+    private static OptionsValidationException Invalid(IEnumerable<string> errors) => new(nameof(DynamoClientOptions), typeof(DynamoClientOptions), errors);
 
     private static string At(string path, string key) => path.Length == 0 ? key : ConfigurationPath.Combine(path, key);
 
-    // What is made of code, merge functions say, has no place in a file.
+    // Merge functions and the value format are code, so they cannot be configured.
     private static bool IsSetting(PropertyInfo property) =>
         property.CanWrite && property.Name is not (nameof(DynamoClientOptions.Resolvers) or nameof(DynamoClientOptions.Format));
 }
 
-/// <summary>The client's settings in one text.</summary>
+/// <summary>Parses the client's connection strings.</summary>
 /// <remarks>
 /// <code>
-///   10.0.0.1:9001, 10.0.0.2:9001             contacts, with commas, semicolons or spaces between them
-///   10.0.0.1:9001;Timeout=5s                 and settings behind them
-///   tcp://10.0.0.1:9001                      as .NET Aspire writes endpoints
-///   Contacts=10.0.0.1:9001;Timeout=5s        settings by name, as databases have them
-///   Endpoint=10.0.0.1:9001;Tls=true          names that others use for contacts; TLS as this machine trusts it
+///   10.0.0.1:9001, 10.0.0.2:9001             contacts, separated by commas, semicolons or spaces
+///   10.0.0.1:9001;Timeout=5s                 contacts followed by settings
+///   tcp://10.0.0.1:9001                      a .NET Aspire endpoint
+///   Contacts=10.0.0.1:9001;Timeout=5s        named settings, as in ADO.NET
+///   Endpoint=10.0.0.1:9001;Tls=true          an alias of Contacts; TLS with the system's trust store
 /// </code>
 /// </remarks>
 internal static class ConnectionString
 {
     private const string Contacts = nameof(DynamoClientOptions.Contacts), Tls = nameof(DynamoClientOptions.Tls);
     private static readonly char[] Separators = [';', ',', ' '];
-    private static readonly string[] Others = ["Contact", "Endpoint", "Endpoints", "Host", "Hosts", "Server", "Servers", "Data Source"];
+    private static readonly string[] ContactAliases = ["Contact", "Endpoint", "Endpoints", "Host", "Hosts", "Server", "Servers", "Data Source"];
 
-    /// <summary>The settings of <c>ConnectionStrings:name</c>, as a section of that path.</summary>
-    /// <param name="configuration">The application's settings.</param>
-    /// <param name="name">The connection string's name.</param>
-    /// <param name="isNeeded">Whether there must be one.</param>
-    /// <exception cref="OptionsValidationException">It is not there, or cannot be read.</exception>
-    public static IConfigurationSection Read(IConfiguration configuration, string name, bool isNeeded = true)
+    /// <summary>Returns the settings in <c>ConnectionStrings:name</c> as a configuration section.</summary>
+    /// <exception cref="OptionsValidationException">The string is malformed, or required and missing.</exception>
+    public static IConfigurationSection Read(IConfiguration configuration, string name, bool isRequired = true)
     {
         var path = ConfigurationPath.Combine("ConnectionStrings", name);
         var text = configuration.GetConnectionString(name) ?? "";
-        if (isNeeded && string.IsNullOrWhiteSpace(text)) throw Wrong($"{path} is not set; it names nodes of the cluster, such as 127.0.0.1:18098.");
-        // What stands before the first setting are contacts.
+        if (isRequired && string.IsNullOrWhiteSpace(text)) throw Invalid($"{path} is not set; it names nodes of the cluster, such as 127.0.0.1:18098.");
+        // Everything before the first named setting is the list of contacts.
         var equals = text.IndexOf('=', StringComparison.Ordinal);
         var named = equals < 0 ? text.Length : text.LastIndexOfAny([';', ','], equals) + 1;
-        var settings = Named(path, text[named..]).Prepend(KeyValuePair.Create(Contacts, text[..named].Trim(Separators)));
+        var settings = ParseNamedSettings(path, text[named..]).Prepend(KeyValuePair.Create(Contacts, text[..named].Trim(Separators)));
         return new ConfigurationBuilder()
             .AddInMemoryCollection(settings.Where(static s => !string.IsNullOrWhiteSpace(s.Value))
                 .Select(s => KeyValuePair.Create(ConfigurationPath.Combine(path, s.Key), (string?)s.Value)))
             .Build().GetSection(path);
     }
 
-    private static IEnumerable<KeyValuePair<string, string>> Named(string path, string text)
+    private static IEnumerable<KeyValuePair<string, string>> ParseNamedSettings(string path, string text)
     {
         var read = new DbConnectionStringBuilder();
         try
@@ -111,33 +106,33 @@ internal static class ConnectionString
         }
         catch (ArgumentException fault)
         {
-            // What the text says may be secret.
-            throw Wrong($"{path} is neither a list of contacts, such as 10.0.0.1:9001, nor settings, such as Contacts=10.0.0.1:9001;Timeout=5s: {fault.Message}");
+            // The connection string may contain secrets, so the error does not quote it.
+            throw Invalid($"{path} is neither a list of contacts, such as 10.0.0.1:9001, nor settings, such as Contacts=10.0.0.1:9001;Timeout=5s: {fault.Message}");
         }
 
         foreach (string key in read.Keys)
         {
             var value = $"{read[key]}";
-            if (Others.Contains(key, StringComparer.OrdinalIgnoreCase)) yield return KeyValuePair.Create(Contacts, value);
+            if (ContactAliases.Contains(key, StringComparer.OrdinalIgnoreCase)) yield return KeyValuePair.Create(Contacts, value);
             else if (!key.Equals(Tls, StringComparison.OrdinalIgnoreCase)) yield return KeyValuePair.Create(key, value);
             else if (!bool.TryParse(value, out var isOn) || isOn)
                 yield return KeyValuePair.Create(ConfigurationPath.Combine(Tls, nameof(DynamoClientTls.VerifyNodes)), value);
         }
     }
 
-    private static OptionsValidationException Wrong(string sentence) =>
-        new(nameof(DynamoClientOptions), typeof(DynamoClientOptions), [sentence]);
+    private static OptionsValidationException Invalid(string message) =>
+        new(nameof(DynamoClientOptions), typeof(DynamoClientOptions), [message]);
 }
 
-/// <summary>Durations as people write them in settings.</summary>
+/// <summary>Parses durations in configuration values.</summary>
 internal static partial class Duration
 {
-    /// <summary>Reads <c>500ms</c>, <c>10 seconds</c>, <c>1.5 min</c>, <c>1h</c> or <c>00:00:10</c>. A number alone is none: of what?</summary>
+    /// <summary>Parses <c>500ms</c>, <c>1.5 min</c>, <c>1h</c> or <c>00:00:10</c>. A number needs a unit.</summary>
     public static bool TryParse(string text, out TimeSpan duration)
     {
         if (text.Contains(':', StringComparison.Ordinal)) return TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out duration);
         duration = default;
-        var match = Form().Match(text);
+        var match = Pattern().Match(text);
         if (!match.Success || !double.TryParse(match.Groups["number"].ValueSpan, CultureInfo.InvariantCulture, out var number)) return false;
         var unit = match.Groups["unit"].Value.ToLowerInvariant() switch
         {
@@ -154,10 +149,10 @@ internal static partial class Duration
     }
 
     [GeneratedRegex(@"^\s*(?<number>[0-9]+(\.[0-9]+)?)\s*(?<unit>[A-Za-z]+)\s*$")]
-    private static partial Regex Form();
+    private static partial Regex Pattern();
 }
 
-/// <summary>How a bucket is merged that belongs to a part of the application; one registered as a service is given to the client with its options.</summary>
+/// <summary>A service that adds a bucket's merge function to the options of the application's client.</summary>
 /// <param name="Bucket">The bucket.</param>
-/// <param name="Resolver">Its merge function.</param>
+/// <param name="Resolver">The merge function.</param>
 public sealed record BucketRule(string Bucket, Resolver Resolver);

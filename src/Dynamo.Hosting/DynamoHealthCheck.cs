@@ -5,28 +5,28 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Dynamo.Hosting;
 
-/// <summary>Reads a key that nobody writes: the cluster is healthy when it can tell that there is none.</summary>
+/// <summary>A health check that reads a key which is never written. A quorum of "not found" is healthy.</summary>
 /// <remarks>
-/// While only some of a key's replicas can be reached, the application still reads and writes: that is degraded, which load balancers leave in
-/// use. So is a cluster that is too busy to answer this.
+/// If only one replica responds, or the cluster is overloaded, the application can still read and write. That is
+/// reported as degraded, so that load balancers keep the instance in service.
 /// </remarks>
 internal sealed class DynamoHealthCheck(DynamoClient client) : IHealthCheck
 {
-    private static readonly Key Nothing = Key.Of("dynamo-health", "nothing");
+    private static readonly Key ProbeKey = Key.Of("dynamo-health", "nothing");
 
-    // Shorter than what a load balancer waits for an answer.
+    // Shorter than a load balancer's typical probe timeout.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var began = Stopwatch.GetTimestamp();
-        var usual = (await client.Get(Nothing, cancellationToken, new GetOptions { Timeout = MaxWait / 2 }).ConfigureAwait(false)).Outcome;
-        if (usual.IsSuccess) return HealthCheckResult.Healthy("The cluster answers.");
-        if (usual is Overloaded) return HealthCheckResult.Degraded(usual.Sentence);
+        var quorumRead = (await client.Get(ProbeKey, cancellationToken, new GetOptions { Timeout = MaxWait / 2 }).ConfigureAwait(false)).Outcome;
+        if (quorumRead.IsSuccess) return HealthCheckResult.Healthy("The cluster answers.");
+        if (quorumRead is Overloaded) return HealthCheckResult.Degraded(quorumRead.Sentence);
         var one = new GetOptions { R = QuorumSize.One, Timeout = MaxWait - Stopwatch.GetElapsedTime(began) };
-        var least = (await client.Get(Nothing, cancellationToken, one).ConfigureAwait(false)).Outcome;
-        return least.IsSuccess || least is Overloaded
-            ? HealthCheckResult.Degraded($"The cluster answers with some nodes away. {usual.Sentence}")
-            : new HealthCheckResult(context.Registration.FailureStatus, least.Sentence);
+        var singleRead = (await client.Get(ProbeKey, cancellationToken, one).ConfigureAwait(false)).Outcome;
+        return singleRead.IsSuccess || singleRead is Overloaded
+            ? HealthCheckResult.Degraded($"The cluster answers with some nodes away. {quorumRead.Sentence}")
+            : new HealthCheckResult(context.Registration.FailureStatus, singleRead.Sentence);
     }
 }

@@ -5,21 +5,20 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers a <see cref="DynamoClient"/> and what is built on it.</summary>
+/// <summary>Extension methods that register a <see cref="DynamoClient"/> and its health check.</summary>
 public static class DynamoServiceCollectionExtensions
 {
-    /// <summary>
-    /// Adds a <see cref="DynamoClient"/> that starts and stops with the host; a wrong setting ends the start with a sentence that names it.
-    /// </summary>
+    /// <summary>Adds a singleton <see cref="DynamoClient"/> that starts and stops with the host.</summary>
     /// <remarks>
     /// <code>
     /// builder.Services.AddDynamoClient(builder.Configuration.GetSection("Dynamo"), o => o.Merge&lt;Cart&gt;("carts", Cart.Merge));
     /// </code>
-    /// The section has the names of <see cref="DynamoClientOptions"/>: <c>{ "Contacts": ["10.0.0.1:9001"], "Timeout": "5s" }</c>.
+    /// The section's keys are the properties of <see cref="DynamoClientOptions"/>, as in
+    /// <c>{ "Contacts": ["10.0.0.1:9001"], "Timeout": "5s" }</c>. An invalid setting fails the host's start.
     /// </remarks>
     /// <param name="services">The application's services.</param>
-    /// <param name="section">The client's settings.</param>
-    /// <param name="configure">Gives the options in force, made of those that were read; for merge functions.</param>
+    /// <param name="section">The client's configuration section.</param>
+    /// <param name="configure">A function that modifies the options, such as by adding merge functions.</param>
     public static IServiceCollection AddDynamoClient(
         this IServiceCollection services, IConfiguration section, Func<DynamoClientOptions, DynamoClientOptions>? configure = null)
     {
@@ -28,16 +27,16 @@ public static class DynamoServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Adds a <see cref="DynamoClient"/> to the cluster that a connection string names, as .NET Aspire and others pass it:
+    /// Adds a singleton <see cref="DynamoClient"/> configured by a connection string, such as one from .NET Aspire:
     /// <c>ConnectionStrings:store</c> in the settings, <c>ConnectionStrings__store</c> in the environment.
     /// </summary>
     /// <remarks>
-    /// It has the contacts, <c>10.0.0.1:9001,10.0.0.2:9001</c>, or settings by name:
+    /// The string is a list of contacts, <c>10.0.0.1:9001,10.0.0.2:9001</c>, or named settings:
     /// <c>Contacts=10.0.0.1:9001,10.0.0.2:9001;Timeout=5s;Tls:Authority=ca.crt</c>.
     /// </remarks>
     /// <param name="services">The application's services.</param>
     /// <param name="connectionName">The connection string's name.</param>
-    /// <param name="configure">Gives the options in force, made of those that were read; for merge functions.</param>
+    /// <param name="configure">A function that modifies the options, such as by adding merge functions.</param>
     public static IServiceCollection AddDynamoClient(
         this IServiceCollection services, string connectionName, Func<DynamoClientOptions, DynamoClientOptions>? configure = null)
     {
@@ -48,17 +47,18 @@ public static class DynamoServiceCollectionExtensions
             configure);
     }
 
-    /// <summary>Adds a <see cref="DynamoClient"/> that starts and stops with the host.</summary>
+    /// <summary>Adds a singleton <see cref="DynamoClient"/> that starts and stops with the host.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="options">Where the cluster is, times and limits.</param>
+    /// <param name="options">The contacts, timeouts and limits.</param>
     public static IServiceCollection AddDynamoClient(this IServiceCollection services, DynamoClientOptions options) =>
         services.AddDynamoClient(_ => options, null);
 
-    /// <summary>Adds a check that reads from the cluster.</summary>
+    /// <summary>Adds a health check that reads from the cluster.</summary>
+    /// <remarks>It reports degraded if the cluster is overloaded or only one replica responds.</remarks>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The check's name.</param>
-    /// <param name="failureStatus">What a cluster that does not answer means; unhealthy by default.</param>
-    /// <param name="tags">By which checks are chosen.</param>
+    /// <param name="failureStatus">The status to report if the read fails; unhealthy by default.</param>
+    /// <param name="tags">Tags for filtering health checks.</param>
     public static IHealthChecksBuilder AddDynamo(
         this IHealthChecksBuilder builder, string name = "dynamo", HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
     {

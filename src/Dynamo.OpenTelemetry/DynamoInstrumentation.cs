@@ -3,20 +3,20 @@ using OpenTelemetry.Trace;
 
 namespace OpenTelemetry;
 
-/// <summary>Has OpenTelemetry listen to Dynamo.</summary>
+/// <summary>Extension methods that subscribe OpenTelemetry to Dynamo's metrics and traces.</summary>
 public static class DynamoInstrumentation
 {
-    // The client's, and that of nodes which live in this process.
+    // The meter and activity source names of the client and of in-process nodes.
     private static readonly string[] Names = ["Dynamo.Client", "Dynamo"];
 
-    /// <summary>Adds how long the client's requests take, and every metric of nodes in this process.</summary>
+    /// <summary>Collects the client's request durations and all metrics of nodes in this process.</summary>
     public static MeterProviderBuilder AddDynamoInstrumentation(this MeterProviderBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
         return builder.AddMeter(Names);
     }
 
-    /// <summary>Adds an activity for each request of the client, and for each that a node in this process coordinates.</summary>
+    /// <summary>Traces the client's requests, and those that nodes in this process coordinate.</summary>
     public static TracerProviderBuilder AddDynamoInstrumentation(this TracerProviderBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

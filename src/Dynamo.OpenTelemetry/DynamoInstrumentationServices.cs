@@ -4,8 +4,8 @@ using OpenTelemetry.Trace;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>The metrics of <see cref="DynamoInstrumentation"/>, for whoever has no <c>using OpenTelemetry</c>.</summary>
-/// <remarks>Type parameters keep it from standing in the way of the other, which C# prefers where it sees both.</remarks>
+/// <summary>Exposes the metrics of <see cref="DynamoInstrumentation"/> without <c>using OpenTelemetry</c>.</summary>
+/// <remarks>The method is generic so that C# prefers the non-generic one if both namespaces are imported.</remarks>
 public static class DynamoMetrics
 {
     /// <inheritdoc cref="DynamoInstrumentation.AddDynamoInstrumentation(MeterProviderBuilder)"/>
@@ -17,7 +17,7 @@ public static class DynamoMetrics
     }
 }
 
-/// <summary>The traces of <see cref="DynamoInstrumentation"/>, for whoever has no <c>using OpenTelemetry</c>.</summary>
+/// <summary>Exposes the traces of <see cref="DynamoInstrumentation"/> without <c>using OpenTelemetry</c>.</summary>
 public static class DynamoTraces
 {
     /// <inheritdoc cref="DynamoInstrumentation.AddDynamoInstrumentation(TracerProviderBuilder)"/>

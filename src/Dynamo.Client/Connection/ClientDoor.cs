@@ -5,72 +5,69 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// Where a node takes the connections of clients in: at the port that Akka.Remote listens on, by rules of the same TLS.
-/// </summary>
+/// <summary>A node's listener for client connections, which shares Akka.Remote's port and TLS settings.</summary>
 public sealed class ClientDoor : IExtension
 {
-    // The largest answer is a record of 64 MiB, and others may wait with it.
-    private const int MostPending = 96 << 20;
+    // The largest response is a 64 MiB record, and other responses may be queued with it.
+    private const int MaxPendingBytes = 96 << 20;
     private readonly ActorSystem _system;
-    private volatile Keeper? _keeper;
-    private volatile bool _isOnlyWay;
+    private volatile LocalNode? _localNode;
+    private volatile bool _redirectsAllClients;
 
     internal ClientDoor(ActorSystem system) => _system = system;
 
-    /// <summary>That of an actor system; closed unless there is a node in it.</summary>
+    /// <summary>Returns an actor system's listener. It rejects clients unless a node runs in that system.</summary>
     public static ClientDoor Of(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
         return system.WithExtension<ClientDoor, ClientDoorProvider>();
     }
 
-    /// <summary>Whether the connection of a client that has sent something has ended; false for one that has none.</summary>
+    /// <summary>Returns whether a message's sender is a client connection that has closed.</summary>
     public static bool HasGone(IActorRef client) => client is ClientLine { IsOver: true };
 
-    /// <summary>From now on clients are served.</summary>
-    /// <param name="gateway">Takes their messages, and answers the sender.</param>
-    /// <param name="node">The node.</param>
-    /// <param name="mostValueBytes">The largest value that it takes.</param>
+    /// <summary>Starts accepting clients.</summary>
+    /// <param name="gateway">The actor that receives the clients' messages and replies to their sender.</param>
+    /// <param name="node">The node's name.</param>
+    /// <param name="mostValueBytes">The size of the largest value that the node accepts, in bytes.</param>
     public void Open(IActorRef gateway, NodeId node, int mostValueBytes) =>
-        _keeper = new Keeper(gateway, node, mostValueBytes);
+        _localNode = new LocalNode(gateway, node, mostValueBytes);
 
-    /// <summary>From now on clients in this very system speak to a gateway, whatever contacts they are given.</summary>
-    /// <param name="gateway">Takes their messages, and answers the sender.</param>
-    /// <param name="node">The node that it speaks for.</param>
+    /// <summary>Redirects clients that start in this actor system to a gateway, regardless of their contacts.</summary>
+    /// <param name="gateway">The actor that receives the clients' messages and replies to their sender.</param>
+    /// <param name="node">The node that the gateway represents.</param>
     public void Lead(IActorRef gateway, NodeId node)
     {
         Open(gateway, node, 0);
-        _isOnlyWay = true;
+        _redirectsAllClients = true;
     }
 
-    /// <summary>The way of a client in this very system; null when there is no node in it.</summary>
+    /// <summary>Returns the channel to the node in this actor system; null if the client is not to use one.</summary>
     /// <param name="client">The client's actor.</param>
-    /// <param name="isNamed">Whether the client's contacts name this system.</param>
-    internal InnerWay? WayOf(IActorRef client, bool isNamed) =>
-        _keeper is { } keeper && (isNamed || _isOnlyWay) ? new InnerWay(keeper.Node, keeper.Gateway, client) : null;
+    /// <param name="isLocalContact">Whether the client's contacts include this actor system's address.</param>
+    internal InnerWay? WayOf(IActorRef client, bool isLocalContact) =>
+        _localNode is { } local && (isLocalContact || _redirectsAllClients) ? new InnerWay(local.Node, local.Gateway, client) : null;
 
-    /// <summary>
-    /// Serves a client whose greeting was read, until its connection ends; false when there is no node here.
-    /// </summary>
+    /// <summary>Serves a client whose handshake has been read, until its connection closes.</summary>
+    /// <returns>False if no node runs in this actor system.</returns>
     internal async Task<bool> Serve(Socket socket, Stream stream, Action<Action> deliver)
     {
-        if (_keeper is not { } keeper) return false;
+        if (_localNode is not { } local) return false;
         await stream.WriteAsync(LineFormat.Answer.ToArray()).ConfigureAwait(false);
         var client = (IPEndPoint)socket.RemoteEndPoint!;
-        using var line = new ClientLine(
-            stream, _system, client, ClientSerializer.KindsToNode, LineFormat.MostBytesToNode, MostPending)
+        using var connection = new ClientLine(
+            stream, _system, client, ClientSerializer.KindsToNode, LineFormat.MostBytesToNode, MaxPendingBytes)
         {
-            Introduce = snapshot => snapshot with { Teller = keeper.Node, MostValueBytes = keeper.MostValueBytes },
+            Introduce = snapshot => snapshot with { Teller = local.Node, MostValueBytes = local.MostValueBytes },
         };
-        await line.Run(keeper.Gateway, deliver).ConfigureAwait(false);
+        await connection.Run(local.Gateway, deliver).ConfigureAwait(false);
         return true;
     }
 
-    private sealed record Keeper(IActorRef Gateway, NodeId Node, int MostValueBytes);
+    private sealed record LocalNode(IActorRef Gateway, NodeId Node, int MostValueBytes);
 }
 
-/// <summary>Makes <see cref="ClientDoor"/>, once a system.</summary>
+/// <summary>The provider of the <see cref="ClientDoor"/> extension.</summary>
 public sealed class ClientDoorProvider : ExtensionIdProvider<ClientDoor>
 {
     /// <inheritdoc/>

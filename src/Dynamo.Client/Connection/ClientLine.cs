@@ -12,41 +12,38 @@ using Dynamo.Platform;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// A connection that a client has made to a node, as either end sees it: what is told to it travels, and what comes is
-/// told to an actor.
-/// </summary>
+/// <summary>Either end of a client's connection to a node, exposed as an actor reference.</summary>
 /// <remarks>
-/// Requests go one way and answers the other, in the batches of <see cref="ClientCodec"/>, so nobody ever has to reach
-/// the client. A message leaves on the thread that tells it, or with what another one is sending.
+/// Requests and responses (<see cref="ClientCodec"/>) share the connection, so a node never connects to a client. A
+/// message is written on the calling thread, unless another thread is already sending and takes it along.
 /// </remarks>
 internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
 {
-    private static long s_made;
+    private static long s_lastId;
     private readonly Stream _stream;
     private readonly ExtendedActorSystem _system;
     private readonly ClientSerializer _serializer;
     private readonly FrameSender _sender;
     private readonly FrameReader _frames;
     private readonly string _kinds;
-    private int _isOver;
+    private int _isClosed;
 
-    /// <summary>An end of a connection whose greetings are over.</summary>
+    /// <summary>Wraps a connection whose handshake is complete.</summary>
     /// <param name="stream">The connection.</param>
-    /// <param name="system">This end's actor system.</param>
-    /// <param name="end">The other end.</param>
-    /// <param name="kinds">The kinds of messages that may come from there.</param>
-    /// <param name="mostFrameBytes">The longest frame that may.</param>
-    /// <param name="mostPending">Bytes that may wait to leave; when there are more, the connection ends.</param>
+    /// <param name="system">The local actor system.</param>
+    /// <param name="end">The remote endpoint.</param>
+    /// <param name="kinds">The kinds of messages to accept, one letter each.</param>
+    /// <param name="maxFrameBytes">The largest frame to accept.</param>
+    /// <param name="maxPendingBytes">The limit on queued outgoing bytes, above which the connection is closed.</param>
     public ClientLine(
-        Stream stream, ActorSystem system, IPEndPoint end, string kinds, int mostFrameBytes, int mostPending)
+        Stream stream, ActorSystem system, IPEndPoint end, string kinds, int maxFrameBytes, int maxPendingBytes)
     {
         (_stream, _system, End, _kinds) = (stream, (ExtendedActorSystem)system, end, kinds);
         _serializer = new ClientSerializer(_system);
-        (_sender, _frames) = (new FrameSender(stream, mostPending, Dispose), new FrameReader(mostFrameBytes));
-        // Without a port: nobody can be reached there.
+        (_sender, _frames) = (new FrameSender(stream, maxPendingBytes, Dispose), new FrameReader(maxFrameBytes));
+        // The address has no port, because it cannot be dialled.
         var address = new Address("dynamo", "line", $"{end.Address}", null);
-        Path = new RootActorPath(address) / $"{Interlocked.Increment(ref s_made)}";
+        Path = new RootActorPath(address) / $"{Interlocked.Increment(ref s_lastId)}";
     }
 
     /// <inheritdoc/>
@@ -58,17 +55,17 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
     /// <inheritdoc/>
     public IPEndPoint? End { get; }
 
-    /// <summary>At the client's end: where it was dialled.</summary>
+    /// <summary>The endpoint that was dialled. Set on the client side only.</summary>
     public Place? Place { get; init; }
 
-    /// <summary>At the client's end: the node there, once it has told the ring.</summary>
+    /// <summary>The remote node, once it has sent the ring. Set on the client side only.</summary>
     public NodeId Node { get; set; }
 
-    /// <summary>Adds to a ring that leaves who tells it.</summary>
+    /// <summary>A function that adds the sending node's identity to an outgoing ring snapshot.</summary>
     public Func<RingSnapshot, RingSnapshot> Introduce { get; init; } = static snapshot => snapshot;
 
     /// <inheritdoc/>
-    public bool IsOver => Volatile.Read(ref _isOver) != 0;
+    public bool IsOver => Volatile.Read(ref _isClosed) != 0;
 
     /// <inheritdoc/>
     public bool TryTell(object message)
@@ -77,15 +74,15 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
         if (message is RingSnapshot snapshot) message = Introduce(snapshot);
         byte[] kind = [(byte)_serializer.Manifest(message)[0]];
         var bytes = _serializer.ToBinary(message);
-        var mayBePassed = message is ClientChunk { MayBePassed: true } or ClientReplies { MayBePassed: true } or AbroadFrame { IsPiece: true };
-        if (mayBePassed ? _sender.WriteBehind(kind, bytes) : _sender.Write(kind, bytes)) return true;
+        var isLowPriority = message is ClientChunk { MayBePassed: true } or ClientReplies { MayBePassed: true } or AbroadFrame { IsPiece: true };
+        if (isLowPriority ? _sender.WriteBehind(kind, bytes) : _sender.Write(kind, bytes)) return true;
         Dispose();
         return false;
     }
 
-    /// <summary>Tells an actor what comes, until the connection ends.</summary>
-    /// <param name="to">The actor; the sender it sees is this line.</param>
-    /// <param name="deliver">Carries out the telling on the thread that has read.</param>
+    /// <summary>Forwards incoming messages to an actor until the connection closes.</summary>
+    /// <param name="to">The actor, which sees this connection as the sender.</param>
+    /// <param name="deliver">Runs each delivery on the reading thread.</param>
     public async Task Run(IActorRef to, Action<Action> deliver)
     {
         try
@@ -100,8 +97,7 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
         catch (Exception fault) when (fault is IOException or InvalidOperationException or InvalidDataException
             or SerializationException or RejectedExecutionException)
         {
-            // The other end is gone, or speaks something else, or this system has ended: what was lost is as if it
-            // never came.
+            // The peer has disconnected or violated the protocol, or this system has terminated. Drop unread messages.
         }
         finally
         {
@@ -109,10 +105,10 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
         }
     }
 
-    /// <summary>Ends it.</summary>
+    /// <summary>Closes the connection.</summary>
     public void Dispose()
     {
-        if (Interlocked.Exchange(ref _isOver, 1) != 0) return;
+        if (Interlocked.Exchange(ref _isClosed, 1) != 0) return;
         _sender.Dispose();
         _stream.Dispose();
     }
@@ -131,14 +127,14 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
     }
 }
 
-/// <summary>What travels on a <see cref="ClientLine"/>.</summary>
+/// <summary>The handshake and framing of a <see cref="ClientLine"/>.</summary>
 /// <remarks>
 /// <code>
 ///   from the client:  "DYNL" | 2 | carriage return, line feed
-///   in answer:        "DYNL" | 2
+///   response:         "DYNL" | 2
 ///   then, each way:   length, 4 bytes, little-endian | kind, 1 byte | the message
 /// </code>
-/// The kind is what <see cref="ClientSerializer"/> calls the message. A server that does not support this
+/// The kind is the message's <see cref="ClientSerializer"/> manifest. A server that does not support this
 /// handshake closes the connection at once (see <see cref="ConnectionSorter"/>). The line ending makes an HTTP server
 /// respond, so that a wrong port can be reported.
 /// </remarks>
@@ -146,41 +142,38 @@ internal static class LineFormat
 {
     public const byte Version = 2;
 
-    /// <summary>The longest frame that a node takes: a chunk with its kind, and some room.</summary>
+    /// <summary>The largest frame that a node accepts: a chunk, its kind and a margin.</summary>
     public const int MostBytesToNode = Chunks.MaxBytes + 1024;
 
-    /// <summary>The longest one that a client takes: the ring of a large cluster is longer than a chunk.</summary>
+    /// <summary>The largest frame that a client accepts. A large cluster's ring is larger than a chunk.</summary>
     public const int MostBytesToClient = 1024 * 1024;
 
-    /// <summary>What a client begins with.</summary>
+    /// <summary>The client's handshake.</summary>
     public static ReadOnlySpan<byte> Greeting => "DYNL\u0002\r\n"u8;
 
-    /// <summary>What a node answers.</summary>
+    /// <summary>The node's response to the handshake.</summary>
     public static ReadOnlySpan<byte> Answer => Greeting[..^2];
 
-    /// <summary>
-    /// What is behind a port, going by what it answered to the greeting; null when it is no port of a node, and nothing
-    /// more can be said.
-    /// </summary>
-    public static string? Name(ReadOnlySpan<byte> answer) =>
-        answer.StartsWith("HTTP"u8)
+    /// <summary>Describes a server by its unexpected response to the handshake; null if it sent nothing.</summary>
+    public static string? Name(ReadOnlySpan<byte> response) =>
+        response.StartsWith("HTTP"u8)
             ? "It is an HTTP port; the client needs the port that the nodes' Akka.Remote listens on"
-        : answer.Length >= 2 && answer[0] is 0x15 or 0x16 && answer[1] == 3
+        : response.Length >= 2 && response[0] is 0x15 or 0x16 && response[1] == 3
             ? "It speaks TLS, and the client has no Tls among its options"
-        : answer.Length > 0
-            ? $"It answers \"{Encoding.ASCII.GetString(answer).ReplaceLineEndings(" ")}\", as no node does"
+        : response.Length > 0
+            ? $"It answers \"{Encoding.ASCII.GetString(response).ReplaceLineEndings(" ")}\", as no node does"
         : null;
 }
 
-/// <summary>TLS as <see cref="DynamoClientTls"/> asks for it, with the rules of <see cref="TlsHandshake"/>.</summary>
+/// <summary>The client's TLS handshake, which validates certificates as <see cref="TlsHandshake"/> does.</summary>
 internal sealed class ClientHandshake
 {
-    private const string UsualName = "dynamo-node";
+    private const string DefaultServerName = "dynamo-node";
     private readonly DynamoClientTls _tls;
     private volatile Files _files;
 
-    /// <summary>Reads the files.</summary>
-    /// <exception cref="ArgumentException">One of them cannot be used.</exception>
+    /// <summary>Loads the certificate files.</summary>
+    /// <exception cref="ArgumentException">A file is unreadable or invalid.</exception>
     public ClientHandshake(DynamoClientTls tls)
     {
         _tls = tls;
@@ -193,7 +186,7 @@ internal sealed class ClientHandshake
         var stream = new SslStream(connection);
         try
         {
-            await stream.AuthenticateAsClientAsync(Renewed().Options, cancel).ConfigureAwait(false);
+            await stream.AuthenticateAsClientAsync(Reload().Options, cancel).ConfigureAwait(false);
             return stream;
         }
         catch
@@ -203,28 +196,26 @@ internal sealed class ClientHandshake
         }
     }
 
-    /// <summary>
-    /// The same rules for an Akka.Remote of the client's own, where its settings cannot say them; null when they can.
-    /// </summary>
+    /// <summary>Returns the same TLS rules for the private actor system; null if HOCON can express them.</summary>
     public DotNettySslSetup? ToSetup() => _files.Own is not null && _tls.Authority.Length + _tls.ServerName.Length == 0
         ? null
         : new DotNettySslSetup(
-            _files.Own ?? Nobodys(), !_tls.VerifyNodes, _tls.VerifyCallers,
-            (shown, sent, _, _, _) => !_tls.VerifyNodes || (shown is not null && IsGood(shown, sent)));
+            _files.Own ?? CreateSelfSignedCertificate(), !_tls.VerifyNodes, _tls.VerifyCallers,
+            (presented, presentedChain, _, _, _) => !_tls.VerifyNodes || (presented is not null && IsTrusted(presented, presentedChain)));
 
-    // Nodes that answer on connections of their own want to be shown one.
-    private static X509Certificate2 Nobodys()
+    // Older nodes connect back to respond, which makes the client a TLS server that needs a certificate.
+    private static X509Certificate2 CreateSelfSignedCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=dynamo-client", key, HashAlgorithmName.SHA256);
         var now = DateTimeOffset.UtcNow;
-        using var made = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(10));
-        // Not every system takes a key that was never in a file.
-        return X509CertificateLoader.LoadPkcs12(made.Export(X509ContentType.Pkcs12), password: null);
+        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(10));
+        // Some operating systems do not accept an ephemeral key, so export and reload it.
+        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
     }
 
-    // Certificates and authorities are renewed while an application runs. Who finds one half written goes on with what there was.
-    private Files Renewed()
+    // Reloads the files to pick up renewed certificates. If one is only partly written, the previous ones are kept.
+    private Files Reload()
     {
         try
         {
@@ -242,7 +233,7 @@ internal sealed class ClientHandshake
         var own = all.FirstOrDefault(static c => c.HasPrivateKey);
         if (own is null && _tls.Certificate.Length > 0)
             throw new ArgumentException($"The certificate file {_tls.Certificate} holds no private key.");
-        var name = own?.GetNameInfo(X509NameType.DnsName, forIssuer: false) ?? UsualName;
+        var name = own?.GetNameInfo(X509NameType.DnsName, forIssuer: false) ?? DefaultServerName;
         X509Certificate2Collection chain = [.. all.Where(c => c != own)];
         var options = new SslClientAuthenticationOptions
         {
@@ -258,21 +249,21 @@ internal sealed class ClientHandshake
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
         };
-        options.CertificateChainPolicy.CustomTrustStore.AddRange(Load(_tls.Authority, Authorities));
+        options.CertificateChainPolicy.CustomTrustStore.AddRange(Load(_tls.Authority, LoadAuthorities));
         return new Files(own, options);
     }
 
-    private bool IsGood(X509Certificate2 shown, X509Chain? sent)
+    private bool IsTrusted(X509Certificate2 presented, X509Chain? presentedChain)
     {
         var options = _files.Options;
         using var chain = new X509Chain();
         chain.ChainPolicy = options.CertificateChainPolicy?.Clone()
             ?? new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck };
-        if (sent is not null) chain.ChainPolicy.ExtraStore.AddRange(sent.ChainPolicy.ExtraStore);
-        return chain.Build(shown) && shown.MatchesHostname(options.TargetHost!);
+        if (presentedChain is not null) chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);
+        return chain.Build(presented) && presented.MatchesHostname(options.TargetHost!);
     }
 
-    private static X509Certificate2Collection Authorities(string path)
+    private static X509Certificate2Collection LoadAuthorities(string path)
     {
         var found = new X509Certificate2Collection();
         found.ImportFromPemFile(path);
@@ -291,6 +282,6 @@ internal sealed class ClientHandshake
         }
     }
 
-    /// <summary>What the files held when they were read last.</summary>
+    /// <summary>The most recently loaded contents of the certificate files.</summary>
     private sealed record Files(X509Certificate2? Own, SslClientAuthenticationOptions Options);
 }

@@ -4,27 +4,25 @@ using System.Security.Authentication;
 
 namespace Dynamo.Client;
 
-/// <summary>Makes connections to nodes.</summary>
-/// <param name="encrypt">Encrypts one that leads to a host; null for plain text.</param>
-/// <param name="patience">How long one may take until the node has answered the greeting.</param>
-internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Stream>>? encrypt, TimeSpan patience)
+/// <summary>Opens client connections to nodes.</summary>
+/// <param name="encrypt">Performs the TLS handshake with a host; null for plain text.</param>
+/// <param name="timeout">The time limit for connecting, including the node's response to the handshake.</param>
+internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Stream>>? encrypt, TimeSpan timeout)
 {
-    // A name may stand for addresses that nobody answers at. Source: RFC 8305, section 5.
+    // Some of a host name's addresses may be unreachable, so attempts overlap. Source: RFC 8305, section 5.
     private static readonly TimeSpan NextAddressAfter = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>One that encrypts as a client does.</summary>
-    /// <param name="tls">How; null for plain text.</param>
-    /// <param name="patience">How long a connection may take until the node has answered the greeting.</param>
-    public Dialler(ClientHandshake? tls, TimeSpan patience)
-        : this(tls is null ? null : (socket, _, cancel) => tls.Encrypt(new NetworkStream(socket, ownsSocket: true), cancel), patience)
+    /// <summary>Creates a dialler that uses a client's TLS settings, or plain text if they are null.</summary>
+    public Dialler(ClientHandshake? tls, TimeSpan timeout)
+        : this(tls is null ? null : (socket, _, cancel) => tls.Encrypt(new NetworkStream(socket, ownsSocket: true), cancel), timeout)
     {
     }
 
-    /// <summary>Connects to whichever address of a contact answers first as a node does.</summary>
-    /// <exception cref="DialException">None does.</exception>
+    /// <summary>Connects to the first of a contact's addresses that completes the handshake.</summary>
+    /// <exception cref="DialException">No address did.</exception>
     public async Task<DialledNode> Dial(Contact contact)
     {
-        using var limit = new CancellationTokenSource(patience);
+        using var limit = new CancellationTokenSource(timeout);
         var addresses = await Resolve(contact.Host, limit.Token).ConfigureAwait(false);
         List<Task<DialledNode>> dialling = [];
         DialException? fault = null;
@@ -45,7 +43,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
             }
             catch (DialException failed)
             {
-                // What somebody has answered says more than silence.
+                // An unexpected response is a more informative error than a timeout.
                 if (fault is not { IsAnswer: true }) fault = failed;
             }
         }
@@ -75,7 +73,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
         }
         catch (DialException)
         {
-            // It has ended by itself.
+            // The attempt failed, so there is no connection to close.
         }
     }
 
@@ -89,29 +87,29 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
             local = (IPEndPoint)socket.LocalEndPoint!;
             var stream = encrypt is null ? new NetworkStream(socket, ownsSocket: true) : await encrypt(socket, host, cancel).ConfigureAwait(false);
             await stream.WriteAsync(LineFormat.Greeting.ToArray(), cancel).ConfigureAwait(false);
-            var answer = new byte[LineFormat.Answer.Length];
-            var length = await stream.ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, cancel)
+            var response = new byte[LineFormat.Answer.Length];
+            var length = await stream.ReadAtLeastAsync(response, response.Length, throwOnEndOfStream: false, cancel)
                 .ConfigureAwait(false);
-            if (LineFormat.Answer.SequenceEqual(answer)) return new DialledNode(stream, at);
-            throw LineFormat.Name(answer.AsSpan(0, length)) is { } name
+            if (LineFormat.Answer.SequenceEqual(response)) return new DialledNode(stream, at);
+            throw LineFormat.Name(response.AsSpan(0, length)) is { } name
                 ? new DialException(name) { IsAnswer = true }
                 : Closed(local, at);
         }
         catch (Exception fault) when (fault is not DialException)
         {
             var isReset = fault.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset };
-            var what = local is not null && isReset ? Closed(local, at) : new DialException(fault switch
+            var error = local is not null && isReset ? Closed(local, at) : new DialException(fault switch
             {
                 OperationCanceledException when local is not null =>
-                    $"It has not said a word for {patience.TotalSeconds:0.#} s",
-                OperationCanceledException => $"Nobody has answered for {patience.TotalSeconds:0.#} s",
+                    $"It has not said a word for {timeout.TotalSeconds:0.#} s",
+                OperationCanceledException => $"Nobody has answered for {timeout.TotalSeconds:0.#} s",
                 AuthenticationException => $"The TLS handshake has failed: {fault.Message.TrimEnd('.')}",
                 _ when local is not null && encrypt is not null =>
                     $"It speaks no TLS, or has refused this client's certificate: {fault.Message.TrimEnd('.')}",
                 _ => fault.Message.TrimEnd('.'),
             });
             socket.Dispose();
-            throw what;
+            throw error;
         }
         catch (DialException)
         {
@@ -128,20 +126,15 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
         };
 }
 
-/// <summary>A connection to a node that has answered.</summary>
-/// <param name="Stream">The connection.</param>
-/// <param name="Remote">Where it leads to.</param>
+/// <summary>A connection to a node that has completed the handshake.</summary>
 internal sealed record DialledNode(Stream Stream, IPEndPoint Remote);
 
-/// <summary>There is no connection; the message says why, without a full stop.</summary>
+/// <summary>A failure to connect. The message has no final period, so that it can be embedded in others.</summary>
 internal sealed class DialException(string message) : Exception(message)
 {
-    /// <summary>Whether something has answered there.</summary>
+    /// <summary>Whether a server accepted the connection and then closed it or responded unexpectedly.</summary>
     public bool IsAnswer { get; init; }
 
-    /// <summary>
-    /// The ends of a connection that was closed at once, as a node does that knows those of Akka.Remote alone; null
-    /// when it was not.
-    /// </summary>
+    /// <summary>The endpoints, if the server closed the connection at once (as older nodes do); else null.</summary>
     public (IPEndPoint Local, IPEndPoint Remote)? Ends { get; init; }
 }

@@ -13,28 +13,22 @@ using Akka.Serialization;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// An actor system of the client's own, which speaks Akka.Remote to nodes that know nothing else; made when it is first
-/// needed.
-/// </summary>
+/// <summary>A lazily created private actor system for nodes that are reachable only over Akka.Remote.</summary>
 /// <remarks>
-/// Nodes of versions before <see cref="ClientLine"/>, those with Akka's own transport or with transport adapters, and
-/// Akka's receptionists are reached so. They answer on connections of their own, so this system listens on a free port
-/// of the address that leads to them, with serializers that make nothing a stranger names. The application's actor
-/// system has no part in it.
+/// It is used for nodes that predate <see cref="ClientLine"/>, nodes with Akka's stock transport or transport adapters,
+/// and ClusterClient receptionists. They connect back to respond, so this system listens on a free port of the local
+/// address that reaches them. Its serializers never instantiate a type that the sender names.
 /// </remarks>
-/// <param name="settings">
-/// The settings of the application's system, of which the host name that others reach it by is used.
-/// </param>
-/// <param name="tls">How nodes are spoken to; null for plain text.</param>
-/// <param name="handshake">The same, with its files read.</param>
-/// <param name="client">The client's actor, which is told what comes.</param>
+/// <param name="settings">The application's Akka configuration, of which only the host name is used.</param>
+/// <param name="tls">The TLS options; null for plain text.</param>
+/// <param name="handshake">The certificates loaded for those options.</param>
+/// <param name="client">The client's actor, which receives incoming messages.</param>
 internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHandshake? handshake, IActorRef client)
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
-    // The application's output and its end are its own.
-    private const string Silent = """
+    // This system must not write to the application's output or take part in process shutdown.
+    private const string QuietConfig = """
         akka {
           loglevel = OFF
           stdout-loglevel = OFF
@@ -43,43 +37,40 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
         }
         """;
 
-    private Task<(ActorSystem System, IActorRef Relay)>? _made;
+    private Task<(ActorSystem System, IActorRef Relay)>? _creation;
 
-    /// <summary>The way to a node.</summary>
-    /// <param name="address">Its actor system.</param>
-    /// <param name="local">This host's end of a connection there.</param>
-    /// <param name="remote">The other end, by which the system's own name for itself can be spelt as well.</param>
+    /// <summary>Returns an Akka.Remote channel to a node.</summary>
+    /// <param name="address">The address of the node's actor system.</param>
+    /// <param name="local">The local endpoint of an earlier connection to the node.</param>
+    /// <param name="remote">Its remote endpoint, tried too in case the node knows itself by its IP address.</param>
     public IWay WayTo(Address address, IPEndPoint local, IPEndPoint remote)
     {
         var ip = $"{remote.Address}";
         var other = address.WithHost(ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]" : ip);
-        return new AkkaWay(Made($"{local.Address}"), other == address ? [address] : [address, other]);
+        return new AkkaRemoteChannel(GetOrCreate($"{local.Address}"), other == address ? [address] : [address, other]);
     }
 
-    /// <summary>Asks the receptionists of contacts for the ring.</summary>
+    /// <summary>Requests the ring through the contacts' receptionists.</summary>
     public void AskReceptionists(IReadOnlyList<Address> contacts, RingRequest request) =>
-        Then(Made("127.0.0.1"), made =>
+        WhenReady(GetOrCreate("127.0.0.1"), created =>
         {
             var receptionists = contacts.Select(static c => new RootActorPath(c) / "system" / "receptionist");
-            var settings = ClusterClientSettings.Create(made.System).WithInitialContacts([.. receptionists]);
+            var settings = ClusterClientSettings.Create(created.System).WithInitialContacts([.. receptionists]);
             var send = new ClusterClient.Send(ClientProtocol.GatewayPath, request, localAffinity: true);
-            made.Relay.Tell(new ThroughReceptionist(settings, send));
+            created.Relay.Tell(new ThroughReceptionist(settings, send));
         });
 
-    /// <summary>Ends it.</summary>
+    /// <summary>Terminates the actor system, if it was created.</summary>
     public void Close()
     {
-        if (_made is { } made) Then(made, static made => made.System.Terminate());
+        if (_creation is { } created) WhenReady(created, static created => created.System.Terminate());
     }
 
-    /// <summary>The settings of such a system.</summary>
-    /// <param name="host">Where it listens, and is reached.</param>
-    /// <param name="tls">How nodes are spoken to; null for plain text.</param>
+    /// <summary>Returns the private system's configuration for the given local host name.</summary>
     internal static Config Settings(string host, DynamoClientTls? tls = null) =>
-        ConfigurationFactory.ParseString(Silent).WithFallback(Tls(tls)).WithFallback(Remote(host));
+        ConfigurationFactory.ParseString(QuietConfig).WithFallback(Tls(tls)).WithFallback(Remote(host));
 
-    /// <summary>Akka.Remote as nodes are spoken to by it.</summary>
-    /// <param name="host">Where it listens, and is reached.</param>
+    /// <summary>Returns the Akka.Remote configuration for reaching nodes from the given local host name.</summary>
     internal static Config Remote(string host)
     {
         using var file = Assembly.GetExecutingAssembly().GetManifestResourceStream("akka-remote.conf")!;
@@ -91,7 +82,7 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
             .WithFallback(DistributedPubSub.DefaultConfig());
     }
 
-    /// <summary>TLS as Akka.Remote is told of it; nothing for null.</summary>
+    /// <summary>Returns TLS options as Akka.Remote configuration, which is empty for null.</summary>
     internal static Config Tls(DynamoClientTls? tls) => tls is null ? Config.Empty
         : ConfigurationFactory.ParseString($$"""
         {{Tcp}} {
@@ -105,15 +96,15 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
         }
         """);
 
-    // Once it is there, at once and in order.
-    private static void Then<T>(Task<T> made, Action<T> what)
+    // Runs the action when the task has succeeded. If it already has, the action runs inline, which preserves order.
+    private static void WhenReady<T>(Task<T> created, Action<T> action)
     {
-        if (made.IsCompletedSuccessfully) what(made.Result);
-        else made.ContinueWith(
-            done => what(done.Result), default, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+        if (created.IsCompletedSuccessfully) action(created.Result);
+        else created.ContinueWith(
+            done => action(done.Result), default, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
 
-    private Task<(ActorSystem System, IActorRef Relay)> Made(string local) => _made ??= Task.Run(() =>
+    private Task<(ActorSystem System, IActorRef Relay)> GetOrCreate(string local) => _creation ??= Task.Run(() =>
     {
         var host = settings.GetString($"{Tcp}.hostname", "") is { Length: > 0 } given ? given : local;
         var setup = BootstrapSetup.Create().WithConfig(Settings(host, tls));
@@ -122,7 +113,7 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
         return (system, system.ActorOf(Props.Create(() => new Relay(client))));
     });
 
-    // Hands on what comes, as if it had come to the client.
+    // Forwards incoming messages to the client's actor with their original sender.
     private sealed class Relay(IActorRef client) : UntypedActor
     {
         private IActorRef _receptionists = ActorRefs.Nobody;
@@ -143,7 +134,7 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
     private sealed record ThroughReceptionist(ClusterClientSettings Settings, ClusterClient.Send Send)
         : INoSerializationVerificationNeeded;
 
-    private sealed class AkkaWay(Task<(ActorSystem System, IActorRef Relay)> made, Address[] addresses) : IWay
+    private sealed class AkkaRemoteChannel(Task<(ActorSystem System, IActorRef Relay)> created, Address[] addresses) : IWay
     {
         private IActorRef _gateway = ActorRefs.Nobody;
 
@@ -153,7 +144,7 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
 
         public bool TryTell(object message)
         {
-            Then(made, to => Tell(to.System, to.Relay, message));
+            WhenReady(created, to => Tell(to.System, to.Relay, message));
             return true;
         }
 
@@ -170,22 +161,19 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
     }
 }
 
-/// <summary>
-/// Akka.Remote for an application that has configured none and has <see cref="DynamoClient.DefaultConfig"/> among its
-/// settings.
-/// </summary>
+/// <summary>The provider by which <see cref="DynamoClient.DefaultConfig"/> enables Akka.Remote.</summary>
 /// <remarks>
-/// Programs tell actors of nodes by their paths so. Being a provider of its own, it is not even made where the
-/// application has another; settings of Akka.Remote would mix with the application's.
+/// Programs written for earlier releases rely on it to address a node's actors by path. Akka creates it only if the
+/// application has chosen no provider, whereas plain HOCON would be merged into the application's remoting settings.
 /// </remarks>
 internal sealed class ReleasedProvider : RemoteActorRefProvider
 {
-    /// <summary>What chooses it, unless something else is chosen.</summary>
+    /// <summary>The fallback setting that selects this provider.</summary>
     public const string Setting = "akka.actor.provider = \"Dynamo.Client.ReleasedProvider, Dynamo.Client\"";
 
-    // Akka leaves out settings all of whose names it knows, so one is new. Where one number stands for several
-    // serializers it takes the last, so these are one.
-    private const string Own = """
+    // Akka skips an injected configuration whose keys all exist already, so one key is new. Of several serializers
+    // with one identifier Akka uses the last, so these four are all the same class.
+    private const string ProviderConfig = """
         dynamo-client.released-provider = on
         akka.actor.serializers {
           json = "Dynamo.Client.HomeJson, Dynamo.Client"
@@ -195,24 +183,24 @@ internal sealed class ReleasedProvider : RemoteActorRefProvider
         }
         """;
 
-    /// <summary>As Akka makes it.</summary>
+    /// <summary>Called by Akka through reflection.</summary>
     public ReleasedProvider(string systemName, Settings settings, EventStream eventStream)
         : base(systemName, settings, eventStream) =>
         settings.InjectTopLevelFallback(
-            ConfigurationFactory.ParseString(Own).WithFallback(OwnSystem.Remote("127.0.0.1")));
+            ConfigurationFactory.ParseString(ProviderConfig).WithFallback(OwnSystem.Remote("127.0.0.1")));
 }
 
-/// <summary>Akka's JSON for what the application keeps itself, as snapshots; from afar it is refused.</summary>
-/// <remarks>It makes objects of whatever type the bytes name.</remarks>
+/// <summary>Akka's JSON serializer, restricted to local data such as persistence snapshots.</summary>
+/// <remarks>It rejects remote messages, because it instantiates any type that the payload names.</remarks>
 internal sealed class HomeJson : NewtonSoftJsonSerializer
 {
-    /// <summary>As Akka makes it where it has no settings for it.</summary>
+    /// <summary>Called by Akka if the serializer has no settings.</summary>
     public HomeJson(ExtendedActorSystem system)
         : base(system)
     {
     }
 
-    /// <summary>As Akka makes it where it has.</summary>
+    /// <summary>Called by Akka if the serializer has settings.</summary>
     public HomeJson(ExtendedActorSystem system, Config settings)
         : base(system, settings)
     {

@@ -5,40 +5,40 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <content>Many keys in one call.</content>
+/// <content>Multi-key calls.</content>
 /// <remarks>
-/// Each has an outcome of its own. As many requests are under way as the cluster takes; one that it refuses as too much
-/// is sent again until its time is over.
+/// In a multi-key call, each key has its own result. Concurrency adapts to the cluster's load, and a request that is
+/// rejected as overloaded is retried until its timeout.
 /// <code>
-/// await foreach (var cart in client.ReadMany&lt;Cart&gt;("carts", names)) Console.WriteLine(cart.Value);     // as they come
+/// await foreach (var cart in client.ReadMany&lt;Cart&gt;("carts", names)) Console.WriteLine(cart.Value);
 /// var failed = (await client.WriteMany("carts", carts)).Where(write => !write.IsSuccess);
 /// </code>
 /// </remarks>
 public sealed partial class DynamoClient
 {
-    /// <summary>Reads many objects of a bucket.</summary>
+    /// <summary>Reads many objects from a bucket concurrently. Each key succeeds or fails separately.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="keys">The keys, 1..4096 bytes each.</param>
-    /// <param name="options">Overrides of the bucket's properties, for each of them.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <returns>Await it for a list in the order of the keys, or read the answers as they come.</returns>
+    /// <param name="options">Overrides of the bucket's properties, applied to each key.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<ReadItem<T>> ReadMany<T>(
         string bucket, IEnumerable<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         ReadMany<T>(keys.Select(key => Key.Of(bucket, key)), options, cancellationToken);
 
     /// <inheritdoc cref="ReadMany{T}(string,IEnumerable{string},GetOptions,CancellationToken)"/>
-    /// <summary>Reads many objects.</summary>
+    /// <summary>Reads many objects concurrently. Each key succeeds or fails separately.</summary>
     public Answers<ReadItem<T>> ReadMany<T>(
         IEnumerable<Key> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        return Many(keys, One, static item => IsRefusal(item.Error), options?.Timeout, cancellationToken);
+        return Many(keys, One, static item => IsRejection(item.Error), options?.Timeout, cancellationToken);
 
         async Task<ReadItem<T>> One(Key key, CancellationToken cancel)
         {
             try
             {
-                var seen = await See(key, options ?? GetOptions.None, Single(options?.Timeout), cancel).ConfigureAwait(false);
+                var seen = await ReadOrThrow(key, options ?? GetOptions.None, CallWithoutRetries(options?.Timeout), cancel).ConfigureAwait(false);
                 return new ReadItem<T>(key, ValueOf(seen) is { } value ? _format.Read<T>(key, value) : default);
             }
             catch (Exception fault) when (fault is DynamoException or FormatException)
@@ -48,24 +48,24 @@ public sealed partial class DynamoClient
         }
     }
 
-    /// <summary>Writes many objects of a bucket, each in place of what is there now.</summary>
+    /// <summary>Writes many objects to a bucket concurrently, each replacing its key's current value.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="items">The objects by key, such as a dictionary.</param>
-    /// <param name="options">Overrides of the bucket's properties, for each of them.</param>
-    /// <param name="cancellationToken">Ends the call; what has left may take effect.</param>
-    /// <returns>Await it for a list in the order of the keys, or read the answers as they come.</returns>
+    /// <param name="options">Overrides of the bucket's properties, applied to each key.</param>
+    /// <param name="cancellationToken">Cancels the call. Writes already sent may still take effect.</param>
+    /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<WriteAnswer> WriteMany<T>(
         string bucket, IEnumerable<KeyValuePair<string, T>> items, PutOptions? options = null,
         CancellationToken cancellationToken = default) =>
         WriteMany(items.Select(item => KeyValuePair.Create(Key.Of(bucket, item.Key), item.Value)), options, cancellationToken);
 
     /// <inheritdoc cref="WriteMany{T}(string,IEnumerable{KeyValuePair{string,T}},PutOptions,CancellationToken)"/>
-    /// <summary>Writes many objects, each in place of what is there now.</summary>
+    /// <summary>Writes many objects concurrently, each replacing its key's current value.</summary>
     public Answers<WriteAnswer> WriteMany<T>(
         IEnumerable<KeyValuePair<Key, T>> items, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(items);
-        return Many(items, One, static answer => answer.Outcome is Overloaded, options?.Timeout, cancellationToken);
+        return Many(items, One, static result => result.Outcome is Overloaded, options?.Timeout, cancellationToken);
 
         async Task<WriteAnswer> One(KeyValuePair<Key, T> item, CancellationToken cancel)
         {
@@ -73,7 +73,7 @@ public sealed partial class DynamoClient
             var value = ToValue(item.Key, item.Value);
             try
             {
-                var (_, written) = await Replace(item.Key, _ => value, _ => options ?? PutOptions.None, Single(options?.Timeout), cancel)
+                var (_, written) = await Replace(item.Key, _ => value, _ => options ?? PutOptions.None, CallWithoutRetries(options?.Timeout), cancel)
                     .ConfigureAwait(false);
                 return written!;
             }
@@ -84,172 +84,169 @@ public sealed partial class DynamoClient
         }
     }
 
-    /// <summary>Gets many keys of a bucket.</summary>
+    /// <summary>Reads the values and causal contexts of many keys in a bucket concurrently.</summary>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="keys">The keys, 1..4096 bytes each.</param>
-    /// <param name="options">Overrides of the bucket's properties, for each of them.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <returns>Await it for a list in the order of the keys, or read the answers as they come.</returns>
+    /// <param name="options">Overrides of the bucket's properties, applied to each key.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<ReadAnswer> GetMany(
         string bucket, IEnumerable<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         GetMany(keys.Select(key => Key.Of(bucket, key)), options, cancellationToken);
 
     /// <inheritdoc cref="GetMany(string,IEnumerable{string},GetOptions,CancellationToken)"/>
-    /// <summary>Gets many keys.</summary>
+    /// <summary>Reads the values and causal contexts of many keys concurrently.</summary>
     public Answers<ReadAnswer> GetMany(
         IEnumerable<Key> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
         return Many(
-            keys, (key, cancel) => Get(key, cancel, options), static answer => answer.Outcome is Overloaded, options?.Timeout,
+            keys, (key, cancel) => Get(key, cancel, options), static result => result.Outcome is Overloaded, options?.Timeout,
             cancellationToken);
     }
 
-    /// <summary>Carries out many puts, each with its own context and options.</summary>
+    /// <summary>Executes many puts concurrently, each with its own context and options.</summary>
     /// <param name="puts">The puts.</param>
-    /// <param name="cancellationToken">Ends the call; what has left may take effect.</param>
-    /// <returns>Await it for a list in the order of the puts, or read the answers as they come.</returns>
+    /// <param name="cancellationToken">Cancels the call. Writes already sent may still take effect.</param>
+    /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<WriteAnswer> PutMany(IEnumerable<Put> puts, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(puts);
         return Many(
             puts, (put, cancel) => Put(put.Key, put.Value, put.Context, cancel, put.Options),
-            static answer => answer.Outcome is Overloaded, null, cancellationToken);
+            static result => result.Outcome is Overloaded, null, cancellationToken);
     }
 
-    // Refusals are what the number under way is judged by.
-    private Call Single(TimeSpan? timeout) => new(timeout ?? Timeout) { TriesAgain = false };
+    // The concurrency window must see every overload rejection, so the individual calls do not retry.
+    private Call CallWithoutRetries(TimeSpan? timeout) => new(timeout ?? Timeout) { TriesAgain = false };
 
-    private static bool IsRefusal(Exception? error) => error is DynamoException { Outcome: Overloaded };
+    private static bool IsRejection(Exception? error) => error is DynamoException { Outcome: Overloaded };
 
-    private Answers<TAnswer> Many<TItem, TAnswer>(
-        IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TAnswer>> ask, Func<TAnswer, bool> isRefusal,
+    private Answers<TResult> Many<TItem, TResult>(
+        IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection,
         TimeSpan? timeout, CancellationToken cancellationToken) =>
-        new(new ManyRequests<TItem, TAnswer>(items, ask, isRefusal, timeout ?? Timeout).Answer, cancellationToken);
+        new(new ManyRequests<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout).Answer, cancellationToken);
 }
 
-/// <summary>Carries out many requests, as many at a time as the cluster takes.</summary>
-/// <typeparam name="TItem">What a request is made of.</typeparam>
-/// <typeparam name="TAnswer">How it ends.</typeparam>
-/// <param name="items">What to ask for.</param>
-/// <param name="ask">Carries out one; it is called again when the answer is a refusal.</param>
-/// <param name="isRefusal">Whether nothing was done, since somebody has too much to do.</param>
-/// <param name="patience">How long one is tried again.</param>
-internal sealed class ManyRequests<TItem, TAnswer>(
-    IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TAnswer>> ask, Func<TAnswer, bool> isRefusal, TimeSpan patience)
+/// <summary>Executes one request per item, with adaptive concurrency.</summary>
+/// <param name="items">The items.</param>
+/// <param name="execute">Executes the request for an item. It is called again after a rejection.</param>
+/// <param name="isRejection">Returns whether a result is an overload rejection, which had no effect.</param>
+/// <param name="timeout">The time for which a rejected request is retried.</param>
+internal sealed class ManyRequests<TItem, TResult>(
+    IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection, TimeSpan timeout)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
 
-    /// <summary>The answers as they come, each with its place among the items.</summary>
-    public async IAsyncEnumerable<(int Index, TAnswer Answer)> Answer([EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>Yields the results in completion order, each with its item's index.</summary>
+    public async IAsyncEnumerable<(int Index, TResult Answer)> Answer([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var left = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var waiting = items.GetEnumerator();
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var remaining = items.GetEnumerator();
         var window = new FlightWindow();
-        var ended = Channel.CreateUnbounded<Ended>(new UnboundedChannelOptions { SingleReader = true });
-        var (next, underWay, hasMore) = (0, 0, true);
+        var completions = Channel.CreateUnbounded<Completion>(new UnboundedChannelOptions { SingleReader = true });
+        var (next, inFlight, hasMore) = (0, 0, true);
         try
         {
             while (true)
             {
-                while (hasMore && underWay < window.Size && (hasMore = waiting.MoveNext()))
+                while (hasMore && inFlight < window.Size && (hasMore = remaining.MoveNext()))
                 {
-                    underWay++;
-                    Begin(new Request(next++, waiting.Current, Now + patience), TimeSpan.Zero);
+                    inFlight++;
+                    Begin(new Request(next++, remaining.Current, Now + timeout), TimeSpan.Zero);
                 }
 
-                if (underWay == 0) yield break;
-                var end = await ended.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-                var answer = await end.Answer.ConfigureAwait(false);
-                if (isRefusal(answer))
+                if (inFlight == 0) yield break;
+                var completion = await completions.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+                var result = await completion.Answer.ConfigureAwait(false);
+                if (isRejection(result))
                 {
-                    window.OnRefusal(end.Number);
-                    var pause = PauseAfter(end.Request.Refusals);
-                    if (Now + pause < end.Request.Until)
+                    window.OnRefusal(completion.Number);
+                    var pause = BackoffAfter(completion.Request.Rejections);
+                    if (Now + pause < completion.Request.Deadline)
                     {
-                        Begin(end.Request with { Refusals = end.Request.Refusals + 1 }, pause);
+                        Begin(completion.Request with { Rejections = completion.Request.Rejections + 1 }, pause);
                         continue;
                     }
                 }
 
                 window.OnAnswer();
-                underWay--;
-                yield return (end.Request.Index, answer);
+                inFlight--;
+                yield return (completion.Request.Index, result);
             }
         }
         finally
         {
-            await left.CancelAsync().ConfigureAwait(false);
+            await abandoned.CancelAsync().ConfigureAwait(false);
         }
 
-        void Begin(Request request, TimeSpan pause) => _ = Carry(request, window.Begin(), pause);
+        void Begin(Request request, TimeSpan pause) => _ = Run(request, window.Begin(), pause);
 
-        async Task Carry(Request request, long number, TimeSpan pause)
+        async Task Run(Request request, long number, TimeSpan pause)
         {
-            var answer = Ask(request, pause, left.Token);
-            await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            ended.Writer.TryWrite(new Ended(request, number, answer));
+            var result = ExecuteAfter(request, pause, abandoned.Token);
+            await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            completions.Writer.TryWrite(new Completion(request, number, result));
         }
     }
 
-    private async Task<TAnswer> Ask(Request request, TimeSpan pause, CancellationToken cancellationToken)
+    private async Task<TResult> ExecuteAfter(Request request, TimeSpan pause, CancellationToken cancellationToken)
     {
         if (pause > TimeSpan.Zero) await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
-        return await ask(request.Item, cancellationToken).ConfigureAwait(false);
+        return await execute(request.Item, cancellationToken).ConfigureAwait(false);
     }
 
-    // Drawn, so that those who were refused together do not come back together.
-    private static TimeSpan PauseAfter(int refusals)
+    // Exponential backoff with jitter, so that requests that were rejected together are not retried together.
+    private static TimeSpan BackoffAfter(int rejections)
     {
-        var most = FirstPause * (1 << Math.Min(refusals, 10));
-        return (most < LongestPause ? most : LongestPause) * (0.5 + Random.Shared.NextDouble());
+        var backoff = InitialBackoff * (1 << Math.Min(rejections, 10));
+        return (backoff < MaxBackoff ? backoff : MaxBackoff) * (0.5 + Random.Shared.NextDouble());
     }
 
-    private sealed record Request(int Index, TItem Item, TimeSpan Until, int Refusals = 0);
+    private sealed record Request(int Index, TItem Item, TimeSpan Deadline, int Rejections = 0);
 
-    private sealed record Ended(Request Request, long Number, Task<TAnswer> Answer);
+    private sealed record Completion(Request Request, long Number, Task<TResult> Answer);
 }
 
-/// <summary>Decides how many requests of one call are under way at a time.</summary>
+/// <summary>The adaptive limit on the requests that one multi-key call has in flight.</summary>
 /// <remarks>
-/// Nodes refuse nothing below their <c>min-in-flight</c>, 64 unless configured, so it begins with half of that. It
-/// doubles with each round of answers until somebody has too much to do, and grows by one from then on. A refusal halves
-/// it, once for all that had left before.
+/// The window starts at half of the nodes' default <c>min-in-flight</c> (64), below which they shed no load. It doubles
+/// with each round of responses until the first rejection, then grows by one per round. A rejection halves it, unless
+/// the request was sent before the previous decrease.
 /// Source: Chiu and Jain, Analysis of the Increase and Decrease Algorithms for Congestion Avoidance (1989).
 /// </remarks>
 internal sealed class FlightWindow
 {
-    private const int First = 32, Most = 256, ShortestRound = 16;
-    private int _answered;
-    private long _begun, _halvedAt;
+    private const int InitialSize = 32, MaxSize = 256, MinResponsesPerRound = 16;
+    private int _responsesInRound;
+    private long _lastSequence, _halvedAt;
 
-    /// <summary>The most requests that may be under way.</summary>
-    public int Size { get; private set; } = First;
+    /// <summary>The maximum number of requests in flight.</summary>
+    public int Size { get; private set; } = InitialSize;
 
-    /// <summary>A request leaves; its number.</summary>
-    public long Begin() => ++_begun;
+    /// <summary>Returns the sequence number for a request that is being sent.</summary>
+    public long Begin() => ++_lastSequence;
 
-    /// <summary>A request was answered, whatever the answer.</summary>
+    /// <summary>Records a completed request, whether it succeeded or failed.</summary>
     public void OnAnswer()
     {
-        if (_halvedAt > 0 && ++_answered < Math.Max(Size, ShortestRound)) return;
-        _answered = 0;
-        if (Size < Most) Size++;
+        if (_halvedAt > 0 && ++_responsesInRound < Math.Max(Size, MinResponsesPerRound)) return;
+        _responsesInRound = 0;
+        if (Size < MaxSize) Size++;
     }
 
-    /// <summary>A request was refused, since somebody has too much to do.</summary>
-    /// <param name="request">Its number.</param>
+    /// <summary>Records that the request with the given sequence number was rejected as overloaded.</summary>
     public void OnRefusal(long request)
     {
         if (request <= _halvedAt) return;
-        (_halvedAt, _answered, Size) = (_begun, 0, Math.Max(1, Size / 2));
+        (_halvedAt, _responsesInRound, Size) = (_lastSequence, 0, Math.Max(1, Size / 2));
     }
 }
 
-/// <summary>What reading one of many objects has brought.</summary>
+/// <summary>The result for one object of a multi-key read or an index query.</summary>
 /// <typeparam name="T">The object's type.</typeparam>
 public sealed class ReadItem<T>
 {
@@ -260,18 +257,18 @@ public sealed class ReadItem<T>
     /// <summary>The key.</summary>
     public Key Key { get; }
 
-    /// <summary>The key's name without its bucket, as text.</summary>
+    /// <summary>The key's name as a string, without its bucket.</summary>
     public string Name => Key.NameText;
 
     /// <summary>
-    /// Why there is no answer: a <see cref="DynamoException"/>, or a <see cref="FormatException"/> when something else is
-    /// stored there; null when there is one.
+    /// The error, or null on success: a <see cref="DynamoException"/> if the read failed, or a
+    /// <see cref="FormatException"/> if the value could not be deserialized.
     /// </summary>
     public Exception? Error { get; }
 
-    /// <summary>The object: <c>null</c> when there is none, or <c>default</c> of a value type.</summary>
-    /// <exception cref="DynamoException">It could not be read.</exception>
-    /// <exception cref="FormatException">What is stored there is no such object.</exception>
+    /// <summary>The object, or <c>default</c> (null for reference types) if the key was not found.</summary>
+    /// <exception cref="DynamoException">The read failed.</exception>
+    /// <exception cref="FormatException">The stored value cannot be deserialized as this type.</exception>
     public T? Value
     {
         get
@@ -283,38 +280,38 @@ public sealed class ReadItem<T>
 }
 
 /// <summary>
-/// The answers to a call with many keys. <c>await</c> gives a list in the order of the keys, <c>await foreach</c> each
-/// answer as it comes.
+/// The results of a multi-key call. Use <c>await</c> for a list in input order, or <c>await foreach</c> to process the
+/// results as they arrive.
 /// </summary>
 /// <remarks>
-/// Nothing is asked before that, and each time all is asked anew. Who stops to read stops the asking: no more answers
-/// wait for him than requests were under way.
+/// Execution is deferred, and each await or enumeration sends all requests again. A slow consumer applies backpressure:
+/// no more results are buffered than there were requests in flight.
 /// </remarks>
-/// <typeparam name="T">What there is for each key.</typeparam>
+/// <typeparam name="T">The result type for one key.</typeparam>
 public sealed class Answers<T> : IAsyncEnumerable<T>
 {
-    private readonly Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> _ask;
+    private readonly Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> _execute;
     private readonly CancellationToken _cancel;
 
-    internal Answers(Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> ask, CancellationToken cancel) =>
-        (_ask, _cancel) = (ask, cancel);
+    internal Answers(Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> execute, CancellationToken cancel) =>
+        (_execute, _cancel) = (execute, cancel);
 
-    /// <summary>All of them, in the order of the keys.</summary>
+    /// <summary>Executes the requests and returns all results in input order.</summary>
     public async Task<IReadOnlyList<T>> ToListAsync()
     {
-        var answers = new List<(int Index, T Answer)>();
-        await foreach (var answer in _ask(_cancel).ConfigureAwait(false)) answers.Add(answer);
-        answers.Sort(static (a, b) => a.Index.CompareTo(b.Index));
-        return [.. answers.Select(static a => a.Answer)];
+        var results = new List<(int Index, T Answer)>();
+        await foreach (var result in _execute(_cancel).ConfigureAwait(false)) results.Add(result);
+        results.Sort(static (a, b) => a.Index.CompareTo(b.Index));
+        return [.. results.Select(static a => a.Answer)];
     }
 
-    /// <summary>Lets <c>await</c> give the list.</summary>
+    /// <summary>Returns the awaiter of <see cref="ToListAsync"/>, so that the results can be awaited.</summary>
     public TaskAwaiter<IReadOnlyList<T>> GetAwaiter() => ToListAsync().GetAwaiter();
 
     /// <inheritdoc/>
     public async IAsyncEnumerator<T> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(_cancel, cancellationToken);
-        await foreach (var (_, answer) in _ask(either.Token).ConfigureAwait(false)) yield return answer;
+        await foreach (var (_, result) in _execute(either.Token).ConfigureAwait(false)) yield return result;
     }
 }

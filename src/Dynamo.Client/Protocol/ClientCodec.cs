@@ -4,26 +4,26 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>The binary form of the batches that travel between clients and gateways.</summary>
+/// <summary>The wire format of the batches that clients and gateways exchange.</summary>
 /// <remarks>
 /// <code>
 ///   1 byte   format version (1)
-///   number   in answers only: the version of the ring that the node works with
+///   number   in responses only: the version of the node's ring
 ///   count    entries, 0..65536
 ///   entry*   correlation (number), then the request or the outcome as WireCodec writes it
 /// </code>
-/// The correlation is the client's number for a request; whoever answers repeats it and makes nothing of it.
+/// The correlation is the client's ID for a request. The node echoes it without interpreting it.
 /// </remarks>
 public static class ClientCodec
 {
-    /// <summary>The most entries of one batch.</summary>
+    /// <summary>The maximum number of entries in a batch.</summary>
     public const int MaxEntries = 65_536;
 
     private const byte Version = 1;
 
-    /// <summary>Writes the head of a batch of requests; its entries follow.</summary>
-    /// <param name="to">Receives the head.</param>
-    /// <param name="count">How many entries will follow, at most <see cref="MaxEntries"/>.</param>
+    /// <summary>Writes the header of a batch of requests, which precedes its entries.</summary>
+    /// <param name="to">The destination.</param>
+    /// <param name="count">The number of entries, at most <see cref="MaxEntries"/>.</param>
     public static void WriteHead(WireWriter to, int count)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MaxEntries);
@@ -31,12 +31,10 @@ public static class ClientCodec
         to.Count(count);
     }
 
-    /// <summary>Writes the head of a batch of outcomes; its entries follow.</summary>
-    /// <param name="to">Receives the head.</param>
-    /// <param name="ringVersion">
-    /// The version of the node's ring: a client with an older one asks for it at once.
-    /// </param>
-    /// <param name="count">How many entries will follow, at most <see cref="MaxEntries"/>.</param>
+    /// <summary>Writes the header of a batch of outcomes, which precedes its entries.</summary>
+    /// <param name="to">The destination.</param>
+    /// <param name="ringVersion">The node's ring version. A client with an older ring refreshes it at once.</param>
+    /// <param name="count">The number of entries, at most <see cref="MaxEntries"/>.</param>
     public static void WriteReplyHead(WireWriter to, ulong ringVersion, int count)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MaxEntries);
@@ -59,9 +57,7 @@ public static class ClientCodec
         WireCodec.WriteOutcome(to, outcome);
     }
 
-    /// <summary>
-    /// Reads a batch of requests; <paramref name="error"/> is one sentence when false, and nothing of it counts.
-    /// </summary>
+    /// <summary>Attempts to read a batch of requests. A malformed batch yields an error and no requests.</summary>
     public static bool TryRead(
         ReadOnlySpan<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
     {
@@ -69,7 +65,8 @@ public static class ClientCodec
         return TryRead(ref reader, out requests, out error);
     }
 
-    /// <summary>As the other, of bytes that nobody writes to any more: the value that is most of them stays a part of them.</summary>
+    /// <summary>Attempts to read a batch of requests without copying a value that makes up most of it.</summary>
+    /// <remarks>That value references <paramref name="bytes"/>, which must not be modified afterwards.</remarks>
     public static bool TryReadOwn(
         ReadOnlyMemory<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
     {
@@ -89,12 +86,10 @@ public static class ClientCodec
             if (WireCodec.ReadRequest(ref reader) is { } request) requests.Add((correlation, request));
         }
 
-        return IsSound(ref reader, requests, out error);
+        return FinishReading(ref reader, requests, out error);
     }
 
-    /// <summary>
-    /// Reads a batch of outcomes; <paramref name="error"/> is one sentence when false, and nothing of it counts.
-    /// </summary>
+    /// <summary>Attempts to read a batch of outcomes. A malformed batch yields an error and no outcomes.</summary>
     public static bool TryRead(
         ReadOnlySpan<byte> bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
         out string error)
@@ -110,7 +105,7 @@ public static class ClientCodec
             if (WireCodec.ReadOutcome(ref reader) is { } outcome) outcomes.Add((correlation, outcome));
         }
 
-        return IsSound(ref reader, outcomes, out error);
+        return FinishReading(ref reader, outcomes, out error);
     }
 
     private static void ReadVersion(ref WireReader reader)
@@ -120,7 +115,7 @@ public static class ClientCodec
             reader.Fail($"The batch has format version {version}; this side reads version {Version}.");
     }
 
-    private static bool IsSound<T>(ref WireReader reader, List<T> read, out string error)
+    private static bool FinishReading<T>(ref WireReader reader, List<T> read, out string error)
     {
         reader.End();
         error = reader.Error ?? "";
@@ -129,19 +124,16 @@ public static class ClientCodec
     }
 }
 
-/// <summary>
-/// A batch of client requests on its way to a node's gateway (<see cref="ClientProtocol.GatewayPath"/>).
-/// </summary>
+/// <summary>A batch of client requests for a node's gateway (<see cref="ClientProtocol.GatewayPath"/>).</summary>
 /// <remarks>
-/// The gateway answers each request to the sender of its batch, in a <see cref="ClientReplies"/> of its own batching,
-/// so the order of answers says nothing; a listing is answered page by page. A batch that does not fit into a frame
-/// travels as <see cref="ClientChunk"/>s.
+/// The gateway responds to the sender with <see cref="ClientReplies"/>, in any order and grouping. Listings are
+/// returned page by page. A batch that exceeds the frame size is sent as <see cref="ClientChunk"/> messages.
 /// </remarks>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
 #pragma warning disable CS0618 // Released programs pass these two messages to Lanes.Tell.
 public sealed record ClientRequests(ReadOnlyMemory<byte> Bytes) : ILaneMessage, INoSerializationVerificationNeeded;
 
-/// <summary>A batch of outcomes on its way back.</summary>
+/// <summary>A batch of outcomes for a client.</summary>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
 public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes)
     : ILaneMessage, IDeadLetterSuppression, INoSerializationVerificationNeeded
@@ -151,74 +143,67 @@ public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes)
     public bool MayBePassed { get; init; }
 }
 
-/// <summary>
-/// A piece of a batch that is too large for one frame, in either direction; see <see cref="Core.Chunks"/>.
-/// </summary>
+/// <summary>A chunk of a batch that is too large for one frame; see <see cref="Core.Chunks"/>.</summary>
 /// <param name="Bytes">A chunk of the bytes of <see cref="ClientRequests"/> or <see cref="ClientReplies"/>.</param>
 public sealed record ClientChunk(ReadOnlyMemory<byte> Bytes)
     : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>
-    /// Whether others that are told later may leave earlier, so that short ones do not wait for a long value. Those that may be
-    /// passed keep their order: chunks, and the pages of a list however short.
+    /// Whether later messages may overtake this one, so that small messages do not wait behind a large value. Messages
+    /// with this flag (chunks and listing pages) keep their order among themselves.
     /// </summary>
     public bool MayBePassed { get; init; }
 }
 
-/// <summary>What a node tells one of a linked cluster, on the connection of a client, in either direction.</summary>
+/// <summary>Messages between nodes of linked clusters, sent in either direction over a client connection.</summary>
 /// <remarks>
 /// <code>
-///   8 bytes  the link's number, which both clusters have and nobody else
+///   8 bytes  the link's ID, a secret that the two clusters share
 ///   rest     a frame of <see cref="WireCodec"/>, or a chunk of one
 /// </code>
 /// </remarks>
-/// <param name="Bytes">All of that.</param>
-/// <param name="IsPiece">Whether it is a chunk.</param>
+/// <param name="Bytes">The encoded frame.</param>
+/// <param name="IsPiece">Whether the payload is a chunk of a larger frame.</param>
 internal sealed record AbroadFrame(ReadOnlyMemory<byte> Bytes, bool IsPiece) : IDeadLetterSuppression;
 
-/// <summary>Asks a gateway for the ring, which it answers with a <see cref="RingSnapshot"/>.</summary>
-/// <param name="Known">The version whose owners need not be told again; null for none.</param>
+/// <summary>A request for the ring, to which a gateway responds with a <see cref="RingSnapshot"/>.</summary>
+/// <param name="Known">The ring version that the client has, whose owners may be omitted; null for none.</param>
 public sealed record RingRequest(ulong? Known) : INoSerializationVerificationNeeded;
 
-/// <summary>What both ends of the client protocol must agree on.</summary>
+/// <summary>The constants and configuration that both ends of the client protocol share.</summary>
 public static class ClientProtocol
 {
-    /// <summary>
-    /// Where every node's gateway is, below the address of its actor system; also its name at the receptionist.
-    /// </summary>
+    /// <summary>The actor path of every node's gateway, which is also registered with its receptionist.</summary>
     public const string GatewayPath = "/user/dynamo/client";
 
-    /// <summary>The number that Akka knows <see cref="ClientSerializer"/> by; it never changes.</summary>
+    /// <summary>The Akka identifier of <see cref="ClientSerializer"/>. It never changes.</summary>
     public const int SerializerId = 7302;
 
-    /// <summary>Akka's own transport, for whoever wants it back: the setting <c>akka.remote.dot-netty.tcp.transport-class</c>.</summary>
+    /// <summary>The <c>akka.remote.dot-netty.tcp.transport-class</c> that selects Akka's stock transport.</summary>
     public const string AkkaTransport = "Akka.Remote.Transport.DotNetty.TcpTransport,Akka.Remote";
 
-    /// <summary>The dispatcher of the actors that requests pass at either end.</summary>
+    /// <summary>The dispatcher of the actors on the request path, in clients and nodes.</summary>
     public const string Dispatcher = "akka.actor.dynamo-requests";
 
-    /// <summary>
-    /// What an actor system at either end of Akka.Remote needs, as HOCON: the serializer of the protocol's messages, threads for those who pass them
-    /// on, and a transport that goes on where it has read.
-    /// </summary>
+    /// <summary>The HOCON for using this protocol over Akka.Remote: serializers, dispatcher and transport.</summary>
     public const string Hocon = """
         akka.remote {
-          # What comes from the network goes on where it was read.
+          # Process received messages on the thread that read them.
           use-dispatcher = "akka.actor.dynamo-requests"
           dot-netty.tcp.transport-class = "Dynamo.Client.SocketTransport, Dynamo.Client"
         }
 
         """ + Additions;
 
-    /// <summary>The part of it that changes nothing that an actor system has: a dispatcher, a serializer and what it is for.</summary>
+    /// <summary>The part of <see cref="Hocon"/> that overrides no settings: the dispatcher and serializers.</summary>
     internal const string Additions = """
         akka.actor {
-          # Every request passes several actors, each of which has little to do: they have threads of their own, so that a step
-          # wakes nobody else. What may take long stays on Akka's default dispatcher.
+          # The actors on the request path do little work per message. They share dedicated threads, so that passing
+          # a message on wakes no other thread. Slow work stays on Akka's default dispatcher.
           dynamo-requests {
             type = Dispatcher
             executor = "Dynamo.Client.RequestThreadsConfigurator, Dynamo.Client"
-            # At least one; rounded.
+            # The thread count is rounded, and is at least one.
             threads-per-core = 1.0
             throughput = 100
           }

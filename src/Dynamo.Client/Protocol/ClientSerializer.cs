@@ -6,17 +6,17 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>The serializer of what travels between clients and gateways, and of nothing else.</summary>
+/// <summary>The Akka serializer for the messages between clients and gateways.</summary>
 /// <param name="system">The actor system.</param>
 public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>The kinds of messages that a client sends to a node, and those that come back, a letter each.</summary>
-    internal const string KindsToNode = Requests + Chunk + Ring + KindsAbroad, KindsToClient = Replies + Chunk + Snapshot + Told;
+    /// <summary>The one-letter manifests of the messages that nodes and clients, respectively, accept.</summary>
+    internal const string KindsToNode = Requests + Chunk + Ring + KindsAbroad, KindsToClient = Replies + Chunk + Snapshot + SnapshotWithSender;
 
-    /// <summary>What the nodes of linked clusters tell each other besides.</summary>
-    internal const string KindsAbroad = Abroad + AbroadPiece;
+    /// <summary>The additional manifests that nodes of linked clusters exchange.</summary>
+    internal const string KindsAbroad = RemoteCluster + RemoteClusterChunk;
 
-    private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", Told = "t", Abroad = "l", AbroadPiece = "p";
+    private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", SnapshotWithSender = "t", RemoteCluster = "l", RemoteClusterChunk = "p";
 
     /// <inheritdoc/>
     public override int Identifier => ClientProtocol.SerializerId;
@@ -28,11 +28,11 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         ClientReplies => Replies,
         ClientChunk => Chunk,
         RingRequest => Ring,
-        // Who does not know the latter asks over Akka.Remote, where nobody introduces himself.
+        // Older clients cannot read a snapshot that names its sender. They use Akka.Remote, where none does.
         RingSnapshot { Teller.IsNone: true } => Snapshot,
-        RingSnapshot => Told,
-        AbroadFrame { IsPiece: false } => Abroad,
-        AbroadFrame => AbroadPiece,
+        RingSnapshot => SnapshotWithSender,
+        AbroadFrame { IsPiece: false } => RemoteCluster,
+        AbroadFrame => RemoteClusterChunk,
         _ => throw new SerializationException($"{o.GetType().Name} is no message between clients and nodes."),
     };
 
@@ -43,8 +43,8 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         ClientReplies m => ArrayOf(m.Bytes),
         ClientChunk m => ArrayOf(m.Bytes),
         AbroadFrame m => ArrayOf(m.Bytes),
-        RingRequest m => Written(m),
-        RingSnapshot m => Written(m),
+        RingRequest m => Serialize(m),
+        RingSnapshot m => Serialize(m),
         _ => throw new SerializationException($"{obj.GetType().Name} is no message between clients and nodes."),
     };
 
@@ -55,20 +55,20 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         Replies => new ClientReplies(bytes),
         Chunk => new ClientChunk(bytes),
         Ring => ReadRequest(bytes),
-        Snapshot => Read(bytes, isTold: false),
-        Told => Read(bytes, isTold: true),
-        Abroad => new AbroadFrame(bytes, IsPiece: false),
-        AbroadPiece => new AbroadFrame(bytes, IsPiece: true),
+        Snapshot => Read(bytes, hasSender: false),
+        SnapshotWithSender => Read(bytes, hasSender: true),
+        RemoteCluster => new AbroadFrame(bytes, IsPiece: false),
+        RemoteClusterChunk => new AbroadFrame(bytes, IsPiece: true),
         _ => throw new SerializationException($"No message between clients and nodes has the manifest {manifest}."),
     };
 
-    // A batch is made for one frame and not touched again, so its array itself can go.
+    // A batch is never modified after it is built, so its array can be returned without copying.
     private static byte[] ArrayOf(ReadOnlyMemory<byte> bytes) =>
         MemoryMarshal.TryGetArray(bytes, out var segment) && segment.Array is { } array && array.Length == bytes.Length
             ? array
             : bytes.ToArray();
 
-    private static byte[] Written(RingRequest request)
+    private static byte[] Serialize(RingRequest request)
     {
         var writer = new WireWriter();
         writer.Bool(request.Known is not null);
@@ -84,7 +84,7 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         return reader.Failed ? throw new SerializationException(reader.Error) : request;
     }
 
-    private static byte[] Written(RingSnapshot snapshot)
+    private static byte[] Serialize(RingSnapshot snapshot)
     {
         var writer = new WireWriter();
         if (!snapshot.Teller.IsNone)
@@ -98,12 +98,12 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         return writer.ToArray();
     }
 
-    private static RingSnapshot Read(byte[] bytes, bool isTold)
+    private static RingSnapshot Read(byte[] bytes, bool hasSender)
     {
         var reader = new WireReader(bytes);
-        var (teller, most, level) = isTold ? (reader.Node(), reader.Count(int.MaxValue), reader.Count(int.MaxValue)) : (default, 0, 0);
+        var (sender, maxValueBytes, level) = hasSender ? (reader.Node(), reader.Count(int.MaxValue), reader.Count(int.MaxValue)) : (default, 0, 0);
         return RingSnapshot.Read(ref reader) is { } snapshot
-            ? snapshot with { Teller = teller, MostValueBytes = most, FormatLevel = level }
+            ? snapshot with { Teller = sender, MostValueBytes = maxValueBytes, FormatLevel = level }
             : throw new SerializationException(reader.Error);
     }
 }

@@ -6,16 +6,16 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>The cluster as one node sees it: enough to know who owns a key and where to turn to.</summary>
-/// <param name="Founding">How the cluster was founded.</param>
+/// <summary>One node's view of the ring: the partition owners and member addresses needed to route requests.</summary>
+/// <param name="Founding">The cluster's bootstrap configuration.</param>
 /// <param name="Version">
-/// The number of the ring that the node has settled on: it grows with each membership change that has come to its end, and means the
-/// same ring on every node; 0 for the ring of the founding.
+/// The version of the node's settled ring, 0 for the initial one. It increases with each completed membership change,
+/// and identifies the same ring on every node.
 /// </param>
-/// <param name="Nodes">Every member of that ring, sorted by name.</param>
+/// <param name="Nodes">The ring's members, sorted by name.</param>
 /// <param name="Owners">
-/// For each partition the index of its owner among <see cref="Nodes"/>. Empty for the ring of the founding, which everybody
-/// places himself, and when whoever asked knows them.
+/// For each partition, the index of its owner in <see cref="Nodes"/>. Empty for the initial ring, which the receiver
+/// computes, and if the requester already has this version.
 /// </param>
 public sealed record RingSnapshot(
     Founding Founding, ulong Version, ImmutableArray<RingSnapshot.Node> Nodes, ImmutableArray<ushort> Owners)
@@ -24,30 +24,30 @@ public sealed record RingSnapshot(
     private const byte Format = 2;
     private const int MaxAddressBytes = 400;
 
-    /// <summary>The node that tells it; none where it came over Akka.Remote, which says that itself.</summary>
+    /// <summary>The node that sent the snapshot; unset over Akka.Remote, where the sender's address names it.</summary>
     public NodeId Teller { get; init; }
 
-    /// <summary>The largest value that the teller takes, in bytes; 0 where it does not say.</summary>
+    /// <summary>The size of the largest value that the sender accepts, in bytes; 0 if not reported.</summary>
     public int MostValueBytes { get; init; }
 
-    /// <summary>The level of formats that the cluster uses (<see cref="Core.FormatLevel"/>), as the teller knows; 0 where it does not say.</summary>
+    /// <summary>The cluster's protocol level (<see cref="Core.FormatLevel"/>); 0 if not reported.</summary>
     public int FormatLevel { get; init; }
 
-    /// <summary>A member.</summary>
-    /// <param name="Id">Its name.</param>
-    /// <param name="Address">Its actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</param>
-    /// <param name="Reachable">Whether the node that answered can reach it.</param>
+    /// <summary>A member of the ring.</summary>
+    /// <param name="Id">The member's name.</param>
+    /// <param name="Address">Its Akka.Remote address, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</param>
+    /// <param name="Reachable">Whether the snapshot's sender can reach it.</param>
     public readonly record struct Node(NodeId Id, string Address, bool Reachable);
 
-    /// <summary>The ring; null when the owners are not told.</summary>
+    /// <summary>The ring; null if the owners were omitted.</summary>
     public Ring? Ring => Version == 0 ? Founding.ToRing()
         : Owners.IsEmpty ? null
         : new Ring(Nodes.Select(static node => new RingMember(node.Id)), [.. Owners.Select(owner => Nodes[owner].Id)]);
 
-    /// <summary>Appends the binary form: version 2, founding, ring version, nodes, how many owners, the owners.</summary>
+    /// <summary>Writes the format version (2), bootstrap configuration, ring version, nodes and owners.</summary>
     /// <remarks>
-    /// Each owner takes as many bits as the largest index needs, lowest bit first: 65,536 partitions of 1,000 nodes are 80 KiB, and
-    /// fit into one frame with the addresses.
+    /// Owners are bit-packed at the width of the largest index, lowest bit first. For 65,536 partitions on 1,000 nodes
+    /// that is 80 KiB, which fits into one frame together with the addresses.
     /// </remarks>
     public void Write(WireWriter to)
     {
@@ -73,7 +73,7 @@ public sealed record RingSnapshot(
         if (bits > 0) to.Byte((byte)pending);
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null when the bytes are not a snapshot.</summary>
+    /// <summary>Reads the output of <see cref="Write"/>. Returns null if it is malformed.</summary>
     public static RingSnapshot? Read(ref WireReader from)
     {
         if (from.Byte() != Format) from.Fail("The ring snapshot has another format version.");
@@ -112,6 +112,6 @@ public sealed record RingSnapshot(
         return owners.DrainToImmutable();
     }
 
-    // Bits that the index of any of so many nodes fits into.
+    // The number of bits needed for a node index.
     private static int WidthOf(int nodes) => Math.Max(1, BitOperations.Log2((uint)Math.Max(1, nodes - 1)) + 1);
 }

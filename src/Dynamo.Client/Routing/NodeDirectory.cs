@@ -2,118 +2,114 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>The nodes as a client knows them: the ring, and who has answered lately.</summary>
+/// <summary>A client's view of the nodes: the ring and each node's health.</summary>
 /// <remarks>
-/// Two voices speak against a node: the ring snapshot of another node, and its own silence towards this client. One
-/// word from the node itself outweighs both, for it is this client that wants to reach it.
+/// A node is unhealthy if another node's ring snapshot reports it as unreachable, or if it does not respond to this
+/// client. Any message from the node itself overrides both, since it proves that this client can reach it.
 /// </remarks>
 internal sealed class NodeDirectory
 {
     private readonly Ring _ring;
     private readonly Health[] _health;
 
-    /// <summary>A directory of a ring.</summary>
-    /// <param name="snapshot">What a node has told.</param>
-    /// <param name="ring">The ring of it.</param>
-    /// <param name="former">What was known before; null for nothing, and then every node counts as reachable.</param>
-    /// <param name="needsConnections">Whether nothing can be sent to a node until it has spoken.</param>
-    public NodeDirectory(RingSnapshot snapshot, Ring ring, NodeDirectory? former, bool needsConnections = false)
+    /// <summary>Creates the directory for a ring.</summary>
+    /// <param name="snapshot">The snapshot that a node sent.</param>
+    /// <param name="ring">The snapshot's ring.</param>
+    /// <param name="previous">The previous directory, whose health data is kept; null for the first ring.</param>
+    /// <param name="needsConnections">Whether a node counts as disconnected until it has sent a message.</param>
+    public NodeDirectory(RingSnapshot snapshot, Ring ring, NodeDirectory? previous, bool needsConnections = false)
     {
         Founding = snapshot.Founding;
         Version = snapshot.Version;
         _ring = ring;
-        _health = [.. _ring.Members.Select(m => former?.Find(m.Node) ?? new Health(isNewcomer: former is not null) { IsAway = needsConnections })];
+        _health = [.. _ring.Members.Select(m => previous?.Find(m.Node) ?? new Health(isNewcomer: previous is not null) { IsAway = needsConnections })];
         Farthest = _health.Max(static health => health.Way.Length);
     }
 
-    /// <summary>The cluster.</summary>
+    /// <summary>The cluster's bootstrap configuration.</summary>
     public Founding Founding { get; }
 
     /// <summary>The ring's version.</summary>
     public ulong Version { get; }
 
-    /// <summary>How many nodes there are.</summary>
     public int Count => _health.Length;
 
-    /// <summary>How far the farthest is; zero where all are near.</summary>
+    /// <summary>The round-trip time to the farthest node; zero if all nodes are nearby.</summary>
     public TimeSpan Farthest { get; private set; }
 
-    /// <summary>Whether nodes have joined that have not said a word to this client yet.</summary>
+    /// <summary>Whether any node has joined and not yet responded to this client.</summary>
     public bool HasNewcomers => Array.Exists(_health, static health => health.IsNewcomer);
 
-    /// <summary>Whether some node is in good health.</summary>
+    /// <summary>Whether any node is healthy.</summary>
     public bool HasGood => Array.Exists(_health, static health => health.IsGood);
 
     public NodeId NodeAt(int index) => _ring.Nodes[index];
 
-    /// <summary>What is known of a node; null when it is no member, or none.</summary>
+    /// <summary>Returns a node's health; null if it is not a member.</summary>
     public Health? Find(NodeId node) =>
         !node.IsNone && _ring.IndexOf(node) is var index and >= 0 ? _health[index] : null;
 
     public Health HealthOf(int index) => _health[index];
 
-    /// <summary>The preference list of a key, node indexes into <paramref name="into"/>; returns how many.</summary>
+    /// <summary>Writes the node indexes of a key's preference list, and returns their count.</summary>
     public int PreferenceList(Key key, Span<int> into) => _ring.PreferenceList(_ring.PartitionOf(key), into);
 
-    /// <summary>Takes over what a snapshot of the same ring says about reachability.</summary>
+    /// <summary>Applies the reachability reports in a snapshot of the same ring.</summary>
     /// <remarks>
-    /// Who sent it may be the one that is cut off: against a node that has spoken to this client lately its word counts nothing.
+    /// The snapshot's sender may itself be isolated, so a report is ignored if the node has responded to this client
+    /// within <paramref name="recentWindow"/>.
     /// </remarks>
-    /// <param name="snapshot">The ring.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="lately">How long a node's own word outweighs another's.</param>
-    /// <returns>Whether some node is said to be unreachable, and it is worth asking it.</returns>
-    public bool Report(RingSnapshot snapshot, Instant now, TimeSpan lately)
+    /// <returns>Whether any node is now marked as unreachable, and should be probed.</returns>
+    public bool Report(RingSnapshot snapshot, Instant now, TimeSpan recentWindow)
     {
         var any = false;
         foreach (var node in snapshot.Nodes)
         {
             if (_ring.IndexOf(node.Id) is not (var index and >= 0)) continue;
             var health = _health[index];
-            any |= health.ReportedUnreachable = !node.Reachable && (health.Heard == default || now - health.Heard >= lately);
+            any |= health.ReportedUnreachable = !node.Reachable && (health.Heard == default || now - health.Heard >= recentWindow);
         }
 
         return any;
     }
 
-    /// <summary>Who of a key's owners should coordinate: the first in good health, unless another one has much less to do; -1 when all are ill.</summary>
+    /// <summary>Returns the first healthy nearby owner, or a much less loaded one; -1 if none is healthy.</summary>
     /// <remarks>
-    /// A node that is held up, by its disk, by a collection of garbage or by hints that come home, is seen by what it has not answered yet. One
-    /// owner for all writes of a key keeps clocks short, so the first is passed over only when more than twice as much is under way to it.
-    /// A newcomer waits until it has spoken: the first connection to a node takes a hundred times as long as a request.
-    /// Source: DeCandia et al., Dynamo (SOSP 2007), section 5: any of the top N nodes may coordinate, for one alone would be overloaded.
+    /// Requests in flight reveal a node that is stalled by its disk, garbage collection or hinted handoff. Using one
+    /// owner for all writes of a key keeps version vectors short, so the first is skipped only if it has more than
+    /// twice as many in flight. A new member is avoided until it has responded, because connecting takes about a
+    /// hundred times as long as a request.
+    /// Source: DeCandia et al., Dynamo (SOSP 2007), section 5 (any of the top N nodes may coordinate).
     /// </remarks>
-    /// <param name="owners">Node indexes in the order of the preference list.</param>
-    /// <param name="now">The time.</param>
     public int ChooseOwner(ReadOnlySpan<int> owners, Instant now)
     {
-        int first = -1, least = -1, newcomer = -1;
+        int first = -1, leastLoaded = -1, newcomer = -1;
         var limit = NearestOf(owners, now) is { } nearest ? Way.LimitOf(nearest) : TimeSpan.MaxValue;
         foreach (var index in owners)
         {
             if (!_health[index].IsGood || _health[index].WayAt(now, Farthest) > limit) continue;
             if (_health[index].IsNewcomer) newcomer = index;
-            else if (first < 0) first = least = index;
-            else if (_health[index].UnderWay < _health[least].UnderWay) least = index;
+            else if (first < 0) first = leastLoaded = index;
+            else if (_health[index].UnderWay < _health[leastLoaded].UnderWay) leastLoaded = index;
         }
 
         if (first < 0) return newcomer;
-        return _health[first].UnderWay > 2 * _health[least].UnderWay ? least : first;
+        return _health[first].UnderWay > 2 * _health[leastLoaded].UnderWay ? leastLoaded : first;
     }
 
-    /// <summary>Puts near nodes first; those that are about equally far keep their order.</summary>
+    /// <summary>Sorts nodes by distance. Nodes at a similar distance keep their order.</summary>
     public void SortByWay(Span<int> list)
     {
         if (Farthest > TimeSpan.Zero) Way.Sort(list, index => _health[index].Way.Length);
     }
 
-    /// <summary>A node has told the ring.</summary>
+    /// <summary>Records a node's response to a ring request, which measures its distance.</summary>
     public void OnRing(NodeId node, Instant now)
     {
         if (Find(node)?.OnRing(now) == true) Farthest = _health.Max(static health => health.Way.Length);
     }
 
-    // How far the nearest seems that is well; null where there is none, or all are near.
+    // The effective distance of the nearest healthy owner; null if there is none, or if all nodes are nearby.
     private TimeSpan? NearestOf(ReadOnlySpan<int> owners, Instant now)
     {
         TimeSpan? nearest = null;
@@ -123,13 +119,13 @@ internal sealed class NodeDirectory
         return nearest;
     }
 
-    /// <summary>A node in good health, another one each time, newcomers when there are no others; -1 when there is none.</summary>
-    public int NextHealthy(ref int turn)
+    /// <summary>Returns the next healthy node round-robin, a new member only as a last resort; -1 if none.</summary>
+    public int NextHealthy(ref int cursor)
     {
         var newcomer = -1;
         for (var i = 0; i < _health.Length; i++)
         {
-            var index = ++turn % _health.Length;
+            var index = ++cursor % _health.Length;
             if (!_health[index].IsGood) continue;
             if (!_health[index].IsNewcomer) return index;
             newcomer = index;
@@ -138,59 +134,59 @@ internal sealed class NodeDirectory
         return newcomer;
     }
 
-    /// <summary>What is known of one node.</summary>
+    /// <summary>One node's health, load and distance, as observed by this client.</summary>
     internal sealed class Health(bool isNewcomer)
     {
-        // Most requests take less, their way aside.
-        private static readonly TimeSpan HeldUp = TimeSpan.FromMilliseconds(20);
+        // Most requests take less than this, excluding network latency.
+        private static readonly TimeSpan StallThreshold = TimeSpan.FromMilliseconds(20);
         private Instant _waitsSince;
 
-        /// <summary>When it last said anything.</summary>
+        /// <summary>The time of the node's last message.</summary>
         public Instant Heard { get; private set; }
 
-        /// <summary>When it was last asked whether it lives.</summary>
+        /// <summary>The time of the last liveness probe.</summary>
         public Instant Pinged { get; set; }
 
-        /// <summary>When it was asked for the ring and has not answered yet; <c>default</c> when it has.</summary>
+        /// <summary>The time of the oldest unanswered ring request; <c>default</c> if there is none.</summary>
         public Instant Asked { get; set; }
 
-        /// <summary>When it last told the ring.</summary>
+        /// <summary>The time at which the node last sent the ring.</summary>
         public Instant Told { get; private set; }
 
-        /// <summary>How far it is.</summary>
+        /// <summary>The estimated round-trip time.</summary>
         public Way Way { get; } = new();
 
-        /// <summary>Requests that it has been sent and whose answers are waited for.</summary>
+        /// <summary>The number of requests that await the node's response.</summary>
         public int UnderWay { get; private set; }
 
-        /// <summary>Whether there is no connection to it, so that it can be sent nothing.</summary>
+        /// <summary>Whether the client has no connection to the node.</summary>
         public bool IsAway { get; set; }
 
-        /// <summary>Whether it has been silent to this client for too long.</summary>
+        /// <summary>Whether the node has not responded to this client within the node timeout.</summary>
         public bool Suspected { get; set; }
 
         /// <summary>Whether the node that sent the last snapshot cannot reach it.</summary>
         public bool ReportedUnreachable { get; set; }
 
-        /// <summary>Whether it has joined while this client was there, and has not said a word to it yet.</summary>
+        /// <summary>Whether the node joined after this client's first ring and has not yet responded to it.</summary>
         public bool IsNewcomer { get; private set; } = isNewcomer;
 
         public bool IsGood => !IsAway && !Suspected && !ReportedUnreachable;
 
-        /// <summary>How far it seems to be. One that is silent for longer than even a far replica takes is held up, and as good as farther away.</summary>
+        /// <summary>Returns the round-trip time, or for a stalled node the time since it last responded.</summary>
+        /// <remarks>A node is stalled if it takes longer than waiting for the farthest replica would explain.</remarks>
         public TimeSpan WayAt(Instant now, TimeSpan farthest) =>
-            UnderWay > 0 && now - _waitsSince is var silent && silent > Way.LimitOf(farthest) + HeldUp ? silent : Way.Length;
+            UnderWay > 0 && now - _waitsSince is var waited && waited > Way.LimitOf(farthest) + StallThreshold ? waited : Way.Length;
 
-        /// <summary>A request is sent to it.</summary>
         public void OnSent(Instant now)
         {
             if (UnderWay++ == 0) _waitsSince = now;
         }
 
-        /// <summary>A request that was sent to it is not under way any more.</summary>
+        /// <summary>Records that a request to the node is no longer in flight.</summary>
         public void OnSettled() => UnderWay--;
 
-        /// <summary>It has told the ring, for which it was asked; true when that changes how far it is.</summary>
+        /// <summary>Records the response to a ring request. Returns whether the distance estimate changed.</summary>
         public bool OnRing(Instant now)
         {
             var asked = Asked;
@@ -198,7 +194,7 @@ internal sealed class NodeDirectory
             return asked != default && Way.OnAnswer(now - asked);
         }
 
-        /// <summary>It has said something.</summary>
+        /// <summary>Records a message from the node, which proves that it is reachable.</summary>
         public void OnWord(Instant now)
         {
             Heard = _waitsSince = now;

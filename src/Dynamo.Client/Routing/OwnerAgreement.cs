@@ -2,65 +2,64 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>What may be said about a get that the client coordinates.</summary>
+/// <summary>The state of a client-coordinated get.</summary>
 internal enum Agreement
 {
-    /// <summary>Too few owners have spoken.</summary>
+    /// <summary>Too few owners have responded so far.</summary>
     Open,
 
-    /// <summary>As many as asked for say the same.</summary>
+    /// <summary>A read quorum of owners has returned the same versions.</summary>
     Reached,
 
-    /// <summary>Owners differ, too many of them refuse, or what they say is for a node to judge: a node coordinates the get.</summary>
+    /// <summary>The responses conflict or are insufficient, so a node must coordinate the get.</summary>
     Failed,
 }
 
-/// <summary>Counts what the owners of a key say, and decides whether it is the answer of the get.</summary>
+/// <summary>Compares the owners' responses to a client-coordinated get, and decides whether they settle it.</summary>
 /// <remarks>
-/// The client can compare what owners hold and cannot merge it: a context covers what its maker has seen, and only the cluster makes
-/// contexts. So an answer that R owners agree on is the answer that a node would give that has heard those R, and where the first
-/// ones differ a node asks them again, merges and repairs. Nothing that was heard before the answer is left out of it.
+/// A client can compare versions but cannot merge them, because only nodes create causal contexts. If R owners agree,
+/// their result is the one that a coordinator would return after hearing the same owners. Any disagreement before that
+/// hands the get to a node, which reads again, merges and repairs. For R = 2, with responses in order of arrival:
 /// <code>
-///   v7 v7      R = 2: v7                       v7 v8      a node merges
-///   v7 no      refusals count as silence       v7 no no   a node finds fallbacks
-///   v7 v7 v6   v7, and the third is repaired   N R differ a bucket's properties are on their way round: a node judges
+///   v7 v7      returns v7                      v7 v8             a node merges
+///   v7 reject  waits for the third owner       v7 reject reject  a node finds fallbacks
+///   v7 v7 v6   returns v7, repairs the third   N or R differ     bucket properties are changing: a node decides
 /// </code>
 /// </remarks>
-/// <param name="asked">How many owners are asked.</param>
-internal sealed class OwnerAgreement(int asked)
+internal sealed class OwnerAgreement(int ownerCount)
 {
-    private readonly bool[] _spoken = new bool[asked];
+    private readonly bool[] _responded = new bool[ownerCount];
     private ReadQuorum? _quorum;
     private ulong _versions;
-    private int _waiting = asked;
+    private int _waiting = ownerCount;
     private int _agreeing;
 
     public Agreement State { get; private set; }
 
-    /// <summary>The answer once agreement is reached; until then, what an owner has shown, or null; null after <see cref="LetGo"/>.</summary>
+    /// <summary>The first value that an owner returned, which is the result once agreement is reached.</summary>
     public Outcome? Answer { get; private set; }
 
-    /// <summary>Whether an owner has said something else than what was agreed on.</summary>
+    /// <summary>Whether a late owner has returned versions that differ from the agreed ones.</summary>
     public bool IsStale { get; private set; }
 
-    /// <summary>Whether every owner has spoken.</summary>
+    /// <summary>Whether every owner has responded.</summary>
     public bool IsComplete => _waiting == 0;
 
-    /// <summary>The counts, once an owner has named them.</summary>
+    /// <summary>The read quorum that the first owner reported; null until then.</summary>
     public ReadQuorum? Quorum => _quorum;
 
-    /// <summary>Owners that say what the first one says.</summary>
+    /// <summary>The number of owners that agree with the first response, including its sender.</summary>
     public int Agreeing => _agreeing;
 
-    public bool HasSpoken(int owner) => _spoken[owner];
+    public bool HasSpoken(int owner) => _responded[owner];
 
-    /// <summary>An owner has spoken; anything but <see cref="OwnerRead"/> is a refusal, and only its first word counts.</summary>
-    public void On(int owner, Outcome word)
+    /// <summary>Records an owner's first response. Anything but <see cref="OwnerRead"/> is a rejection.</summary>
+    public void On(int owner, Outcome response)
     {
-        if ((uint)owner >= (uint)_spoken.Length || _spoken[owner]) return;
-        _spoken[owner] = true;
+        if ((uint)owner >= (uint)_responded.Length || _responded[owner]) return;
+        _responded[owner] = true;
         _waiting--;
-        if (word is OwnerRead read)
+        if (response is OwnerRead read)
         {
             if (_quorum is null) (_quorum, _versions) = (read.Quorum, read.Versions);
             var same = read.Versions == _versions;
@@ -79,7 +78,7 @@ internal sealed class OwnerAgreement(int asked)
         if (State == Agreement.Open) State = Decide();
     }
 
-    /// <summary>The get is over: the value is let go, and late owners are listened to for what is stale alone.</summary>
+    /// <summary>Releases the value when the get ends. Late responses are still checked for staleness.</summary>
     public void LetGo()
     {
         Answer = null;
@@ -89,40 +88,40 @@ internal sealed class OwnerAgreement(int asked)
     private Agreement Decide()
     {
         if (_quorum is not { } quorum) return _waiting == 0 ? Agreement.Failed : Agreement.Open;
-        // Owners that hold nothing do not count then, and when there is nothing is another count.
+        // Without notfound_ok, empty responses do not count towards R, and a node must apply the rules for not found.
         if (_versions == 0 && !quorum.NotFoundOk) return Agreement.Failed;
         var needed = Math.Max(1, Math.Max(quorum.R, quorum.PR));
         if (_agreeing >= needed && Answer is not null) return Agreement.Reached;
-        // A value too large to be sent by all is shown by one, and that one may have refused.
-        var mayBe = _agreeing + _waiting >= needed && (Answer is not null || _waiting > 0);
-        return mayBe ? Agreement.Open : Agreement.Failed;
+        // Only one owner is asked to send a large value, and that owner may have rejected the request.
+        var canStillAgree = _agreeing + _waiting >= needed && (Answer is not null || _waiting > 0);
+        return canStillAgree ? Agreement.Open : Agreement.Failed;
     }
 }
 
-/// <summary>A get that the client coordinates: which owners were asked, when, and what they have said.</summary>
-internal sealed class OwnersGet(ulong id, GetRequest request, NodeId[] owners, Instant sent, Instant deadline, object asker)
+/// <summary>A client-coordinated get: the owners that were queried, and their responses.</summary>
+internal sealed class OwnersGet(ulong id, GetRequest request, NodeId[] owners, Instant sent, Instant deadline, object caller)
 {
     public ulong Id { get; } = id;
 
     public GetRequest Request { get; } = request;
 
-    /// <summary>The owners in the order of the preference list, at most 16: their place is the attempt in the correlation number.</summary>
+    /// <summary>The owners, nearest first, at most 16. The index is the correlation ID's attempt number.</summary>
     public NodeId[] Owners { get; } = owners;
 
     public Instant Sent { get; } = sent;
 
     public Instant Deadline { get; } = deadline;
 
-    public object Asker { get; } = asker;
+    public object Asker { get; } = caller;
 
     public OwnerAgreement Agreement { get; } = new(owners.Length);
 
-    /// <summary>The first owner that has said what it holds; <c>default</c> when none has.</summary>
+    /// <summary>The first owner that returned its versions; <c>default</c> if none has.</summary>
     public NodeId First { get; set; }
 
-    /// <summary>Whether the client has its answer, or a node coordinates the get; late owners are listened to nonetheless.</summary>
+    /// <summary>Whether the get has completed or been handed to a node. Late responses are still processed.</summary>
     public bool IsOver { get; set; }
 
-    /// <summary>When the router looks at it next; other times that are queued for it are out of date.</summary>
+    /// <summary>The time of the router's next check. Timers queued for any other time are obsolete.</summary>
     public Instant NextCheck { get; set; }
 }

@@ -2,109 +2,105 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <content>What the router knows of the ring, and what it tells a node about time.</content>
+/// <content>Ring refresh, node health, request timeouts and client-coordinated gets.</content>
 internal sealed partial class RequestRouter
 {
-    // How often in a row nobody has answered before the contacts are asked as well.
+    // The number of consecutive unanswered ring requests after which the contacts are queried too.
     private const int MaxUnanswered = 2;
 
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FastRefreshInterval = TimeSpan.FromSeconds(1);
 
-    private Instant _nextAsk;
-    private Instant _nextKnock = Instant.Never;
-    private Instant _asked;
+    private Instant _nextRefresh;
+    private Instant _nextProbe = Instant.Never;
+    private Instant _lastRefresh;
     private int _unanswered;
-    private int _turn;
+    private int _refreshCursor;
 
-    /// <summary>The cluster; null until a node has told the ring.</summary>
+    /// <summary>The cluster's bootstrap configuration; null until a node has sent the ring.</summary>
     public Founding? Founding => _nodes?.Founding;
 
-    /// <summary>The version of the ring that requests are sent by.</summary>
+    /// <summary>The version of the ring that is used for routing.</summary>
     public ulong RingVersion => _nodes?.Version ?? 0;
 
-    /// <summary>What to ask a node for the ring with.</summary>
+    /// <summary>Returns a ring request that names the version which the client already has.</summary>
     public RingRequest AskForRing() => new(_nodes?.Version);
 
-    /// <summary>A node has told the ring.</summary>
-    /// <param name="from">The node; <c>default</c> when it came by way of a receptionist.</param>
-    /// <param name="snapshot">The ring.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives what to do.</param>
+    /// <summary>Handles a ring snapshot. Its sender is <c>default</c> if it came through a receptionist.</summary>
     public void OnRing(NodeId from, RingSnapshot snapshot, Instant now, List<RouterEffect> effects)
     {
-        // A contact may belong to another cluster; the ring of the first one that answered stays.
+        // A contact may belong to another cluster. The client stays with the cluster that responded first.
         if (_nodes is { } known && known.Founding != snapshot.Founding) return;
-        // An older ring than the one in use still proves that the node lives.
+        // An older ring is not adopted, but still proves that its sender is alive.
         if ((_nodes is null || snapshot.Version > _nodes.Version) && snapshot.Ring is { } ring)
         {
             _nodes = new NodeDirectory(snapshot, ring, _nodes, _settings.NeedsConnections);
-            if (_nodes.HasNewcomers || _settings.NeedsConnections) _nextKnock = now;
+            if (_nodes.HasNewcomers || _settings.NeedsConnections) _nextProbe = now;
         }
 
         if (_nodes is null) return;
         Strangers = "";
         _formatLevel = Math.Max(_formatLevel, snapshot.FormatLevel);
-        _isIntroduced |= !snapshot.Teller.IsNone;
-        if (snapshot.MostValueBytes > 0) _mostValueBytes = snapshot.MostValueBytes;
-        if (snapshot.Version == _nodes.Version && _nodes.Report(snapshot, now, _settings.NodeTimeout)) _nextKnock = now;
+        _hasIdentifiedNode |= !snapshot.Teller.IsNone;
+        if (snapshot.MostValueBytes > 0) _maxValueBytes = snapshot.MostValueBytes;
+        if (snapshot.Version == _nodes.Version && _nodes.Report(snapshot, now, _settings.NodeTimeout)) _nextProbe = now;
         OnWord(from, now);
         _nodes.OnRing(from, now);
         _unanswered = 0;
-        // In a cluster that has just begun, or is being upgraded, there will soon be more to know.
+        // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
         var isBehind = !snapshot.Teller.IsNone && _formatLevel < FormatLevel.Newest;
-        _nextAsk = now + (isBehind && _settings.RingRefresh > Soon ? Soon : _settings.RingRefresh);
+        _nextRefresh = now + (isBehind && _settings.RingRefresh > FastRefreshInterval ? FastRefreshInterval : _settings.RingRefresh);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
-            if (RefuseNew(routed.Request) is { } unknown) End(routed, unknown, effects);
+            if (RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
             else TryNext(routed, now, effects);
         }
     }
 
-    /// <summary>The connection to a node has ended: what it has not answered it never will, and nothing can be sent there until it has spoken again.</summary>
+    /// <summary>Handles a closed connection. Its requests are resent if that is safe, and otherwise fail.</summary>
     public void OnLost(NodeId node, Instant now, List<RouterEffect> effects)
     {
         if (_nodes?.Find(node) is not { IsAway: false } health) return;
         health.IsAway = true;
-        SeeWhoIsThere(now);
-        _nextKnock = now;
-        AskSoon(now);
+        UpdateFallbackState(now);
+        _nextProbe = now;
+        RefreshSoon(now);
         foreach (var routed in _requests.Values.Where(r => r.Lose(node) && !r.IsAwaited).ToList())
         {
-            if (!routed.MayResend(_settings.Resend)) End(routed, TimeUp(routed), effects);
-            else if (!TryNext(routed, now, effects)) CheckAgain(routed, routed.Deadline);
+            if (!routed.MayResend(_settings.Resend)) End(routed, TimeoutOutcome(routed), effects);
+            else if (!TryNext(routed, now, effects)) ScheduleCheck(routed, routed.Deadline);
         }
     }
 
-    /// <summary>A node that was silent has another connection, and seems to have lost what came on the one before: what may be sent twice is.</summary>
+    /// <summary>Handles a new connection to an unresponsive node by resending the requests that allow it.</summary>
     public void OnReconnected(NodeId node, Instant now, List<RouterEffect> effects)
     {
         foreach (var routed in _requests.Values.Where(r => r.MayResend(_settings.Resend) && r.Lose(node) && !r.IsAwaited).ToList())
-            if (!TryNext(routed, now, effects)) CheckAgain(routed, routed.Deadline);
+            if (!TryNext(routed, now, effects)) ScheduleCheck(routed, routed.Deadline);
     }
 
-    /// <summary>A request surely has not left, since the connection to the node had ended.</summary>
+    /// <summary>Handles a request that was definitely not sent, because the connection had closed.</summary>
     public void OnUnsent(NodeId node, ulong correlation, Instant now, List<RouterEffect> effects)
     {
         if (_gets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
-            OnOwner(get, correlation, new Unavailable(QuorumKind.R, 1, 0), now, effects);
+            OnOwnerResponse(get, correlation, new Unavailable(QuorumKind.R, 1, 0), now, effects);
         if (_requests.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var routed)) routed.Unsend(correlation);
         if (_nodes?.Find(node) is { IsAway: false } health)
         {
             health.IsAway = true;
-            SeeWhoIsThere(now);
-            _nextKnock = now;
-            AskSoon(now);
+            UpdateFallbackState(now);
+            _nextProbe = now;
+            RefreshSoon(now);
         }
 
         if (routed is not { IsAwaited: false } || TryNext(routed, now, effects)) return;
-        if (IsBound(routed.Request)) End(routed, TimeUp(routed), effects);
-        else CheckAgain(routed, routed.Deadline);
+        if (IsPinnedToNode(routed.Request)) End(routed, TimeoutOutcome(routed), effects);
+        else ScheduleCheck(routed, routed.Deadline);
     }
 
-    /// <summary>A node works with a ring of this version; one above the own asks for a refresh at once.</summary>
+    /// <summary>Schedules a ring refresh if a node has reported a newer ring version.</summary>
     public void OnRingVersion(ulong version, Instant now)
     {
-        if (_nodes is { } nodes && version > nodes.Version) AskSoon(now);
+        if (_nodes is { } nodes && version > nodes.Version) RefreshSoon(now);
     }
 
     private void OnWord(NodeId from, Instant now)
@@ -116,40 +112,40 @@ internal sealed partial class RequestRouter
     {
         if (_nodes?.Find(node) is not { Suspected: false } health) return;
         health.Suspected = true;
-        SeeWhoIsThere(now);
-        _nextKnock = Instant.Min(_nextKnock, now + _settings.NodeTimeout);
-        AskSoon(now);
+        UpdateFallbackState(now);
+        _nextProbe = Instant.Min(_nextProbe, now + _settings.NodeTimeout);
+        RefreshSoon(now);
     }
 
-    // Not more often than a node has time to answer: a storm of requests to a dead node is one reason, not a thousand.
-    private void AskSoon(Instant now)
+    // Rate-limited, so that a burst of requests to a dead node triggers one refresh instead of one each.
+    private void RefreshSoon(Instant now)
     {
-        var soon = _asked + (_settings.NodeTimeout / 4);
-        _nextAsk = Instant.Min(_nextAsk, soon > now ? soon : now);
+        var soon = _lastRefresh + (_settings.NodeTimeout / 4);
+        _nextRefresh = Instant.Min(_nextRefresh, soon > now ? soon : now);
     }
 
     private void AskForRing(Instant now, List<RouterEffect> effects)
     {
-        _asked = now;
-        _nextAsk = now + _settings.NodeTimeout;
-        var node = _nodes?.NextHealthy(ref _turn) ?? -1;
-        if (node >= 0) Ask(_nodes!.NodeAt(node), _nodes.HealthOf(node), now, effects);
+        _lastRefresh = now;
+        _nextRefresh = now + _settings.NodeTimeout;
+        var node = _nodes?.NextHealthy(ref _refreshCursor) ?? -1;
+        if (node >= 0) RequestRing(_nodes!.NodeAt(node), _nodes.HealthOf(node), now, effects);
         if (node < 0 || _unanswered >= MaxUnanswered) effects.Add(RouterEffect.AskContacts.Instance);
         _unanswered++;
     }
 
-    // Whoever is suspected, is unreachable for the node that told the ring, or has just joined, gets no requests while others can take
-    // them; its answer to this is how it comes into use. A few more answers tell how far it is.
-    private void KnockAtTheSilent(Instant now, List<RouterEffect> effects)
+    // Probes nodes that are disconnected, suspected, reported unreachable or new. They are avoided until they respond.
+    // Healthy nodes are probed too, until there are enough samples to estimate their distance.
+    private void ProbeNodes(Instant now, List<RouterEffect> effects)
     {
-        _nextKnock = Instant.Never;
+        _nextProbe = Instant.Never;
         for (var i = 0; i < (_nodes?.Count ?? 0); i++)
         {
             var health = _nodes!.HealthOf(i);
             var isInUse = health is { IsGood: true, IsNewcomer: false };
             if (isInUse && (health.Way.IsKnown || !_settings.NeedsConnections)) continue;
             if (!isInUse || now - health.Told >= _settings.NodeTimeout / 2) Ping(_nodes.NodeAt(i), now, effects);
-            _nextKnock = now + _settings.NodeTimeout;
+            _nextProbe = now + _settings.NodeTimeout;
         }
     }
 
@@ -157,26 +153,26 @@ internal sealed partial class RequestRouter
     {
         if (_nodes?.Find(node) is not { } health || now - health.Pinged < _settings.NodeTimeout / 2) return;
         health.Pinged = now;
-        Ask(node, health, now, effects);
+        RequestRing(node, health, now, effects);
     }
 
-    private static void Ask(NodeId node, NodeDirectory.Health health, Instant now, List<RouterEffect> effects)
+    private static void RequestRing(NodeId node, NodeDirectory.Health health, Instant now, List<RouterEffect> effects)
     {
-        // One that is asked again answers the first question first. Where there is no connection yet, the answer takes longer than the way.
+        // Time the oldest open request, which is answered first. Without a connection, the time would include dialling.
         if (health is { IsAway: false } && health.Asked == default) health.Asked = now;
         effects.Add(new RouterEffect.AskRing(node));
     }
 
-    // A node is told what is left of the time, less the way back: then it is the node that gives up, and it can say how
-    // many replicas it had.
+    // Reserves some of the remaining time for the response, so that the node times out first and can report how many
+    // replicas responded.
     private static TimeSpan TimeAtNode(TimeSpan left)
     {
-        var way = TimeSpan.FromTicks(Math.Min(left.Ticks / 10, TimeSpan.TicksPerMillisecond * 200));
-        var rest = left - way;
+        var margin = TimeSpan.FromTicks(Math.Min(left.Ticks / 10, TimeSpan.TicksPerMillisecond * 200));
+        var rest = left - margin;
         return rest > TimeSpan.FromMilliseconds(1) ? rest : TimeSpan.FromMilliseconds(1);
     }
 
-    private ClientRequest Timed(RoutedRequest routed, Instant now)
+    private ClientRequest WithTimeout(RoutedRequest routed, Instant now)
     {
         var left = routed.Deadline - now;
         var first = routed.AttemptCount == 1 && left >= _settings.Timeout;
@@ -186,15 +182,15 @@ internal sealed partial class RequestRouter
                 return get with
                 {
                     Options = first && ReferenceEquals(get.Options, GetOptions.None)
-                        ? _plainGet
+                        ? _defaultGetOptions
                         : get.Options with { Timeout = TimeAtNode(left) },
                 };
             case PutRequest put:
-                return put with { Options = Timed(put.Options, first, left) };
+                return put with { Options = WithTimeout(put.Options, first, left) };
             case DeleteRequest delete:
-                return delete with { Options = Timed(delete.Options, first, left) };
+                return delete with { Options = WithTimeout(delete.Options, first, left) };
             case IncrementRequest increment:
-                return increment with { Options = Timed(increment.Options, first, left) };
+                return increment with { Options = WithTimeout(increment.Options, first, left) };
             case FindRequest find:
                 return find with { Timeout = TimeAtNode(left) };
             default:
@@ -202,13 +198,13 @@ internal sealed partial class RequestRouter
         }
     }
 
-    private PutOptions Timed(PutOptions options, bool first, TimeSpan left) =>
-        first && ReferenceEquals(options, PutOptions.None) ? _plainPut : options with { Timeout = TimeAtNode(left) };
+    private PutOptions WithTimeout(PutOptions options, bool first, TimeSpan left) =>
+        first && ReferenceEquals(options, PutOptions.None) ? _defaultPutOptions : options with { Timeout = TimeAtNode(left) };
 
-    // Gets that the client coordinates itself, by asking the owners what they hold.
+    // Client-coordinated gets, which query the owners directly.
 
-    // The first owner shows the value however large it is, the others only when it costs next to nothing.
-    private const int ShownByAll = 1024;
+    // The first owner returns a value of any size. The others return it only up to this many bytes.
+    private const int MaxInlineValueBytes = 1024;
 
     private const int MaxRememberedBuckets = 1000;
     private readonly Dictionary<ulong, OwnersGet> _gets = [];
@@ -217,46 +213,46 @@ internal sealed partial class RequestRouter
     private Instant _nodesCoordinateUntil;
     private int _openGets;
 
-    // False when a node must coordinate it: the ring is not known, an owner cannot be reached (then fallbacks have a say), or
-    // owners have refused lately.
-    private bool TryOwners(GetRequest get, object asker, Instant now, Instant deadline, List<RouterEffect> effects)
+    // Returns false if a node must coordinate the get: the ring is unknown, an owner is unhealthy (so fallbacks may
+    // hold newer versions), or an owner has recently rejected such a get.
+    private bool TryCoordinateGet(GetRequest get, object caller, Instant now, Instant deadline, List<RouterEffect> effects)
     {
         if (_nodes is null || now < _nodesCoordinateUntil) return false;
         Span<int> list = stackalloc int[Math.Min(_nodes.Count, NValOf(get.Key.Bucket))];
         list = list[.._nodes.PreferenceList(get.Key, list)];
-        // With one owner there is nobody to agree with, and asking it to coordinate is as short a way.
+        // With a single owner, letting it coordinate is just as fast.
         if (list.Length < 2) return false;
         foreach (var index in list)
             if (!_nodes.HealthOf(index).IsGood) return false;
 
-        // The first shows the value however large it is.
+        // The nearest owner is the one that returns a large value.
         _nodes.SortByWay(list);
         var owners = new NodeId[list.Length];
         for (var i = 0; i < owners.Length; i++) owners[i] = _nodes.NodeAt(list[i]);
-        var asked = new OwnersGet(++_nextId, get, owners, now, deadline, asker);
-        _gets.Add(asked.Id, asked);
+        var ownersGet = new OwnersGet(++_nextId, get, owners, now, deadline, caller);
+        _gets.Add(ownersGet.Id, ownersGet);
         _openGets++;
-        var others = new OwnerReadRequest(get.Key, _nodes.Version, ShownByAll, get.Options);
+        var others = new OwnerReadRequest(get.Key, _nodes.Version, MaxInlineValueBytes, get.Options);
         for (var i = 0; i < owners.Length; i++)
             effects.Add(new RouterEffect.Send(
-                owners[i], (asked.Id << RoutedRequest.AttemptBits) | (uint)i, i == 0 ? others with { ShowUpTo = int.MaxValue } : others));
-        CheckAgain(asked, now + (Shorter(_settings.NodeTimeout, deadline - now) / 2));
+                owners[i], (ownersGet.Id << RoutedRequest.AttemptBits) | (uint)i, i == 0 ? others with { ShowUpTo = int.MaxValue } : others));
+        ScheduleCheck(ownersGet, now + (Shorter(_settings.NodeTimeout, deadline - now) / 2));
         return true;
     }
 
-    private void OnOwner(OwnersGet get, ulong correlation, Outcome word, Instant now, List<RouterEffect> effects)
+    private void OnOwnerResponse(OwnersGet get, ulong correlation, Outcome response, Instant now, List<RouterEffect> effects)
     {
         var owner = (int)(correlation & ((1 << RoutedRequest.AttemptBits) - 1));
         var wasStale = get.Agreement.IsStale;
-        get.Agreement.On(owner, word);
-        if (word is OwnerRead read)
+        get.Agreement.On(owner, response);
+        if (response is OwnerRead read)
         {
             if (get.First.IsNone) get.First = get.Owners[owner];
             if (read.Quorum.N != get.Owners.Length) Remember(get.Request.Key.Bucket, read.Quorum.N);
         }
-        else if (word is NotReady or Overloaded)
+        else if (response is NotReady or Overloaded)
         {
-            // The ring is on its way round, or there is more than enough to do: for a while it would only cost a round trip more.
+            // The ring is changing or the owner is overloaded. For a while, trying would only waste a round trip.
             _nodesCoordinateUntil = now + _settings.NodeTimeout;
         }
 
@@ -265,10 +261,10 @@ internal sealed partial class RequestRouter
         if (!wasStale && get.Agreement.IsStale) Repair(get.Request.Key, now, effects);
         if (!get.Agreement.IsComplete) return;
         _gets.Remove(get.Id);
-        ForgetWakes();
+        DropFinishedTimers();
     }
 
-    private void CheckAt(OwnersGet get, Instant now, List<RouterEffect> effects)
+    private void CheckProgress(OwnersGet get, Instant now, List<RouterEffect> effects)
     {
         for (var i = 0; i < get.Owners.Length; i++)
         {
@@ -278,13 +274,13 @@ internal sealed partial class RequestRouter
             else if (quiet >= _settings.NodeTimeout / 2) Ping(get.Owners[i], now, effects);
         }
 
-        if (!get.IsOver && now >= get.Deadline) Answer(get, TimeUp(get), effects);
+        if (!get.IsOver && now >= get.Deadline) Answer(get, TimeoutOutcome(get), effects);
         else if (!get.IsOver) HandOver(get, now, effects);
         if (now - get.Sent >= _settings.NodeTimeout) _gets.Remove(get.Id);
-        else CheckAgain(get, get.Sent + _settings.NodeTimeout);
+        else ScheduleCheck(get, get.Sent + _settings.NodeTimeout);
     }
 
-    // A node coordinates it, best one that has just shown that it lives; it merges, finds fallbacks, and repairs.
+    // Lets a node coordinate the get, preferably an owner that has just responded.
     private void HandOver(OwnersGet get, Instant now, List<RouterEffect> effects)
     {
         Close(get);
@@ -297,7 +293,7 @@ internal sealed partial class RequestRouter
         effects.Add(new RouterEffect.Done(get.Asker, outcome));
     }
 
-    // Who is late is listened to, but not by more gets than may be under way.
+    // Finished gets are kept for late responses, up to MaxInFlight of them.
     private void Close(OwnersGet get)
     {
         get.IsOver = true;
@@ -306,30 +302,29 @@ internal sealed partial class RequestRouter
         if (_gets.Count - _openGets > _settings.MaxInFlight) _gets.Remove(get.Id);
     }
 
-    // Read repair: a get that a node coordinates and nobody waits for. The node merges what the owners hold and sends it to those that lack
-    // something; a client has no authority to write what it has read.
+    // Clients may not write to replicas, so read repair is triggered by a background get that a node coordinates.
     private void Repair(Key key, Instant now, List<RouterEffect> effects)
     {
         if (InFlight >= _settings.MaxInFlight / 2 || !_repairs.Add(key)) return;
-        Route(new GetRequest(key, GetOptions.None), key, new RepairOf(key), now + _settings.Timeout, now, effects);
+        Route(new GetRequest(key, GetOptions.None), key, new ReadRepair(key), now + _settings.Timeout, now, effects);
     }
 
     private int NValOf(string bucket) => _nVals.TryGetValue(bucket, out var n) ? n : _nodes!.Founding.TargetNVal;
 
-    // A wrong memory costs a round trip, so forgetting all of it now and then is no harm.
+    // A missing or stale N costs only a round trip, so the cache is simply cleared when it is full.
     private void Remember(string bucket, int n)
     {
         if (_nVals.Count >= MaxRememberedBuckets) _nVals.Clear();
         _nVals[bucket] = n;
     }
 
-    private void CheckAgain(OwnersGet get, Instant at)
+    private void ScheduleCheck(OwnersGet get, Instant at)
     {
         get.NextCheck = at;
-        _wakes.Enqueue(get.Id, at);
+        _timers.Enqueue(get.Id, at);
     }
 
-    private static TimedOut TimeUp(OwnersGet get)
+    private static TimedOut TimeoutOutcome(OwnersGet get)
     {
         var r = get.Agreement.Quorum?.R ?? get.Request.Options.R.Resolve(get.Owners.Length);
         return new TimedOut(QuorumKind.R, r, get.Agreement.Agreeing);
@@ -337,6 +332,6 @@ internal sealed partial class RequestRouter
 
     private static TimeSpan Shorter(TimeSpan x, TimeSpan y) => x < y ? x : y;
 
-    // Who asks for a repair: nobody hears how it ended.
-    private sealed record RepairOf(Key Key);
+    // The caller of a read repair. Its outcome is discarded.
+    private sealed record ReadRepair(Key Key);
 }

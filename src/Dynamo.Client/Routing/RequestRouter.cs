@@ -2,23 +2,19 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// Decides for each request of a client which node gets it, when another one is tried and how it ends; and when to ask
-/// for the ring.
-/// </summary>
+/// <summary>The client's state machine, which routes, retries and times out requests and refreshes the ring.</summary>
 /// <remarks>
 /// <code>
-///   get, by option --> all owners of the key, when every one is healthy: R that agree are the answer (OwnerAgreement), else
-///   request --> first healthy owner of the key, or another one that has less to do; by option, all healthy nodes in turn
-///      | then, each time: the next healthy node of the key's preference list
-///      | refused before it began (NotReady, Overloaded, Unavailable, nothing written) --> the next healthy one
-///      | not a word from the node for NodeTimeout --> it is suspected; the next one, if sending twice is harmless
-///      | the deadline --> TimedOut, and for a write that some node was sent: MayTakeEffect
-///      | no node of the ring in good health for NodeTimeout --> a node of the linked cluster, by option, until one here speaks
+///   client-coordinated get --> all owners, if all are healthy; done when R agree (OwnerAgreement), otherwise:
+///   request --> the key's first healthy owner or a less loaded one; optionally any healthy node round-robin
+///      | rejected without effect (NotReady, Overloaded, Unavailable) --> the next healthy node in preference order
+///      | no message from the node for NodeTimeout --> suspect it; the next node, if resending is safe
+///      | deadline --> TimedOut, with MayTakeEffect for a write that a node may have received
+///      | no healthy node for NodeTimeout --> the linked cluster, if configured, until a local node responds
 /// </code>
-/// Half-way through NodeTimeout a silent node is asked for the ring, which it answers at once: so a node that is slow
-/// with one request is told apart from one that is gone, and a slow write is not sent twice.
-/// <para>Deterministic and single-threaded: it is told the time and the answers, and returns effects.</para>
+/// After half of NodeTimeout, an unresponsive node is pinged with a ring request. That distinguishes a slow request
+/// from a dead node, so a slow write is not sent twice.
+/// <para>Deterministic and single-threaded: it receives the time and responses, and returns effects.</para>
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.4.
 /// </remarks>
 internal sealed partial class RequestRouter
@@ -28,65 +24,63 @@ internal sealed partial class RequestRouter
 
     private readonly RouterSettings _settings;
     private readonly Dictionary<ulong, RoutedRequest> _requests = [];
-    private readonly PriorityQueue<ulong, Instant> _wakes = new();
-    private readonly GetOptions _plainGet;
-    private readonly PutOptions _plainPut;
+    private readonly PriorityQueue<ulong, Instant> _timers = new();
+    private readonly GetOptions _defaultGetOptions;
+    private readonly PutOptions _defaultPutOptions;
     private NodeDirectory? _nodes;
     private ulong _nextId;
-    private int _anyTurn;
-    private int _mostValueBytes = RecordCodec.MaxBodyBytes;
+    private int _roundRobinCursor;
+    private int _maxValueBytes = RecordCodec.MaxBodyBytes;
     private int _formatLevel;
-    private bool _isIntroduced;
+    private bool _hasIdentifiedNode;
     private bool _hasFallenBack;
     private Instant _fallBackAt = Instant.Never;
 
-    /// <summary>A router that knows no ring yet.</summary>
     public RequestRouter(RouterSettings settings)
     {
         _settings = settings;
-        _plainGet = new GetOptions { Timeout = TimeAtNode(settings.Timeout) };
-        _plainPut = new PutOptions { Timeout = TimeAtNode(settings.Timeout) };
+        _defaultGetOptions = new GetOptions { Timeout = TimeAtNode(settings.Timeout) };
+        _defaultPutOptions = new PutOptions { Timeout = TimeAtNode(settings.Timeout) };
     }
 
-    /// <summary>Why no contact has answered, sentences with a space before each; "" for no reason that is known.</summary>
+    /// <summary>The contacts' connection errors, each with a leading space; empty if there are none.</summary>
     public string Trouble { get; set; } = "";
 
-    /// <summary>What to say when only another cluster has answered since this one last did; "" when none has.</summary>
+    /// <summary>The error to report if only a different cluster has responded lately; otherwise empty.</summary>
     public string Strangers { get; set; } = "";
 
-    /// <summary>Whether some node can be reached.</summary>
+    /// <summary>Whether any node is healthy.</summary>
     public bool IsThere => _nodes is { HasGood: true };
 
-    /// <summary>Whether some node of the linked cluster can be reached.</summary>
+    /// <summary>Whether any node of the linked cluster is healthy.</summary>
     public bool IsFallbackThere { get; set; }
 
-    /// <summary>Requests under way.</summary>
     public int InFlight => _requests.Count + _openGets;
 
     /// <summary>Returns the number of accepted commands that have not reached the router yet.</summary>
     public Func<int> Queued { private get; init; } = static () => 0;
 
-    /// <summary>When to call <see cref="OnTime"/>; calling it earlier does nothing.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> is next due. Calling it earlier is harmless.</summary>
     public Instant Deadline
     {
         get
         {
-            var asking = Instant.Min(Instant.Min(_nextAsk, _nextKnock), _fallBackAt);
-            return _wakes.TryPeek(out _, out var wake) ? Instant.Min(asking, wake) : asking;
+            var nextMaintenance = Instant.Min(Instant.Min(_nextRefresh, _nextProbe), _fallBackAt);
+            return _timers.TryPeek(out _, out var due) ? Instant.Min(nextMaintenance, due) : nextMaintenance;
         }
     }
 
-    /// <summary>Takes a request; it ends in exactly one <see cref="RouterEffect.Done"/>.</summary>
-    /// <param name="request">A get, put, delete, increment, a step of a listing or a page of a search.</param>
-    /// <param name="asker">Given back with the outcome.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives what to do.</param>
-    /// <param name="coordinate">Whether the client itself coordinates it, when it is a get; null for the setting.</param>
-    /// <param name="left">What is left of its time, when another router had it before.</param>
+    /// <summary>Accepts a request, which ends in exactly one <see cref="RouterEffect.Done"/> or FallBack.</summary>
+    /// <param name="request">A get, put, delete, increment, listing step or index query page.</param>
+    /// <param name="caller">An opaque value that is returned with the outcome.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="effects">Receives the effects.</param>
+    /// <param name="coordinate">Whether the client coordinates a get itself; null to use the setting.</param>
+    /// <param name="left">The remaining time, if another router has handed the request over.</param>
     public void Request(
-        ClientRequest request, object asker, Instant now, List<RouterEffect> effects, bool? coordinate = null, TimeSpan? left = null)
+        ClientRequest request, object caller, Instant now, List<RouterEffect> effects, bool? coordinate = null, TimeSpan? left = null)
     {
-        var (key, asked) = request switch
+        var (key, requestedTimeout) = request switch
         {
             GetRequest get => (get.Key, get.Options.Timeout),
             PutRequest put => (put.Key, put.Options.Timeout),
@@ -96,98 +90,92 @@ internal sealed partial class RequestRouter
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
             _ => throw new ArgumentException($"A client sends no {request.GetType().Name}.", nameof(request)),
         };
-        var timeout = left ?? asked ?? _settings.Timeout;
-        if ((Refuse(timeout) ?? Refuse(request)) is { } refusal)
+        var timeout = left ?? requestedTimeout ?? _settings.Timeout;
+        if ((Refuse(timeout) ?? Refuse(request)) is { } rejection)
         {
-            effects.Add(new RouterEffect.Done(asker, refusal));
+            effects.Add(new RouterEffect.Done(caller, rejection));
             return;
         }
 
-        SeeWhoIsThere(now);
-        // A listing goes on where it began.
+        UpdateFallbackState(now);
+        // A listing continues in the cluster in which it began.
         if (request is ReadListing { Step: not ListingStep.Begin } next ? _settings.HasFallback && !_listings.ContainsKey(next.Listing) : _hasFallenBack)
         {
-            effects.Add(new RouterEffect.FallBack(request, asker, timeout));
+            effects.Add(new RouterEffect.FallBack(request, caller, timeout));
             return;
         }
 
-        if (IsBound(request))
+        if (IsPinnedToNode(request))
         {
-            GoOn((ReadListing)request, asker, now, effects);
+            ContinueListing((ReadListing)request, caller, now, effects);
             return;
         }
 
         var deadline = now + timeout;
-        // What a data type's rows come to a node says.
-        if (request is GetRequest { Key.IsData: false } read && (coordinate ?? _settings.CoordinateGets) && TryOwners(read, asker, now, deadline, effects))
+        // Only a node can compute a CRDT's value from its stored rows.
+        if (request is GetRequest { Key.IsData: false } read && (coordinate ?? _settings.CoordinateGets) && TryCoordinateGet(read, caller, now, deadline, effects))
             return;
-        Route(request, key, asker, deadline, now, effects);
+        Route(request, key, caller, deadline, now, effects);
     }
 
-    /// <summary>A node has answered.</summary>
-    /// <param name="from">The node; <c>default</c> when the answer came by a detour.</param>
-    /// <param name="correlation">The number it was sent with.</param>
-    /// <param name="outcome">The answer.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">Receives what to do.</param>
+    /// <summary>Handles a response. Its sender is <c>default</c> if the node is unknown.</summary>
     public void OnOutcome(NodeId from, ulong correlation, Outcome outcome, Instant now, List<RouterEffect> effects)
     {
         OnWord(from, now);
         if (_gets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
         {
-            OnOwner(get, correlation, outcome, now, effects);
+            OnOwnerResponse(get, correlation, outcome, now, effects);
             return;
         }
 
-        // One owner's part is the answer of no request.
+        // A late response to a client-coordinated get must never complete a routed request.
         if (outcome is OwnerRead || !_requests.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var routed)) return;
         routed.OnAnswer(correlation);
-        if (outcome.IsSuccess || !IsRefusal(routed, outcome))
+        if (outcome.IsSuccess || !IsRetryable(routed, outcome))
         {
-            End(routed, Doubted(routed, correlation, outcome), effects);
+            End(routed, IncludeOtherAttempts(routed, correlation, outcome), effects);
             return;
         }
 
         routed.Refuse(correlation, outcome);
-        // A write that another node may still be busy with waits for that one's answer, unless sending it twice is
-        // harmless.
+        // If another node may still be executing the write, wait for its response unless resending is safe.
         if (routed.IsOpen && !routed.MayResend(_settings.Resend)) return;
         if (TryNext(routed, now, effects)) return;
         if (routed.IsWrite ? !routed.IsOpen : !routed.AwaitsAny(IsAlive)) End(routed, outcome, effects);
     }
 
-    /// <summary>Tells the time.</summary>
+    /// <summary>Runs the timeouts, ring refreshes and probes that are due.</summary>
     public void OnTime(Instant now, List<RouterEffect> effects)
     {
-        while (_wakes.TryPeek(out var id, out var wake) && wake <= now)
+        while (_timers.TryPeek(out var id, out var due) && due <= now)
         {
-            _wakes.Dequeue();
-            if (_gets.TryGetValue(id, out var get) && get.NextCheck == wake) CheckAt(get, now, effects);
-            if (!_requests.TryGetValue(id, out var routed) || routed.NextCheck != wake) continue;
-            if (now >= routed.Deadline) End(routed, TimeUp(routed), effects);
-            else CheckAt(routed, now, effects);
+            _timers.Dequeue();
+            if (_gets.TryGetValue(id, out var get) && get.NextCheck == due) CheckProgress(get, now, effects);
+            if (!_requests.TryGetValue(id, out var routed) || routed.NextCheck != due) continue;
+            if (now >= routed.Deadline) End(routed, TimeoutOutcome(routed), effects);
+            else CheckProgress(routed, now, effects);
         }
 
-        SeeWhoIsThere(now);
+        UpdateFallbackState(now);
         if (now >= _fallBackAt) FallBack(now, effects);
-        // Last, because what was found silent just now is a reason to ask.
-        if (now >= _nextAsk) AskForRing(now, effects);
-        if (now >= _nextKnock) KnockAtTheSilent(now, effects);
+        // Last, because a node that has just become suspected triggers a refresh.
+        if (now >= _nextRefresh) AskForRing(now, effects);
+        if (now >= _nextProbe) ProbeNodes(now, effects);
     }
 
-    /// <summary>Ends every request, because the client stops.</summary>
+    /// <summary>Completes every request because the client is stopping.</summary>
     public void Stop(List<RouterEffect> effects)
     {
         foreach (var routed in _requests.Values.ToList())
         {
             var mayTakeEffect = routed is { IsWrite: true, IsOpen: true };
-            End(routed, mayTakeEffect ? TimeUp(routed) : Stopped, effects);
+            End(routed, mayTakeEffect ? TimeoutOutcome(routed) : Stopped, effects);
         }
 
         foreach (var get in _gets.Values.Where(static g => !g.IsOver).ToList()) Answer(get, Stopped, effects);
     }
 
-    private void SeeWhoIsThere(Instant now)
+    private void UpdateFallbackState(Instant now)
     {
         if (!_settings.HasFallback) return;
         _hasFallenBack &= !IsThere && IsFallbackThere;
@@ -195,28 +183,28 @@ internal sealed partial class RequestRouter
         else if (!_hasFallenBack && _fallBackAt == Instant.Never) _fallBackAt = now + _settings.NodeTimeout;
     }
 
-    // What may have taken effect here, and must not twice, waits for its end.
+    // Hands requests to the linked cluster, except writes that may have taken effect here and must not be repeated.
     private void FallBack(Instant now, List<RouterEffect> effects)
     {
         (_hasFallenBack, _fallBackAt) = IsFallbackThere ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
         if (!_hasFallenBack) return;
-        foreach (var routed in _requests.Values.Where(r => !IsBound(r.Request) && (!r.IsOpen || r.MayResend(_settings.Resend))).ToList())
+        foreach (var routed in _requests.Values.Where(r => !IsPinnedToNode(r.Request) && (!r.IsOpen || r.MayResend(_settings.Resend))).ToList())
         {
             _requests.Remove(routed.Id);
             routed.Settle();
-            if (routed.Asker is RepairOf repair) _repairs.Remove(repair.Key);
+            if (routed.Asker is ReadRepair repair) _repairs.Remove(repair.Key);
             else effects.Add(new RouterEffect.FallBack(routed.Request, routed.Asker, routed.Deadline - now));
         }
 
-        ForgetWakes();
+        DropFinishedTimers();
     }
 
     private void Route(
-        ClientRequest request, Key key, object asker, Instant deadline, Instant now, List<RouterEffect> effects, NodeId first = default)
+        ClientRequest request, Key key, object caller, Instant deadline, Instant now, List<RouterEffect> effects, NodeId first = default)
     {
-        var routed = new RoutedRequest(++_nextId, request, key, deadline, asker) { First = first };
+        var routed = new RoutedRequest(++_nextId, request, key, deadline, caller) { First = first };
         _requests.Add(routed.Id, routed);
-        if (_nodes is null || !TryNext(routed, now, effects)) CheckAgain(routed, routed.Deadline);
+        if (_nodes is null || !TryNext(routed, now, effects)) ScheduleCheck(routed, routed.Deadline);
     }
 
     /// <summary>Returns the rejection for a new request if the client is at its limit, otherwise null.</summary>
@@ -233,7 +221,7 @@ internal sealed partial class RequestRouter
             : null;
     }
 
-    // What no node takes is refused here: it would go there in vain, and a batch that cannot be read is dropped with all that is in it.
+    // Rejects what no node would accept. A node that cannot decode one request drops its whole batch.
     private Outcome? Refuse(ClientRequest request)
     {
         var (context, value) = request switch
@@ -242,18 +230,19 @@ internal sealed partial class RequestRouter
             DeleteRequest delete => (delete.Context, null),
             _ => default,
         };
-        var most = request is PutRequest { Key.IsData: true } ? DataContext.MaxTokenBytes : ContextCodec.MaxTokenBytes;
-        if (context.Length > most) return new BadContext($"The context has more than {most} bytes.");
-        if (RefuseNew(request) is { } unknown) return unknown;
+        var maxContextBytes = request is PutRequest { Key.IsData: true } ? DataContext.MaxTokenBytes : ContextCodec.MaxTokenBytes;
+        if (context.Length > maxContextBytes) return new BadContext($"The context has more than {maxContextBytes} bytes.");
+        if (RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
-        if (value.Body.Length > _mostValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_mostValueBytes} are allowed.");
+        if (value.Body.Length > _maxValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_maxValueBytes} are allowed.");
         return value.Check() is { Length: > 0 } error ? new BadRequest(error) : null;
     }
 
-    // A node that does not know of it drops the batch that it comes in. Over Akka.Remote alone nodes do not say what they know.
-    private NotReady? RefuseNew(ClientRequest request)
+    // Rejects features above the cluster's protocol level, because an older node would drop the whole batch. Nodes
+    // that are reached only over Akka.Remote do not report a level.
+    private NotReady? RejectUnsupported(ClientRequest request)
     {
-        var (what, level) = request switch
+        var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("There can be data types", DataTypes.Level),
             FindRequest => ("Keys can be found by index fields", FindRequest.Level),
@@ -263,12 +252,12 @@ internal sealed partial class RequestRouter
             _ => ("", 0),
         };
         if (_nodes is null || !_settings.NeedsConnections || _formatLevel >= level) return null;
-        return new NotReady($"{what} when every node of the cluster runs a version that knows of it."
-            + (_isIntroduced ? "" : " No node has said so: a node of an earlier version cannot, nor can one that is reached over Akka.Remote alone."));
+        return new NotReady($"{feature} when every node of the cluster runs a version that knows of it."
+            + (_hasIdentifiedNode ? "" : " No node has said so: a node of an earlier version cannot, nor can one that is reached over Akka.Remote alone."));
     }
 
-    // Whether the node has done nothing, so that another one may be asked without harm.
-    private static bool IsRefusal(RoutedRequest routed, Outcome outcome) => outcome switch
+    // Returns whether the attempt had no effect, so that another node can safely be tried.
+    private static bool IsRetryable(RoutedRequest routed, Outcome outcome) => outcome switch
     {
         NotReady or Overloaded => true,
         Unavailable unavailable => !unavailable.MayTakeEffect,
@@ -276,24 +265,24 @@ internal sealed partial class RequestRouter
         _ => false,
     };
 
-    // One node says for certain that nothing was written there; of another one that was sent the write nobody knows.
-    private static Outcome Doubted(RoutedRequest routed, ulong correlation, Outcome outcome)
+    // One node's report that it wrote nothing does not cover other nodes that were sent the same write.
+    private static Outcome IncludeOtherAttempts(RoutedRequest routed, ulong correlation, Outcome outcome)
     {
         if (!routed.IsWrite || outcome is not TimedOut { MayTakeEffect: false } timedOut) return outcome;
         routed.Refuse(correlation, outcome);
         return timedOut with { MayTakeEffect = routed.IsOpen };
     }
 
-    // How long a node may be silent.
+    // The time that a node may be unresponsive, extended for distant nodes.
     private TimeSpan TimeoutOf(NodeDirectory.Health? node) => _settings.NodeTimeout + ((node?.Way.Length ?? TimeSpan.Zero) * Way.TimeoutFactor);
 
     private bool IsAlive(NodeId node) => _nodes?.Find(node) is { Suspected: false };
 
-    private void CheckAt(RoutedRequest routed, Instant now, List<RouterEffect> effects)
+    private void CheckProgress(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
         if (_nodes is null || routed.AttemptCount == 0)
         {
-            if (_nodes is null || !TryNext(routed, now, effects)) CheckAgain(routed, routed.Deadline);
+            if (_nodes is null || !TryNext(routed, now, effects)) ScheduleCheck(routed, routed.Deadline);
             return;
         }
 
@@ -304,79 +293,79 @@ internal sealed partial class RequestRouter
         if (quiet >= TimeoutOf(node)) Suspect(attempt.Node, now);
         else if (quiet >= _settings.NodeTimeout / 2) Ping(attempt.Node, now, effects);
 
-        // A get loses nothing by being asked twice. A write waits for as long as its node lives, and so does a search, which is much work;
-        // but not for what a broken connection has taken with it.
-        var patience = routed.Request is GetRequest || attempt.IsLost ? now - attempt.Sent : quiet;
-        if (quiet >= _settings.Timeout && IsBound(routed.Request))
+        // A get is cheap to repeat, so it is timed from when it was sent, as is a request on a closed connection.
+        // Writes and index queries keep waiting for as long as their node sends any messages.
+        var waited = routed.Request is GetRequest || attempt.IsLost ? now - attempt.Sent : quiet;
+        if (quiet >= _settings.Timeout && IsPinnedToNode(routed.Request))
         {
-            End(routed, TimeUp(routed), effects);
+            End(routed, TimeoutOutcome(routed), effects);
             return;
         }
 
-        var isEnough = patience >= TimeoutOf(node) && routed.MayResend(_settings.Resend);
-        if (isEnough && TryNext(routed, now, effects)) return;
-        CheckAgain(routed, now + (_settings.NodeTimeout / 4));
+        var shouldResend = waited >= TimeoutOf(node) && routed.MayResend(_settings.Resend);
+        if (shouldResend && TryNext(routed, now, effects)) return;
+        ScheduleCheck(routed, now + (_settings.NodeTimeout / 4));
     }
 
-    // The first node of the preference list that was not asked yet: the healthy ones first, and when none of them had
-    // an opinion, the suspects as well.
+    // Sends the request to the first healthy node of the preference list that has not been tried. Suspected nodes are
+    // used only if there is no such node and no node has rejected the request.
     private bool TryNext(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
-        if (!routed.HasAttemptsLeft(_settings.MaxAttempts) || IsBound(routed.Request)) return false;
+        if (!routed.HasAttemptsLeft(_settings.MaxAttempts) || IsPinnedToNode(routed.Request)) return false;
         Span<int> list = stackalloc int[Math.Min(_nodes!.Count, 32)];
         list = list[.._nodes.PreferenceList(routed.Key, list)];
-        var first = routed.First.IsNone && routed.AttemptCount == 0 ? FirstOf(routed, list, now) : routed.First;
+        var first = routed.First.IsNone && routed.AttemptCount == 0 ? ChooseFirstNode(routed, list, now) : routed.First;
         var chosen = _nodes.Find(first) is { IsGood: true } && !routed.HasAsked(first) ? first : default;
         foreach (var index in chosen.IsNone ? list : [])
         {
             var node = _nodes.NodeAt(index);
             if (routed.HasAsked(node) || _nodes.HealthOf(index).IsAway) continue;
-            var good = _nodes.HealthOf(index).IsGood;
-            if (good || (chosen.IsNone && routed.Refusal is null)) chosen = node;
-            if (good) break;
+            var isHealthy = _nodes.HealthOf(index).IsGood;
+            if (isHealthy || (chosen.IsNone && routed.Refusal is null)) chosen = node;
+            if (isHealthy) break;
         }
 
-        // The only nodes that can be reached may be none that the key prefers.
-        if (chosen.IsNone && _nodes.NextHealthy(ref _anyTurn) is var other and >= 0 && !routed.HasAsked(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
+        // The only reachable nodes may be outside the preference list.
+        if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor) is var other and >= 0 && !routed.HasAsked(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
         if (chosen.IsNone) return false;
         var correlation = routed.Begin(chosen, _nodes.Find(chosen)!, now);
-        effects.Add(new RouterEffect.Send(chosen, correlation, Timed(routed, now)));
-        CheckAgain(routed, now + (_settings.NodeTimeout / 2));
+        effects.Add(new RouterEffect.Send(chosen, correlation, WithTimeout(routed, now)));
+        ScheduleCheck(routed, now + (_settings.NodeTimeout / 2));
         return true;
     }
 
-    // A search asks all nodes, whichever begins it.
-    private NodeId FirstOf(RoutedRequest routed, ReadOnlySpan<int> list, Instant now)
+    // An index query involves all nodes, so any of them can coordinate it.
+    private NodeId ChooseFirstNode(RoutedRequest routed, ReadOnlySpan<int> list, Instant now)
     {
         var node = _settings.Routing == RequestRouting.AnyNode || routed.Request is FindRequest
-            ? _nodes!.NextHealthy(ref _anyTurn)
+            ? _nodes!.NextHealthy(ref _roundRobinCursor)
             : _nodes!.ChooseOwner(list[..Math.Min(list.Length, NValOf(routed.Key.Bucket))], now);
         return node >= 0 ? _nodes.NodeAt(node) : default;
     }
 
-    private void CheckAgain(RoutedRequest routed, Instant at)
+    private void ScheduleCheck(RoutedRequest routed, Instant at)
     {
         routed.NextCheck = Instant.Min(at, routed.Deadline);
-        _wakes.Enqueue(routed.Id, routed.NextCheck);
+        _timers.Enqueue(routed.Id, routed.NextCheck);
     }
 
-    // Nobody need be woken for a request that has ended: almost every one ends long before a node counts as silent.
-    private void ForgetWakes()
+    // Avoids needless wake-ups, since nearly every request completes long before its first check.
+    private void DropFinishedTimers()
     {
-        while (_wakes.TryPeek(out var first, out _) && !_requests.ContainsKey(first) && !_gets.ContainsKey(first)) _wakes.Dequeue();
+        while (_timers.TryPeek(out var first, out _) && !_requests.ContainsKey(first) && !_gets.ContainsKey(first)) _timers.Dequeue();
     }
 
     private void End(RoutedRequest routed, Outcome outcome, List<RouterEffect> effects)
     {
         _requests.Remove(routed.Id);
         routed.Settle();
-        ForgetWakes();
+        DropFinishedTimers();
         if (routed.Request is ReadListing step) Remember(step, routed.Answerer, outcome);
-        if (routed.Asker is RepairOf repair) _repairs.Remove(repair.Key);
+        if (routed.Asker is ReadRepair repair) _repairs.Remove(repair.Key);
         else effects.Add(new RouterEffect.Done(routed.Asker, outcome));
     }
 
-    private Outcome TimeUp(RoutedRequest routed)
+    private Outcome TimeoutOutcome(RoutedRequest routed)
     {
         if (_nodes is null)
             return new NotReady($"No node of the cluster has told the ring in time, so the request was not sent.{Trouble}");
@@ -395,31 +384,31 @@ internal sealed partial class RequestRouter
         };
     }
 
-    // Listings, whose first page any node gives, and all others the node that had that one.
+    // Listings. Any node can serve the first page, and the same node must serve the rest.
 
-    // A little more than nodes take for a page, so that it is they who say why there is none.
+    // Slightly longer than the nodes' page timeout, so that the node times out first and reports the reason.
     private static readonly TimeSpan PageTimeout = TimeSpan.FromSeconds(65);
 
     private readonly Dictionary<ulong, NodeId> _listings = [];
 
-    /// <summary>What a listing's steps and searches are sent by, and named by when they fail.</summary>
+    /// <summary>Returns the placeholder key for routing a listing or index query and reporting its errors.</summary>
     public static Key KeyOf(string? bucket) => DataTypeStore.AnyKeyOf(bucket);
 
-    private static bool IsBound(ClientRequest request) => request is ReadListing { Step: not ListingStep.Begin };
+    private static bool IsPinnedToNode(ClientRequest request) => request is ReadListing { Step: not ListingStep.Begin };
 
-    // To the node that has the rest.
-    private void GoOn(ReadListing step, object asker, Instant now, List<RouterEffect> effects)
+    // Sends the step to the node that holds the listing's state.
+    private void ContinueListing(ReadListing step, object caller, Instant now, List<RouterEffect> effects)
     {
-        var routed = new RoutedRequest(++_nextId, step, KeyOf(step.Bucket), now + PageTimeout, asker);
+        var routed = new RoutedRequest(++_nextId, step, KeyOf(step.Bucket), now + PageTimeout, caller);
         if (!_listings.TryGetValue(step.Listing, out var node) || _nodes?.Find(node) is not { IsAway: false } health)
         {
-            End(routed, TimeUp(routed), effects);
+            End(routed, TimeoutOutcome(routed), effects);
             return;
         }
 
         _requests.Add(routed.Id, routed);
         effects.Add(new RouterEffect.Send(node, routed.Begin(node, health, now), step));
-        CheckAgain(routed, now + (_settings.NodeTimeout / 2));
+        ScheduleCheck(routed, now + (_settings.NodeTimeout / 2));
     }
 
     private void Remember(ReadListing step, NodeId node, Outcome outcome)

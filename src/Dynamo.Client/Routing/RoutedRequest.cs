@@ -3,10 +3,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>One request of a client on its way: which nodes were asked and what they said.</summary>
-internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, Instant deadline, object asker)
+/// <summary>A request in flight, and its attempts at different nodes.</summary>
+internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, Instant deadline, object caller)
 {
-    /// <summary>Bits of a correlation number that tell the attempts of one request apart.</summary>
+    /// <summary>The number of low bits of a correlation ID that identify the attempt.</summary>
     public const int AttemptBits = 4;
 
     private readonly List<Attempt> _attempts = new(1);
@@ -19,45 +19,43 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
 
     public Instant Deadline { get; } = deadline;
 
-    public object Asker { get; } = asker;
+    public object Asker { get; } = caller;
 
-    /// <summary>The node to ask first while it is healthy; <c>default</c> for the first of the preference list.</summary>
+    /// <summary>The node to try first if it is healthy; <c>default</c> lets the router choose.</summary>
     public NodeId First { get; init; }
 
-    /// <summary>The last refusal of a node that had not begun; null when there was none.</summary>
+    /// <summary>The most recent rejection; null if no node has rejected the request.</summary>
     public Outcome? Refusal { get; private set; }
 
-    /// <summary>Who has answered last.</summary>
+    /// <summary>The node that responded last.</summary>
     public NodeId Answerer { get; private set; }
 
     public bool IsWrite => Request is not (GetRequest or FindRequest);
 
     public int AttemptCount => _attempts.Count;
 
-    /// <summary>Whether it may be sent once more: what was lost on the way to a node does not count, as long as there are numbers for it.</summary>
-    public bool HasAttemptsLeft(int most) => _attempts.Count < 1 << AttemptBits && _attempts.Count(static a => !a.IsLost) < most;
+    /// <summary>Returns whether another attempt is allowed. Lost ones count only against the 16 possible IDs.</summary>
+    public bool HasAttemptsLeft(int maxAttempts) => _attempts.Count < 1 << AttemptBits && _attempts.Count(static a => !a.IsLost) < maxAttempts;
 
-    /// <summary>When the router looks at it next; other times that are queued for it are out of date.</summary>
+    /// <summary>The time of the router's next check. Timers queued for any other time are obsolete.</summary>
     public Instant NextCheck { get; set; }
 
-    /// <summary>
-    /// Whether some node was sent the request and has not refused it: a write may have taken effect there.
-    /// </summary>
+    /// <summary>Whether a node was sent the request and has not rejected it, so a write may take effect.</summary>
     public bool IsOpen => _attempts.Exists(static a => !a.Refused);
 
-    /// <summary>The attempt that is waited for.</summary>
+    /// <summary>The most recent attempt.</summary>
     public Attempt Last => _attempts[^1];
 
-    /// <summary>Whether a node may still answer.</summary>
+    /// <summary>Whether a node may still respond.</summary>
     public bool IsAwaited => _attempts.Exists(static a => a is { Refused: false, IsLost: false });
 
-    /// <summary>Whether it would be in vain to ask a node, which was asked and not left before it could answer.</summary>
+    /// <summary>Returns whether a node has been tried, ignoring attempts that were lost with their connection.</summary>
     public bool HasAsked(NodeId node) => _attempts.Exists(a => a.Node == node && !a.IsLost);
 
-    /// <summary>Whether an answer can still be hoped for from a node that <paramref name="isAlive"/>.</summary>
+    /// <summary>Returns whether a response is outstanding from a node that <paramref name="isAlive"/>.</summary>
     public bool AwaitsAny(Func<NodeId, bool> isAlive) => _attempts.Exists(a => a is { Refused: false, IsLost: false } && isAlive(a.Node));
 
-    /// <summary>Notes that a node is sent the request; the correlation number to send it with.</summary>
+    /// <summary>Starts an attempt and returns its correlation ID.</summary>
     public ulong Begin(NodeId node, NodeDirectory.Health health, Instant now)
     {
         health.OnSent(now);
@@ -65,7 +63,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         return (Id << AttemptBits) | (uint)(_attempts.Count - 1);
     }
 
-    /// <summary>Notes that the node of an attempt has answered, whatever it has said.</summary>
+    /// <summary>Records any response to an attempt.</summary>
     public void OnAnswer(ulong correlation)
     {
         if (Find(correlation) is not { } attempt) return;
@@ -73,7 +71,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         Answerer = attempt.Node;
     }
 
-    /// <summary>Notes that a node cannot answer any more what it was sent until now; false when nothing was waited for from there.</summary>
+    /// <summary>Marks the outstanding attempts at a node as lost. Returns false if there were none.</summary>
     public bool Lose(NodeId node)
     {
         var any = false;
@@ -87,7 +85,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         return any;
     }
 
-    /// <summary>Notes that an attempt has not left: it is as if it had never been.</summary>
+    /// <summary>Records that an attempt was never sent, so it had no effect and does not count.</summary>
     public void Unsend(ulong correlation)
     {
         if (Find(correlation) is not { } attempt) return;
@@ -95,39 +93,37 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         attempt.Settle();
     }
 
-    /// <summary>Notes that no answer is waited for any more.</summary>
+    /// <summary>Removes all attempts from their nodes' in-flight counts.</summary>
     public void Settle()
     {
         foreach (var attempt in _attempts) attempt.Settle();
     }
 
-    /// <summary>Notes that the node of an attempt has refused before it began.</summary>
-    public void Refuse(ulong correlation, Outcome refusal)
+    /// <summary>Records that a node rejected an attempt without executing it.</summary>
+    public void Refuse(ulong correlation, Outcome rejection)
     {
         if (Find(correlation) is not { } attempt) return;
         attempt.Refused = true;
-        Refusal = refusal;
+        Refusal = rejection;
     }
 
-    /// <summary>
-    /// Whether the request, sent a second time, cannot harm more than <paramref name="policy"/> allows.
-    /// </summary>
+    /// <summary>Returns whether the request may be resent while an earlier attempt's result is unknown.</summary>
     public bool MayResend(ResendPolicy policy) => Request switch
     {
         GetRequest or FindRequest or ReadListing { Step: ListingStep.Begin } => true,
-        // It covers what the node reads when it arrives: late, that may be a value nobody meant to delete.
+        // It deletes whatever the node reads on arrival, which for a late copy may be a newer value.
         DeleteRequest { Context.IsEmpty: true } => false,
         DeleteRequest => policy != ResendPolicy.Never,
         PutRequest { Key.IsData: true } put when DataUpdate.Read(put.Value, out _) is not { Counts: false } => false,
         PutRequest put => policy == ResendPolicy.Always || (policy == ResendPolicy.WithContext && !put.Context.IsEmpty),
-        // An increment among them, which would count twice.
+        // This includes increments, which would count twice.
         _ => false,
     };
 
     private Attempt? Find(ulong correlation) =>
         (int)(correlation & ((1 << AttemptBits) - 1)) is var attempt && attempt < _attempts.Count ? _attempts[attempt] : null;
 
-    /// <summary>One sending.</summary>
+    /// <summary>One transmission of the request to one node.</summary>
     internal sealed class Attempt(NodeId node, NodeDirectory.Health health, Instant sent)
     {
         private bool _isSettled;
@@ -138,10 +134,10 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
 
         public bool Refused { get; set; }
 
-        /// <summary>Whether the connection that it was sent on has ended.</summary>
+        /// <summary>Whether the connection that carried the attempt has closed.</summary>
         public bool IsLost { get; set; }
 
-        /// <summary>It is not under way any more.</summary>
+        /// <summary>Removes the attempt from its node's in-flight count. Idempotent.</summary>
         public void Settle()
         {
             if (!_isSettled) health.OnSettled();
@@ -150,38 +146,33 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     }
 }
 
-/// <summary>One thing that a <see cref="RequestRouter"/> wants done.</summary>
+/// <summary>An action that a <see cref="RequestRouter"/> asks its actor to perform.</summary>
 internal abstract record RouterEffect
 {
     private RouterEffect()
     {
     }
 
-    /// <summary>Send a request to a node's gateway; whatever comes back bears the number.</summary>
+    /// <summary>Send a request to a node's gateway. The response carries the same correlation ID.</summary>
     public sealed record Send(NodeId To, ulong Correlation, ClientRequest Request) : RouterEffect;
 
-    /// <summary>
-    /// Tell whoever asked how the request ended; <paramref name="Asker"/> is what the request was given with.
-    /// </summary>
+    /// <summary>Deliver a request's outcome to the caller that submitted it.</summary>
     public sealed record Done(object Asker, Outcome Outcome) : RouterEffect;
 
-    /// <summary>Let a client of the linked cluster take a request, with what is left of its time.</summary>
+    /// <summary>Hand a request and its remaining time to the client of the linked cluster.</summary>
     public sealed record FallBack(ClientRequest Request, object Asker, TimeSpan Left) : RouterEffect, INoSerializationVerificationNeeded;
 
-    /// <summary>Ask a node for the ring: to refresh it, or to hear whether the node lives.</summary>
+    /// <summary>Request the ring from a node, to refresh it or to probe the node.</summary>
     public sealed record AskRing(NodeId Node) : RouterEffect;
 
-    /// <summary>Ask the configured contacts for the ring: no node of it is known, or none answers.</summary>
+    /// <summary>Request the ring from the contacts, because no node is known or none responds.</summary>
     public sealed record AskContacts : RouterEffect
     {
-        /// <summary>The one there is.</summary>
         public static readonly AskContacts Instance = new();
     }
 }
 
-/// <summary>
-/// The times and limits that a <see cref="RequestRouter"/> works with; see <see cref="DynamoClientOptions"/>.
-/// </summary>
+/// <summary>The settings of a <see cref="RequestRouter"/>; see <see cref="DynamoClientOptions"/>.</summary>
 internal sealed record RouterSettings
 {
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
@@ -198,11 +189,11 @@ internal sealed record RouterSettings
 
     public RequestRouting Routing { get; init; }
 
-    /// <summary>Whether a node of the ring can be sent nothing until it has spoken, which it does when there is a connection.</summary>
+    /// <summary>Whether a node counts as disconnected until it has sent a message.</summary>
     public bool NeedsConnections { get; init; }
 
     public ResendPolicy Resend { get; init; } = ResendPolicy.WithContext;
 
-    /// <summary>Whether there is a linked cluster, which takes requests while no node of this one can be reached.</summary>
+    /// <summary>Whether a linked cluster takes requests while no node of this one is reachable.</summary>
     public bool HasFallback { get; init; }
 }

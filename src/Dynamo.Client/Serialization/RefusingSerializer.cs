@@ -8,25 +8,20 @@ using Akka.Serialization;
 
 namespace Dynamo.Client;
 
-/// <summary>
-/// Stands where Akka has JSON for any object, and refuses.
-/// </summary>
+/// <summary>A serializer that rejects everything, as a safe replacement for Akka's default JSON serializer.</summary>
 /// <remarks>
-/// Akka's default writes type names into its JSON and makes whatever type a sender names. It takes the default's place
-/// under the name <c>json</c> and the number 1, so that bytes which claim to be such JSON are refused as well. Akka's
-/// own messages have serializers of their own and never come here.
+/// The default instantiates any type that a sender names. This one takes its name (<c>json</c>) and its identifier (1),
+/// so incoming JSON is rejected too. Akka's own messages have other serializers and are not affected.
 /// </remarks>
 public sealed class RefusingSerializer : Serializer
 {
-    /// <summary>The serializer of an actor system.</summary>
+    /// <summary>Creates the serializer for an actor system.</summary>
     public RefusingSerializer(ExtendedActorSystem system)
         : base(system)
     {
     }
 
-    /// <summary>
-    /// The same; Akka's own settings for the serializer named json are passed in, and say nothing here.
-    /// </summary>
+    /// <summary>Creates the serializer, ignoring the settings that Akka passes to the one named json.</summary>
     public RefusingSerializer(ExtendedActorSystem system, Config settings)
         : base(system)
     {
@@ -50,21 +45,21 @@ public sealed class RefusingSerializer : Serializer
             "Bytes without a known serializer are refused; JSON for any object is switched off.");
 }
 
-/// <summary>Bounds how deep messages may lie inside one another.</summary>
+/// <summary>Limits the nesting depth of messages during deserialization.</summary>
 /// <remarks>
-/// Akka's envelopes (a selection, a publication, an Identify) hold any message, an envelope among them, and each level costs a
-/// dozen bytes on the wire and several frames of the stack. A stack that overflows ends the process and cannot be caught.
+/// Akka's envelopes (selections, publications, Identify) can contain other envelopes. Each level costs a dozen bytes on
+/// the wire but several stack frames, and a stack overflow terminates the process.
 /// </remarks>
 internal static class Nesting
 {
-    /// <summary>The deepest an honest message lies: a selection of a publication of a message is 2.</summary>
+    /// <summary>The maximum depth. Legitimate messages need 2: a publication inside a selection.</summary>
     public const int Deepest = 8;
 
     [ThreadStatic]
     private static int _depth;
 
-    /// <summary>Reads an envelope, unless it lies inside too many others.</summary>
-    /// <exception cref="SerializationException">It lies too deep.</exception>
+    /// <summary>Deserializes an envelope one level deeper.</summary>
+    /// <exception cref="SerializationException">The maximum depth is exceeded.</exception>
     public static object Within(Func<object> read)
     {
         if (_depth == Deepest)
@@ -81,7 +76,7 @@ internal static class Nesting
     }
 }
 
-/// <summary>Akka's serializer of selections, with a bound on how deep they nest.</summary>
+/// <summary>Akka's serializer for actor selections, with a limit on nesting depth.</summary>
 /// <param name="system">The actor system.</param>
 public sealed class AkkaSelections(ExtendedActorSystem system) : MessageContainerSerializer(system)
 {
@@ -92,7 +87,7 @@ public sealed class AkkaSelections(ExtendedActorSystem system) : MessageContaine
     public override object FromBinary(byte[] bytes, Type type) => Nesting.Within(() => base.FromBinary(bytes, type));
 }
 
-/// <summary>Akka's serializer of what goes through its mediator and receptionist, with a bound on how deep it nests.</summary>
+/// <summary>Akka's serializer for pub-sub and receptionist messages, with a limit on nesting depth.</summary>
 /// <param name="system">The actor system.</param>
 public sealed class AkkaPublications(ExtendedActorSystem system) : DistributedPubSubMessageSerializer(system)
 {
@@ -103,53 +98,52 @@ public sealed class AkkaPublications(ExtendedActorSystem system) : DistributedPu
     public override object FromBinary(byte[] bytes, string manifest) => Nesting.Within(() => base.FromBinary(bytes, manifest));
 }
 
-/// <summary>Those of Akka's everyday messages that name no types and stop nobody: identities, references, heartbeats.</summary>
+/// <summary>Akka's miscellaneous serializer, restricted to identities, actor references and heartbeats.</summary>
 /// <remarks>
-/// Akka's own serializer under this number also reads failures, and for an exception it calls a constructor of whatever type the
-/// sender names, with what the sender says; and configurations and routers, which nobody sends here. PoisonPill and Kill are refused because untrusted
-/// mode lets Kill pass.
+/// The stock serializer also reads failures, for which it calls a constructor of any type that the sender names, and
+/// configurations and routers, which are not needed. PoisonPill and Kill are rejected: untrusted mode lets Kill pass.
 /// </remarks>
 /// <param name="system">The actor system.</param>
 public sealed class AkkaMiscMessages(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    // Akka's names for Identify, ActorIdentity, a reference, and the two heartbeats of remote death watch.
-    private static readonly string[] Plain = ["ID", "AID", "AR", "RWHB", "RWHR"];
-    private readonly MiscMessageSerializer _akkas = new(system);
+    // Akka's manifests for Identify, ActorIdentity, an actor reference and the two remote death watch heartbeats.
+    private static readonly string[] AllowedManifests = ["ID", "AID", "AR", "RWHB", "RWHR"];
+    private readonly MiscMessageSerializer _inner = new(system);
 
     /// <inheritdoc/>
     public override int Identifier => 16;
 
     /// <inheritdoc/>
-    public override string Manifest(object o) => Checked(_akkas.Manifest(o));
+    public override string Manifest(object o) => RequireAllowed(_inner.Manifest(o));
 
     /// <inheritdoc/>
     public override byte[] ToBinary(object obj)
     {
         Manifest(obj);
-        return _akkas.ToBinary(obj);
+        return _inner.ToBinary(obj);
     }
 
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest)
     {
-        Checked(manifest);
-        return Nesting.Within(() => _akkas.FromBinary(bytes, manifest));
+        RequireAllowed(manifest);
+        return Nesting.Within(() => _inner.FromBinary(bytes, manifest));
     }
 
-    private static string Checked(string manifest) => Array.IndexOf(Plain, manifest) >= 0
+    private static string RequireAllowed(string manifest) => Array.IndexOf(AllowedManifests, manifest) >= 0
         ? manifest
         : throw new SerializationException($"Akka's message {manifest} can name types or stop actors, and is refused.");
 }
 
-/// <summary>Those of Akka's system messages that death watch needs across systems, and none that suspend, restart or stop actors.</summary>
+/// <summary>Akka's serializer for system messages, restricted to those of remote death watch.</summary>
 /// <remarks>
-/// The others are for actors that were deployed from afar. Akka's untrusted mode drops only one of them (Terminate), and those
-/// that hold exceptions call a constructor of whatever type the sender names.
+/// The others suspend, restart or stop remotely deployed actors. Akka's untrusted mode drops only Terminate, and those
+/// that contain exceptions call a constructor of any type that the sender names.
 /// </remarks>
 /// <param name="system">The actor system.</param>
 public sealed class WatchMessages(ExtendedActorSystem system) : Serializer(system)
 {
-    private readonly SystemMessageSerializer _akkas = new(system);
+    private readonly SystemMessageSerializer _inner = new(system);
 
     /// <inheritdoc/>
     public override int Identifier => 22;
@@ -158,11 +152,11 @@ public sealed class WatchMessages(ExtendedActorSystem system) : Serializer(syste
     public override bool IncludeManifest => true;
 
     /// <inheritdoc/>
-    public override byte[] ToBinary(object obj) => _akkas.ToBinary(obj);
+    public override byte[] ToBinary(object obj) => _inner.ToBinary(obj);
 
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         type == typeof(Watch) || type == typeof(Unwatch) || type == typeof(DeathWatchNotification)
-            ? _akkas.FromBinary(bytes, type)
+            ? _inner.FromBinary(bytes, type)
             : throw new SerializationException($"The system message {type?.Name} is refused from afar.");
 }

@@ -3,21 +3,22 @@ using Google.Protobuf;
 
 namespace Dynamo.Client;
 
-/// <summary>Who has answered at an address that this system has called over <see cref="SocketTransport"/>; published on its event stream.</summary>
+/// <summary>An event that identifies the server at an address that <see cref="SocketTransport"/> dialled.</summary>
 /// <remarks>
-/// Akka.Remote takes a message only if its recipient's address is, letter for letter, the one that the receiver knows itself by: what is sent to
-/// <c>localhost</c> is dropped where <c>127.0.0.1</c> listens. The answer to its handshake names that address, so whoever has called learns it here.
+/// Akka.Remote drops a message unless its recipient's address exactly matches the receiving system's own: a message to
+/// <c>localhost</c> is dropped by a system on <c>127.0.0.1</c>. The handshake response contains that address, so the
+/// transport publishes it on the event stream.
 /// </remarks>
-/// <param name="Called">The address that was called.</param>
-/// <param name="By">The address that the system there knows itself by; null when no Akka.Remote has answered.</param>
-/// <param name="Fault">What was there instead, a clause; "" for an answer.</param>
+/// <param name="Called">The address that was dialled.</param>
+/// <param name="By">The remote system's own address; null if the server did not respond as Akka.Remote.</param>
+/// <param name="Fault">The error, as a clause for embedding in a message; empty on success.</param>
 public sealed record Answered(Address Called, Address? By, string Fault)
 {
-    // Numbers of Akka's WireFormats.proto: a message's instruction, its handshake, the origin, and the parts of that.
+    // Field numbers from Akka's WireFormats.proto: the path to a handshake's origin, and the fields of that address.
     private const int Instruction = 2, Handshake = 2, Origin = 1;
     private const int System = 1, Host = 2, Port = 3, Protocol = 4;
 
-    /// <summary>The address that the sender of a handshake knows itself by; null when it is none.</summary>
+    /// <summary>Returns the origin address in an Akka.Remote handshake; null for any other payload.</summary>
     internal static Address? Sender(ReadOnlySpan<byte> payload)
     {
         try
@@ -42,7 +43,7 @@ public sealed record Answered(Address Called, Address? By, string Fault)
         }
     }
 
-    /// <summary>What speaks in a way that Akka.Remote does not, by its first bytes.</summary>
+    /// <summary>Describes a server that does not speak Akka.Remote, from the first bytes that it sent.</summary>
     internal static string WhatSpeaks(ReadOnlySpan<byte> first) =>
         first.StartsWith("HTTP"u8) ? "HTTP is spoken there, and not Akka.Remote: the port is another one"
         : first is [0x15 or 0x16, 0x03, ..] ? "TLS is spoken there, and not by this node"

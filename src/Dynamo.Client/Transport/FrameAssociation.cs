@@ -9,8 +9,8 @@ using Google.Protobuf;
 
 namespace Dynamo.Client;
 
-/// <summary>One connection of <see cref="SocketTransport"/>, in plain text or with TLS whose handshake is over.</summary>
-/// <remarks>A frame leaves on the thread that writes it, as long as the kernel takes it. Only when too much waits does <see cref="Write"/> return false, and Akka waits.</remarks>
+/// <summary>An Akka.Remote association on one <see cref="SocketTransport"/> connection, with or without TLS.</summary>
+/// <remarks><see cref="Write"/> returns false when too much data is queued, which makes Akka back off.</remarks>
 internal sealed class FrameAssociation : AssociationHandle, IDisposable
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5), DrainTimeout = TimeSpan.FromSeconds(2);
@@ -18,32 +18,32 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
     private readonly Stream _stream;
     private readonly FrameReader _frames;
     private readonly FrameSender _sender;
-    private readonly Action _tell;
+    private readonly Action _deliverFrames;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly object _gate = new();
     private IHandleEventListener? _listener;
-    private bool _isClosed, _isCalling;
+    private bool _isClosed, _awaitsHandshake;
     private volatile bool _isReading, _isFinishing;
 
-    /// <summary>A connection that nobody reads yet.</summary>
-    /// <param name="transport">Its transport.</param>
-    /// <param name="stream">The connection, which is its own from now on.</param>
-    /// <param name="local">This end.</param>
-    /// <param name="remote">The other end.</param>
-    /// <param name="hasCalled">Whether this system has made the connection.</param>
-    /// <param name="first">What was read of it already.</param>
-    public FrameAssociation(SocketTransport transport, Stream stream, Address local, Address remote, bool hasCalled, ReadOnlySpan<byte> first = default)
+    /// <summary>Wraps a connection without starting to read it.</summary>
+    /// <param name="transport">The transport.</param>
+    /// <param name="stream">The connection, which the association then owns.</param>
+    /// <param name="local">The local address.</param>
+    /// <param name="remote">The remote address.</param>
+    /// <param name="isOutbound">Whether this system opened the connection.</param>
+    /// <param name="first">Bytes that have already been read from the connection.</param>
+    public FrameAssociation(SocketTransport transport, Stream stream, Address local, Address remote, bool isOutbound, ReadOnlySpan<byte> first = default)
         : base(local, remote)
     {
-        (_transport, _stream, _isCalling) = (transport, stream, hasCalled);
+        (_transport, _stream, _awaitsHandshake) = (transport, stream, isOutbound);
         _frames = new FrameReader(transport.MostFrameBytes);
         _sender = new FrameSender(stream, transport.MostPending, () => End(DisassociateInfo.Shutdown), HalfClose);
         first.CopyTo(_frames.GetMemory().Span);
         _frames.Advance(first.Length);
-        _tell = Tell;
+        _deliverFrames = Tell;
     }
 
-    /// <summary>Reads as soon as somebody listens.</summary>
+    /// <summary>Starts reading once Akka has registered a listener.</summary>
     public void Begin() => ReadHandlerSource.Task.ContinueWith(
         static (listener, self) => ((FrameAssociation)self!).Begin(listener.Result),
         this, default, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
@@ -60,17 +60,17 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
     /// <inheritdoc/>
     public override bool Write(ByteString payload) => _sender.Write(default, payload.Span);
 
-    /// <summary>Closes the connection when what was written has arrived, or in a few seconds; what comes meanwhile is dropped.</summary>
+    /// <summary>Flushes and closes the connection within a few seconds, discarding incoming frames.</summary>
     public Task Close()
     {
         _isFinishing = true;
         _sender.Finish();
-        EndIn(CloseTimeout);
+        EndAfter(CloseTimeout);
         return _closed.Task;
     }
 
     /// <inheritdoc/>
-    [Obsolete("Akka.NET calls it; what is asked for here is Close.")]
+    [Obsolete("Only Akka.NET calls this method. Use Close.")]
     public override void Disassociate() => Close();
 
     /// <summary>Closes the connection at once.</summary>
@@ -102,25 +102,25 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
             while (await _stream.ReadAsync(_frames.GetMemory()).ConfigureAwait(false) is > 0 and var read)
             {
                 _frames.Advance(read);
-                _transport.Deliver(_tell);
+                _transport.Deliver(_deliverFrames);
             }
 
             End(DisassociateInfo.Unknown);
         }
-        catch (Exception fault) when (IsOfConnection(fault))
+        catch (Exception fault) when (IsConnectionError(fault))
         {
             End(DisassociateInfo.Shutdown);
         }
         catch (Exception fault) when (fault is InvalidDataException or RejectedExecutionException)
         {
-            // Something else than Akka speaks there, or this system has ended.
-            if (_isCalling && fault is InvalidDataException) _transport.Tell(RemoteAddress, null, Answered.WhatSpeaks(_frames.Unread));
+            // The peer does not speak Akka.Remote, or this system has terminated.
+            if (_awaitsHandshake && fault is InvalidDataException) _transport.Tell(RemoteAddress, null, Answered.WhatSpeaks(_frames.Unread));
             End(DisassociateInfo.Unknown);
         }
     }
 
-    // All that was written has left. A connection that is closed while something lies unread in it is reset, and the other end loses what it has not read
-    // yet: so it is told that nothing more comes, and closes.
+    // Called when all frames have been sent. Closing with unread data would reset the connection and discard what the
+    // peer has not read yet, so this shuts down only the sending side and waits for the peer to close.
     private void HalfClose()
     {
         try
@@ -129,25 +129,25 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
             {
                 if (_stream is SslStream tls) _ = tls.ShutdownAsync().ContinueWith(static ended => _ = ended.Exception, TaskScheduler.Default);
                 else ((NetworkStream)_stream).Socket.Shutdown(SocketShutdown.Send);
-                EndIn(DrainTimeout);
+                EndAfter(DrainTimeout);
                 return;
             }
         }
-        catch (Exception fault) when (IsOfConnection(fault))
+        catch (Exception fault) when (IsConnectionError(fault))
         {
-            // It has ended already.
+            // The connection has already closed.
         }
 
         End(DisassociateInfo.Unknown);
     }
 
-    private void EndIn(TimeSpan time)
+    private void EndAfter(TimeSpan time)
     {
         if (!_closed.Task.IsCompleted) Task.Delay(time).ContinueWith(_ => End(DisassociateInfo.Unknown), TaskScheduler.Default);
     }
 
-    // Ends it, once.
-    private void End(DisassociateInfo why)
+    // Closes the connection and notifies Akka. Idempotent.
+    private void End(DisassociateInfo reason)
     {
         IHandleEventListener? listener;
         lock (_gate)
@@ -161,7 +161,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         _sender.Dispose();
         _stream.Dispose();
         _closed.TrySetResult();
-        if (listener is not null) Tell(listener, why);
+        if (listener is not null) Tell(listener, reason);
     }
 
     private void Tell()
@@ -169,9 +169,9 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         while (_frames.TryRead(out var payload))
         {
             if (payload.Length == 0 || _isFinishing) continue;
-            if (_isCalling)
+            if (_awaitsHandshake)
             {
-                _isCalling = false;
+                _awaitsHandshake = false;
                 if (Answered.Sender(payload) is { } sender) _transport.Tell(RemoteAddress, sender, "");
             }
 
@@ -179,60 +179,60 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         }
     }
 
-    private static void Tell(IHandleEventListener listener, DisassociateInfo why)
+    private static void Tell(IHandleEventListener listener, DisassociateInfo reason)
     {
         try
         {
-            listener.Notify(new Disassociated(why));
+            listener.Notify(new Disassociated(reason));
         }
         catch (RejectedExecutionException)
         {
-            // The system has ended, and nobody is left to be told.
+            // The actor system has terminated, so there is no listener to notify.
         }
     }
 
-    private static bool IsOfConnection(Exception fault) => fault is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
+    private static bool IsConnectionError(Exception fault) => fault is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
 }
 
-/// <summary>Takes frames out of the bytes of a connection, however these were cut on their way. Not thread-safe.</summary>
+/// <summary>Splits a byte stream into length-prefixed frames. Not thread-safe.</summary>
 /// <remarks>
 /// <code>
 ///   | length, 4 bytes, little-endian | payload | length | payload ...
 /// </code>
 /// </remarks>
-/// <param name="mostBytes">The longest payload.</param>
-internal sealed class FrameReader(int mostBytes)
+/// <param name="maxBytes">The maximum payload size.</param>
+internal sealed class FrameReader(int maxBytes)
 {
-    /// <summary>Bytes of the length before each frame.</summary>
+    /// <summary>The size of the length prefix.</summary>
     public const int HeadBytes = 4;
 
-    private const int LeastRoom = 16 * 1024;
+    private const int MinFreeBytes = 16 * 1024;
     private byte[] _buffer = new byte[64 * 1024];
     private int _from;
     private int _to;
 
-    /// <summary>What has come and was not taken out yet.</summary>
+    /// <summary>The bytes that have been received but not consumed.</summary>
     public ReadOnlySpan<byte> Unread => _buffer.AsSpan(_from, _to - _from);
 
-    /// <summary>Room for what comes next; call it before each reading.</summary>
+    /// <summary>Returns the buffer for the next read. Call it before each read.</summary>
     public Memory<byte> GetMemory()
     {
         if (_from == _to) _from = _to = 0;
-        if (_buffer.Length - _to >= LeastRoom) return _buffer.AsMemory(_to);
-        // What is left of a frame moves to the front, and to a larger place when that frame asks for one.
+        if (_buffer.Length - _to >= MinFreeBytes) return _buffer.AsMemory(_to);
+        // Move the partial frame to the front, into a larger buffer if its length requires one.
         var left = _to - _from;
-        var needed = Math.Max(_buffer.Length, (left >= HeadBytes ? HeadBytes + Length() : 0) + LeastRoom);
+        var needed = Math.Max(_buffer.Length, (left >= HeadBytes ? HeadBytes + Length() : 0) + MinFreeBytes);
         var buffer = needed > _buffer.Length ? GC.AllocateUninitializedArray<byte>(needed) : _buffer;
         _buffer.AsSpan(_from, left).CopyTo(buffer);
         (_buffer, _from, _to) = (buffer, 0, left);
         return _buffer.AsMemory(_to);
     }
 
-    /// <summary>So many bytes were read into the room.</summary>
+    /// <summary>Records the number of bytes that were read into the buffer.</summary>
     public void Advance(int bytes) => _to += bytes;
 
-    /// <summary>The next whole frame; it stays until the next call of <see cref="GetMemory"/>.</summary>
-    /// <exception cref="InvalidDataException">A frame is longer than any may be.</exception>
+    /// <summary>Attempts to read a complete frame, which stays valid until the next <see cref="GetMemory"/>.</summary>
+    /// <exception cref="InvalidDataException">The frame exceeds the maximum size.</exception>
     public bool TryRead(out ReadOnlySpan<byte> payload)
     {
         payload = default;
@@ -247,37 +247,33 @@ internal sealed class FrameReader(int mostBytes)
     private int Length()
     {
         var length = BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_from));
-        return length >= 0 && length <= mostBytes
+        return length >= 0 && length <= maxBytes
             ? length
-            : throw new InvalidDataException($"A frame of {unchecked((uint)length)} bytes has come; at most {mostBytes} are allowed.");
+            : throw new InvalidDataException($"A frame of {unchecked((uint)length)} bytes has come; at most {maxBytes} are allowed.");
     }
 }
 
-/// <summary>
-/// Sends frames over a connection: each on the thread that writes it, as long as the kernel takes it. Thread-safe.
-/// </summary>
+/// <summary>Writes frames to a connection, on the calling thread when possible. Thread-safe.</summary>
 /// <remarks>
-/// What the kernel does not take waits, and goes with everything that came to wait beside it. One thread at a time
-/// sends; the others leave theirs to it. Long payloads are not copied.
+/// One thread sends at a time. Frames written meanwhile are queued and sent together. Large low-priority payloads are
+/// not copied.
 /// </remarks>
-/// <param name="stream">The connection, which is not its own to close.</param>
-/// <param name="mostPending">Bytes that may wait before <see cref="Write"/> refuses.</param>
-/// <param name="broken">Called when nothing more can leave.</param>
-/// <param name="finished">Called when all has left that was written before <see cref="Finish"/>.</param>
-internal sealed class FrameSender(Stream stream, int mostPending, Action broken, Action? finished = null) : IDisposable
+/// <param name="stream">The connection, which the caller still owns.</param>
+/// <param name="maxPendingBytes">The number of queued bytes above which writes are rejected.</param>
+/// <param name="onBroken">Called when sending fails.</param>
+/// <param name="onFinished">Called after <see cref="Finish"/>, once all queued frames have been sent.</param>
+internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onBroken, Action? onFinished = null) : IDisposable
 {
-    private const int MostKeptBytes = 1024 * 1024, MostCopiedBytes = 64 * 1024;
+    private const int MaxRetainedBytes = 1024 * 1024, MaxCopiedBytes = 64 * 1024;
     private readonly object _gate = new();
-    private ArrayBufferWriter<byte> _waiting = new();
-    private ArrayBufferWriter<byte> _leaving = new();
-    private readonly Queue<(byte[] First, byte[] Second)> _behind = [];
+    private ArrayBufferWriter<byte> _queued = new();
+    private ArrayBufferWriter<byte> _sending = new();
+    private readonly Queue<(byte[] First, byte[] Second)> _lowPriority = [];
     private ReadOnlyMemory<byte> _rest;
-    private long _bytesBehind;
+    private long _lowPriorityBytes;
     private bool _isSending, _isFinishing, _isDisposed;
 
-    /// <summary>
-    /// Sends a frame whose payload is in two parts; false, and nothing done, when too much waits or it is closed.
-    /// </summary>
+    /// <summary>Sends two spans as one frame. Returns false if the queue is full or the sender is closed.</summary>
     public bool Write(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         lock (_gate)
@@ -292,19 +288,17 @@ internal sealed class FrameSender(Stream stream, int mostPending, Action broken,
         return true;
     }
 
-    /// <summary>
-    /// As <see cref="Write"/> for a frame that those of <see cref="Write"/> may pass: one such leaves with whatever else
-    /// waits. They keep their order among themselves.
-    /// </summary>
-    /// <param name="first">The payload's beginning; it and the rest are not changed any more.</param>
-    /// <param name="second">Its rest.</param>
+    /// <summary>Sends a low-priority frame, which frames passed to <see cref="Write"/> may overtake.</summary>
+    /// <remarks>
+    /// Low-priority frames keep their order, and each send includes one. The arrays must not be modified afterwards.
+    /// </remarks>
     public bool WriteBehind(byte[] first, byte[] second)
     {
         lock (_gate)
         {
             if (_isFinishing || IsFull) return false;
-            _behind.Enqueue((first, second));
-            _bytesBehind += second.Length;
+            _lowPriority.Enqueue((first, second));
+            _lowPriorityBytes += second.Length;
             if (_isSending) return true;
             _isSending = true;
         }
@@ -313,7 +307,7 @@ internal sealed class FrameSender(Stream stream, int mostPending, Action broken,
         return true;
     }
 
-    /// <summary>Takes nothing more, and sends what waits.</summary>
+    /// <summary>Rejects further writes and sends the queued frames.</summary>
     public void Finish()
     {
         lock (_gate)
@@ -323,10 +317,10 @@ internal sealed class FrameSender(Stream stream, int mostPending, Action broken,
             if (_isSending) return;
         }
 
-        finished?.Invoke();
+        onFinished?.Invoke();
     }
 
-    /// <summary>Takes and sends nothing more.</summary>
+    /// <summary>Rejects further writes and discards the queued frames.</summary>
     public void Dispose()
     {
         lock (_gate) _isDisposed = _isFinishing = true;
@@ -340,16 +334,16 @@ internal sealed class FrameSender(Stream stream, int mostPending, Action broken,
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException)
         {
-            broken();
+            onBroken();
         }
     }
 
-    // What is to be sent next, valid until the next call; empty when nothing waits.
+    // Returns the next bytes to send, valid until the next call; empty if nothing is queued.
     private ReadOnlyMemory<byte> Take()
     {
         lock (_gate)
         {
-            // The rest of the frame that has begun to leave.
+            // A partly sent frame must be completed first.
             if (!_rest.IsEmpty && !_isDisposed)
             {
                 var rest = _rest;
@@ -357,39 +351,39 @@ internal sealed class FrameSender(Stream stream, int mostPending, Action broken,
                 return rest;
             }
 
-            if (_leaving.Capacity <= MostKeptBytes) _leaving.ResetWrittenCount();
-            else _leaving = new ArrayBufferWriter<byte>();
-            if (_behind.TryDequeue(out var next))
+            if (_sending.Capacity <= MaxRetainedBytes) _sending.ResetWrittenCount();
+            else _sending = new ArrayBufferWriter<byte>();
+            if (_lowPriority.TryDequeue(out var next))
             {
-                _bytesBehind -= next.Second.Length;
-                if (next.Second.Length > MostCopiedBytes) _rest = next.Second;
+                _lowPriorityBytes -= next.Second.Length;
+                if (next.Second.Length > MaxCopiedBytes) _rest = next.Second;
                 Append(next.First, _rest.IsEmpty ? next.Second : [], _rest.Length);
             }
 
-            if (_waiting.WrittenCount > 0 && !_isDisposed)
+            if (_queued.WrittenCount > 0 && !_isDisposed)
             {
-                (_waiting, _leaving) = (_leaving, _waiting);
-                return _leaving.WrittenMemory;
+                (_queued, _sending) = (_sending, _queued);
+                return _sending.WrittenMemory;
             }
 
             _isSending = false;
             if (!_isFinishing) return default;
         }
 
-        finished?.Invoke();
+        onFinished?.Invoke();
         return default;
     }
 
-    private bool IsFull => _waiting.WrittenCount + _bytesBehind > mostPending;
+    private bool IsFull => _queued.WrittenCount + _lowPriorityBytes > maxPendingBytes;
 
-    // A frame, or its beginning, when more bytes are to follow.
+    // Appends a frame, or only its beginning if `more` bytes will be sent separately.
     private void Append(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int more = 0)
     {
         var length = first.Length + second.Length;
-        var to = _waiting.GetSpan(FrameReader.HeadBytes + length);
+        var to = _queued.GetSpan(FrameReader.HeadBytes + length);
         BinaryPrimitives.WriteInt32LittleEndian(to, length + more);
         first.CopyTo(to[FrameReader.HeadBytes..]);
         second.CopyTo(to[(FrameReader.HeadBytes + first.Length)..]);
-        _waiting.Advance(FrameReader.HeadBytes + length);
+        _queued.Advance(FrameReader.HeadBytes + length);
     }
 }

@@ -8,9 +8,9 @@ using Dynamo.Storage;
 
 namespace Dynamo.Client;
 
-/// <summary>Makes <see cref="RequestThreads"/> out of a dispatcher's section; named there as its <c>executor</c>.</summary>
-/// <param name="config">The section; <c>threads-per-core</c> in it says how many threads there are.</param>
-/// <param name="prerequisites">What Akka gives to any of its kind.</param>
+/// <summary>The <c>executor</c> that makes an Akka dispatcher run on <see cref="RequestThreads"/>.</summary>
+/// <param name="config">The dispatcher's section, whose <c>threads-per-core</c> sets the thread count.</param>
+/// <param name="prerequisites">Supplied by Akka.</param>
 internal sealed class RequestThreadsConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
@@ -22,33 +22,32 @@ internal sealed class RequestThreadsConfigurator(Config config, IDispatcherPrere
         return threads;
     }
 
-    /// <summary>How many threads that is; at least one.</summary>
+    /// <summary>Returns the number of threads, which is at least one.</summary>
     public static int CountOf(double perCore, int cores) => Math.Max(1, (int)Math.Round(perCore * cores));
 }
 
-/// <summary>A few threads for all the actors that requests pass on their way, and for whoever lends itself to them.</summary>
+/// <summary>A small thread pool for the actors on the request path, designed to minimize thread wake-ups.</summary>
 /// <remarks>
-/// A request goes through half a dozen actors, each with a little work. On a shared pool every step wakes a thread, which costs
-/// more than the step; here whoever is at work takes the next one as well, and a thread that has nothing to do sleeps at once
-/// instead of spinning. A thread that has read something from a socket is awake already, so it carries out what that asks for
-/// (<see cref="Lend"/>).
+/// A request passes about six actors, each with little work. On a shared pool every step wakes a thread, which costs
+/// more than the step itself. Here the running thread takes the next step too, and idle threads sleep without spinning.
+/// A thread that has just read from a socket is already awake, so it can run the resulting steps (<see cref="Lend"/>).
 /// </remarks>
 public sealed class RequestThreads : ExecutorService
 {
-    // A thread that is lent has a socket to read from.
-    private const int MostLent = 64;
+    // Bounded, because the borrowed thread must return to its socket.
+    private const int MaxStepsPerLend = 64;
 
-    // So many steps take less than it takes to wake a thread, and whoever reads another frame takes of them as well.
-    private const int MostAhead = 24;
-    private static readonly ConditionalWeakTable<Settings, ConcurrentDictionary<string, RequestThreads>> s_made = [];
+    // Running this many steps is faster than waking a thread, and threads that read frames take some of them too.
+    private const int MaxQueuedWithoutWakeup = 24;
+    private static readonly ConditionalWeakTable<Settings, ConcurrentDictionary<string, RequestThreads>> s_pools = [];
 
     [ThreadStatic]
-    private static RequestThreads? t_worksFor;
+    private static RequestThreads? t_currentPool;
 
     private readonly object _gate = new();
     private readonly Queue<IRunnable> _queue = new();
 
-    // Who has slept for the shortest time is woken first: what it needs is still in the processor's caches.
+    // A stack, so that the thread with the warmest CPU caches is woken first.
     private readonly Stack<Wakeup> _sleeping = [];
     private bool _closing;
 
@@ -58,16 +57,16 @@ public sealed class RequestThreads : ExecutorService
         for (var i = 1; i <= count; i++) new Thread(Run) { IsBackground = true, Name = $"dynamo-requests-{i}" }.Start();
     }
 
-    /// <summary>Those of a dispatcher; null when it has others, or none yet.</summary>
+    /// <summary>Returns a dispatcher's threads; null if it uses another executor or has not started.</summary>
     public static RequestThreads? Of(ActorSystem system, string dispatcher)
     {
         ArgumentNullException.ThrowIfNull(system);
-        return s_made.TryGetValue(system.Settings, out var made) ? made.GetValueOrDefault(dispatcher) : null;
+        return s_pools.TryGetValue(system.Settings, out var pools) ? pools.GetValueOrDefault(dispatcher) : null;
     }
 
-    /// <summary>Notes whose they are, for <see cref="Of"/>.</summary>
+    /// <summary>Registers a dispatcher's threads for <see cref="Of"/>.</summary>
     internal static void Remember(Settings system, string dispatcher, RequestThreads threads) =>
-        s_made.GetOrCreateValue(system)[dispatcher] = threads;
+        s_pools.GetOrCreateValue(system)[dispatcher] = threads;
 
     /// <inheritdoc/>
     public override void Execute(IRunnable run)
@@ -77,29 +76,28 @@ public sealed class RequestThreads : ExecutorService
         {
             if (_closing) throw new RejectedExecutionException("The threads for requests have ended.");
             _queue.Enqueue(run);
-            // Whoever gives it from one of these threads is about to be through and takes it then; waking another would cost
-            // more than that wait.
-            var isTaken = t_worksFor == this && _queue.Count <= MostAhead;
+            // A pool thread will take this item as soon as it finishes its current one, sooner than another can wake.
+            var isTaken = t_currentPool == this && _queue.Count <= MaxQueuedWithoutWakeup;
             if (!isTaken) _sleeping.TryPop(out woken);
         }
 
         woken?.Give();
     }
 
-    /// <summary>Does something on the calling thread as if it were one of these, and then some of what waits.</summary>
+    /// <summary>Runs an action on the calling thread as if it were a pool thread, then some queued work.</summary>
     public void Lend(Action begin)
     {
         ArgumentNullException.ThrowIfNull(begin);
-        var before = t_worksFor;
-        t_worksFor = this;
+        var before = t_currentPool;
+        t_currentPool = this;
         try
         {
             begin();
-            for (var i = 0; i < MostLent && TryTake() is { } next; i++) next.Run();
+            for (var i = 0; i < MaxStepsPerLend && TryTake() is { } next; i++) next.Run();
         }
         finally
         {
-            t_worksFor = before;
+            t_currentPool = before;
             Wakeup? woken = null;
             lock (_gate)
                 if (_queue.Count > 0) _sleeping.TryPop(out woken);
@@ -119,7 +117,7 @@ public sealed class RequestThreads : ExecutorService
 
     private void Run()
     {
-        t_worksFor = this;
+        t_currentPool = this;
         using var sleep = new Wakeup();
         while (Take(sleep) is { } next) next.Run();
     }

@@ -28,37 +28,37 @@ namespace Dynamo.Client;
 /// </remarks>
 public sealed class SocketTransport : Transport
 {
-    // Whoever starts, stops or is busy ends a connection now and then before TLS has begun; who speaks none ends each.
-    private const int EndsThatTell = 20, MostEnding = 1024;
+    // A busy or restarting peer occasionally closes a connection during the TLS handshake. One without TLS always does.
+    private const int TlsClosesBeforeReport = 20, MaxTrackedPeers = 1024;
 
     // IPPROTO_TCP and TCP_USER_TIMEOUT on Linux.
     private const int TcpLevel = 6, TcpUserTimeout = 18;
-    private static readonly TimeSpan AcceptAgainAfter = TimeSpan.FromMilliseconds(10), CheckEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(10), CertificateCheckInterval = TimeSpan.FromSeconds(1);
     private readonly SocketTransportSettings _settings;
     private readonly ConcurrentDictionary<FrameAssociation, byte> _open = new();
     private readonly ConcurrentDictionary<Socket, byte> _clients = new();
-    private readonly ConcurrentDictionary<Address, int> _ending = new();
-    private readonly Turnstile _turnstile;
+    private readonly ConcurrentDictionary<Address, int> _tlsCloseCounts = new();
+    private readonly Turnstile _limiter;
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _dispatcher;
     private RequestThreads? _threads;
     private Address? _local;
     private Socket? _server;
-    private Timer? _looking;
+    private Timer? _certificateTimer;
     private int _readerThreads;
-    private volatile bool _isShut;
+    private volatile bool _isShutDown;
 
-    /// <summary>A transport of an actor system; Akka.Remote makes it.</summary>
-    /// <param name="system">The system.</param>
-    /// <param name="config">The section that names it.</param>
-    /// <exception cref="ConfigurationException">A setting cannot be used.</exception>
+    /// <summary>Creates the transport. Called by Akka.Remote.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <param name="config">The transport's configuration section.</param>
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public SocketTransport(ActorSystem system, Config config)
     {
         System = system;
         Config = config;
         _dispatcher = system.Settings.Config.GetString("akka.remote.use-dispatcher", "");
         _settings = SocketTransportSettings.Read(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!));
-        _turnstile = new Turnstile(system);
+        _limiter = new Turnstile(system);
         MaximumPayloadBytes = _settings.MostFrameBytes;
         SchemeIdentifier = _settings.Tls is null ? "tcp" : "ssl.tcp";
     }
@@ -81,7 +81,7 @@ public sealed class SocketTransport : Transport
             var address = AddressOf(_settings.PublicHost, bound, _settings.PublicPort);
             _local = address;
             _ = Accept(server);
-            if (_settings.Tls is { } tls) _looking = Every(CheckEvery, () => CheckAt(tls));
+            if (_settings.Tls is { } tls) _certificateTimer = Every(CertificateCheckInterval, () => CheckCertificate(tls));
             return (address, _listener);
         }
         catch (Exception)
@@ -94,24 +94,24 @@ public sealed class SocketTransport : Transport
     /// <inheritdoc/>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
-        if (_isShut) throw new InvalidAssociationException("The transport has been shut down.");
+        if (_isShutDown) throw new InvalidAssociationException("The transport has been shut down.");
         try
         {
             var socket = await Connect(remoteAddress).ConfigureAwait(false);
             var local = AddressOf(_settings.Host, (IPEndPoint)socket.LocalEndPoint!, port: null);
-            Prepare(socket);
+            ApplySocketOptions(socket);
             SetUserTimeout(socket);
             Stream stream = _settings.Tls is { } tls
                 ? await tls.Call(socket, remoteAddress.Host, _settings.ConnectTimeout).ConfigureAwait(false) : new NetworkStream(socket, ownsSocket: true);
-            _ending.TryRemove(remoteAddress, out _);
-            var association = Open(new FrameAssociation(this, stream, local, remoteAddress, hasCalled: true));
+            _tlsCloseCounts.TryRemove(remoteAddress, out _);
+            var association = Open(new FrameAssociation(this, stream, local, remoteAddress, isOutbound: true));
             association.Begin();
             return association;
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {
             if (fault is AuthenticationException) Tell(remoteAddress, null, $"there is no connection with TLS: {fault.Message}");
-            else if (HasEndedEach(remoteAddress)) Tell(remoteAddress, null, "whoever answers there ends each connection with TLS, and may speak none");
+            else if (CountTlsClose(remoteAddress)) Tell(remoteAddress, null, "whoever answers there ends each connection with TLS, and may speak none");
             throw new InvalidAssociationException($"{fault.Message} {remoteAddress}", fault);
         }
         catch (Exception fault)
@@ -127,26 +127,26 @@ public sealed class SocketTransport : Transport
     /// <inheritdoc/>
     public override Task<bool> Shutdown()
     {
-        _isShut = true;
+        _isShutDown = true;
         _server?.Dispose();
-        _looking?.Dispose();
+        _certificateTimer?.Dispose();
         foreach (var (client, _) in _clients) client.Dispose();
         var closing = _open.Keys.Select(static association => association.Close()).ToArray();
         return Task.WhenAll(closing).ContinueWith(
             static all => all.IsCompletedSuccessfully, default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    /// <summary>Tells those that listen what has come, from the thread that has read it.</summary>
-    internal void Deliver(Action tell)
+    /// <summary>Runs a delivery on the reading thread, which then also runs the recipients if it can.</summary>
+    internal void Deliver(Action deliver)
     {
         _threads ??= RequestThreads.Of(System, _dispatcher);
-        if (_threads is null) tell();
-        else _threads.Lend(tell);
+        if (_threads is null) deliver();
+        else _threads.Lend(deliver);
     }
 
     internal void Forget(FrameAssociation association) => _open.TryRemove(association, out _);
 
-    /// <summary>The longest frame, in bytes, its length not counted.</summary>
+    /// <summary>The maximum frame size in bytes, excluding the length prefix.</summary>
     internal int MostFrameBytes => _settings.MostFrameBytes;
 
     /// <summary>Bytes that may be queued for a peer before writes are rejected and Akka.Remote backs off.</summary>
@@ -156,10 +156,10 @@ public sealed class SocketTransport : Transport
     internal Action<ThreadStart> StartThread { get; set; } =
         static run => new Thread(run) { IsBackground = true, Name = "dynamo-remote-reader" }.Start();
 
-    /// <summary>Connects to another system, at whichever of its host's addresses takes the connection.</summary>
+    /// <summary>Connects to a remote system, trying each of its host's addresses in turn.</summary>
     private async Task<Socket> Connect(Address remote)
     {
-        ObjectDisposedException.ThrowIf(_isShut, this);
+        ObjectDisposedException.ThrowIf(_isShutDown, this);
         using var limit = new CancellationTokenSource(_settings.ConnectTimeout);
         var addresses = await _settings.Resolve(remote.Host, limit.Token).ConfigureAwait(false);
         for (var i = 0; ; i++)
@@ -173,7 +173,7 @@ public sealed class SocketTransport : Transport
             }
             catch (SocketException) when (i + 1 < addresses.Count)
             {
-                // A name may stand for several, of which not each is listened on: localhost for ::1 as well.
+                // The peer may listen on only some of a name's addresses; localhost, for example, includes ::1.
                 socket.Dispose();
             }
             catch
@@ -184,44 +184,44 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    /// <summary>Tells who is interested what has answered at an address that this system has called, see <see cref="Answered"/>.</summary>
+    /// <summary>Publishes an <see cref="Answered"/> event for a dialled address.</summary>
     internal void Tell(Address called, Address? by, string fault) => System.EventStream.Publish(
         new Answered(called.WithProtocol($"akka.{SchemeIdentifier}"), by?.WithProtocol($"akka.{SchemeIdentifier}"), fault));
 
-    private bool HasEndedEach(Address remote)
+    private bool CountTlsClose(Address remote)
     {
-        if (_ending.Count >= MostEnding) _ending.Clear();
-        return _ending.AddOrUpdate(remote, 1, static (_, ends) => ends + 1) == EndsThatTell;
+        if (_tlsCloseCounts.Count >= MaxTrackedPeers) _tlsCloseCounts.Clear();
+        return _tlsCloseCounts.AddOrUpdate(remote, 1, static (_, closes) => closes + 1) == TlsClosesBeforeReport;
     }
 
     private static Timer Every(TimeSpan time, Action act) => new(_ => act(), null, time, time);
 
-    private void CheckAt(TlsHandshake tls)
+    private void CheckCertificate(TlsHandshake tls)
     {
         if (tls.Check() is { } read) System.EventStream.Publish(read);
     }
 
     private async Task Accept(Socket server)
     {
-        // Nobody can be told of a connection before.
+        // Inbound associations cannot be reported until Akka has registered its listener.
         await _listener.Task.ConfigureAwait(false);
-        for (var hasFailed = false; !_isShut;)
+        for (var hasFailed = false; !_isShutDown;)
         {
             Socket? socket = null;
             try
             {
-                // It was gone before it was taken, or the machine lacks handles, threads or memory: the next may be luckier, a little later.
-                if (hasFailed) await Task.Delay(AcceptAgainAfter).ConfigureAwait(false);
+                // The last connection was reset, or the machine is short of handles, threads or memory. Retry shortly.
+                if (hasFailed) await Task.Delay(AcceptRetryDelay).ConfigureAwait(false);
                 hasFailed = false;
                 socket = await server.AcceptAsync().ConfigureAwait(false);
-                if (_turnstile.Passes(socket, _local) && !TryStartReader(socket)) _ = Admit(socket, reader: null);
+                if (_limiter.Passes(socket, _local) && !TryStartReader(socket)) _ = Admit(socket, reader: null);
             }
-#pragma warning disable CA1031 // Whoever stopped here would be reached by nobody any more, and not know it.
+#pragma warning disable CA1031 // If this loop ended, the system would silently become unreachable.
             catch (Exception fault)
             {
                 hasFailed = true;
                 socket?.Dispose();
-                if (!_isShut) _turnstile.Complain(_local, fault.Message);
+                if (!_isShutDown) _limiter.Complain(_local, fault.Message);
             }
 #pragma warning restore CA1031
         }
@@ -255,7 +255,7 @@ public sealed class SocketTransport : Transport
     {
         try
         {
-            Prepare(socket);
+            ApplySocketOptions(socket);
             var (remote, timeout) = (RemoteOf(socket), _settings.ConnectTimeout);
             var inbound = new InboundStream(socket, reader);
             Stream stream = _settings.Tls is { } tls
@@ -269,7 +269,7 @@ public sealed class SocketTransport : Transport
                 case ConnectionKind.Association:
                     SetUserTimeout(socket);
                     var association = Open(
-                        new FrameAssociation(this, stream, _local!, remote, hasCalled: false, first));
+                        new FrameAssociation(this, stream, _local!, remote, isOutbound: false, first));
                     (await _listener.Task.ConfigureAwait(false)).Notify(new InboundAssociation(association));
                     if (inbound.IsOnReaderThread) association.ReadOnThisThread();
                     else association.Begin();
@@ -299,7 +299,7 @@ public sealed class SocketTransport : Transport
             socket.NoDelay = true;
             LostPeer.Notice(socket);
             _clients.TryAdd(socket, 0);
-            if (!_isShut) await ClientDoor.Of(System).Serve(socket, stream, Deliver).ConfigureAwait(false);
+            if (!_isShutDown) await ClientDoor.Of(System).Serve(socket, stream, Deliver).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is IOException or SocketException or ObjectDisposedException)
         {
@@ -315,7 +315,7 @@ public sealed class SocketTransport : Transport
 
     private Address RemoteOf(Socket socket) => AddressOf("", (IPEndPoint)socket.RemoteEndPoint!, port: null);
 
-    private void Prepare(Socket socket)
+    private void ApplySocketOptions(Socket socket)
     {
         socket.NoDelay = _settings.NoDelay;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, _settings.KeepAlive);
@@ -334,11 +334,11 @@ public sealed class SocketTransport : Transport
     private FrameAssociation Open(FrameAssociation association)
     {
         _open.TryAdd(association, 0);
-        if (_isShut) _ = association.Close();
+        if (_isShutDown) _ = association.Close();
         return association;
     }
 
-    // As Akka's transport names itself: an address of IPv6 in brackets.
+    // Formats addresses as Akka's stock transport does, with IPv6 addresses in brackets.
     private Address AddressOf(string host, IPEndPoint at, int? port)
     {
         var name = host.Length == 0 ? TextOf(at.Address) : IPAddress.TryParse(host, out var ip) ? TextOf(ip) : host;

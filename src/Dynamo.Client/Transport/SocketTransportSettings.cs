@@ -5,10 +5,10 @@ using Akka.Remote.Transport.DotNetty;
 
 namespace Dynamo.Client;
 
-/// <summary>What <see cref="SocketTransport"/> reads of its section, which is that of Akka's own transport.</summary>
+/// <summary>The settings of <see cref="SocketTransport"/>, read from the section of Akka's stock transport.</summary>
 internal sealed record SocketTransportSettings
 {
-    private const int LeastPending = 1024 * 1024;
+    private const int MinPendingBytes = 1024 * 1024;
 
     /// <summary>The host to listen on; "" for all addresses.</summary>
     public required string Host { get; init; }
@@ -16,40 +16,40 @@ internal sealed record SocketTransportSettings
     /// <summary>The port to listen on, 0..65535; 0 takes any free one.</summary>
     public required int Port { get; init; }
 
-    /// <summary>The host that others reach the system at.</summary>
+    /// <summary>The host name that is advertised to peers.</summary>
     public required string PublicHost { get; init; }
 
-    /// <summary>The port that others reach the system at; null for the one listened on.</summary>
+    /// <summary>The port that is advertised to peers; null for the listening port.</summary>
     public required int? PublicPort { get; init; }
 
-    /// <summary>Whether names stand for addresses of IPv6.</summary>
+    /// <summary>Whether IPv6 addresses are preferred when a host name is resolved.</summary>
     public required bool UsesIpv6 { get; init; }
 
-    /// <summary>How long a connection may take to be made.</summary>
+    /// <summary>The time limit for establishing a connection.</summary>
     public required TimeSpan ConnectTimeout { get; init; }
 
-    /// <summary>The longest frame, in bytes, its length not counted.</summary>
+    /// <summary>The maximum frame size in bytes, excluding the length prefix.</summary>
     public required int MostFrameBytes { get; init; }
 
-    /// <summary>Bytes that may wait for the other end before whoever writes is told to wait; at least a MiB.</summary>
+    /// <summary>The number of queued outgoing bytes above which writers must back off; at least 1 MiB.</summary>
     public required int MostPending { get; init; }
 
-    /// <summary>The kernel's buffer for what leaves, in bytes; null for its own choice.</summary>
+    /// <summary>The socket's send buffer size in bytes; null lets the kernel choose.</summary>
     public required int? SendBuffer { get; init; }
 
-    /// <summary>The kernel's buffer for what comes, in bytes; null for its own choice.</summary>
+    /// <summary>The socket's receive buffer size in bytes; null lets the kernel choose.</summary>
     public required int? ReceiveBuffer { get; init; }
 
-    /// <summary>Connections that may wait to be taken.</summary>
+    /// <summary>The length of the listen queue.</summary>
     public required int Backlog { get; init; }
 
-    /// <summary>Whether small frames leave at once.</summary>
+    /// <summary>Whether Nagle's algorithm is disabled.</summary>
     public required bool NoDelay { get; init; }
 
-    /// <summary>Whether the kernel looks now and then whether the other end is there.</summary>
+    /// <summary>Whether TCP keep-alive is enabled.</summary>
     public required bool KeepAlive { get; init; }
 
-    /// <summary>How connections are encrypted; null for plain text.</summary>
+    /// <summary>The TLS configuration; null for plain text.</summary>
     public required TlsHandshake? Tls { get; init; }
 
     /// <summary>The time that sent data may remain unacknowledged before Linux closes an association.</summary>
@@ -59,25 +59,23 @@ internal sealed record SocketTransportSettings
     /// <summary>The limit on reader threads; further accepted connections are read asynchronously.</summary>
     public required int MaxReaderThreads { get; init; }
 
-    /// <summary>Whether clients may connect, see <see cref="ClientDoor"/>; not with <c>applied-adapters</c>, which they would go past.</summary>
+    /// <summary>Whether clients may connect. False with <c>applied-adapters</c>, which they would bypass.</summary>
     public required bool HasClients { get; init; }
 
-    /// <summary>The addresses that a host stands for, one or more, those of the preferred family first; "" for any of this machine.</summary>
-    /// <exception cref="SocketException">It stands for none.</exception>
+    /// <summary>Resolves a host, preferred address family first. An empty host is the wildcard address.</summary>
+    /// <exception cref="SocketException">The host has no address.</exception>
     public async Task<IReadOnlyList<IPAddress>> Resolve(string host, CancellationToken cancel)
     {
         if (host.Length == 0) return [IPAddress.Any];
         if (IPAddress.TryParse(host, out var ip)) return [ip];
         var family = UsesIpv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
-        // Akka's transport takes the last of them.
+        // Reversed, because Akka's stock transport uses the last address.
         IPAddress[] all = [.. (await Dns.GetHostAddressesAsync(host, cancel).ConfigureAwait(false)).Reverse().OrderByDescending(a => a.AddressFamily == family)];
         return all.Length > 0 ? all : throw new SocketException((int)SocketError.HostNotFound);
     }
 
-    /// <summary>Reads a section.</summary>
-    /// <param name="config">The section.</param>
-    /// <param name="setup">TLS as the application has given it to its actor system; null for nothing.</param>
-    /// <exception cref="ConfigurationException">It asks for what this transport does not have, or for what makes no sense.</exception>
+    /// <summary>Reads the transport's section, and the application's TLS setup if it has one.</summary>
+    /// <exception cref="ConfigurationException">A setting is invalid or unsupported.</exception>
     public static SocketTransportSettings Read(Config config, DotNettySslSetup? setup = null)
     {
         if (config.GetString("byte-order", "little-endian") is not "little-endian" and { } order)
@@ -99,7 +97,7 @@ internal sealed record SocketTransportSettings
             UsesIpv6 = config.GetBoolean("dns-use-ipv6"),
             ConnectTimeout = config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15)),
             MostFrameBytes = (int)frame,
-            MostPending = (int)Math.Clamp(Size("write-buffer-high-water-mark") ?? 0, LeastPending, int.MaxValue),
+            MostPending = (int)Math.Clamp(Size("write-buffer-high-water-mark") ?? 0, MinPendingBytes, int.MaxValue),
             SendBuffer = (int?)Size("send-buffer-size"),
             ReceiveBuffer = (int?)Size("receive-buffer-size"),
             Backlog = config.GetInt("backlog", 4096),

@@ -5,17 +5,15 @@ using Dynamo.Platform;
 
 namespace Dynamo.Client;
 
-/// <summary>Refuses connections while few files are left to the process, and tells the log of those that could not be taken.</summary>
+/// <summary>Rejects connections when the process is short of file descriptors, and logs accept failures.</summary>
 internal sealed class Turnstile(ActorSystem system)
 {
-    // Half of what the ports for clients leave, so that other nodes get in when clients have taken all they may.
+    // Half of the client ports' reserve, so that peers can still connect when clients have reached their limit.
     private static readonly FileReserve Reserve = new(16);
 
-    private long _complainAgain;
+    private long _nextWarningAt;
 
-    /// <summary>Whether a connection may be taken in; if not it is closed. Who says nothing is gone in a moment, and nodes and clients call again.</summary>
-    /// <param name="socket">The connection.</param>
-    /// <param name="local">Where it came in.</param>
+    /// <summary>Returns whether a connection may be accepted, and closes it if not. Its peer will retry.</summary>
     public bool Passes(Socket socket, Address? local)
     {
         if (!Reserve.IsTouched()) return true;
@@ -25,12 +23,12 @@ internal sealed class Turnstile(ActorSystem system)
         return false;
     }
 
-    /// <summary>Says why one could not be taken, at most once a minute: connections may come by the thousand.</summary>
-    public void Complain(Address? local, string why)
+    /// <summary>Logs an accept failure, at most once a minute because there may be thousands.</summary>
+    public void Complain(Address? local, string reason)
     {
         var now = Environment.TickCount64;
-        if (now < _complainAgain) return;
-        _complainAgain = now + (long)TimeSpan.FromMinutes(1).TotalMilliseconds;
-        Logging.GetLogger(system, "dynamo.remote").Warning("A connection to {0} could not be taken, and others may not be either: {1}", local, why);
+        if (now < _nextWarningAt) return;
+        _nextWarningAt = now + (long)TimeSpan.FromMinutes(1).TotalMilliseconds;
+        Logging.GetLogger(system, "dynamo.remote").Warning("A connection to {0} could not be taken, and others may not be either: {1}", local, reason);
     }
 }

@@ -3,49 +3,41 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <content>Objects found by what they say.</content>
+/// <content>Secondary index queries that return objects.</content>
 public sealed partial class DynamoClient
 {
-    // Nodes refuse nothing below 64 requests; and so many values are held for whoever reads slowly.
+    // Well below the 64 requests at which nodes may shed load. It also bounds the values buffered for a slow consumer.
     private const int ReadAhead = 16;
 
-    /// <summary>
-    /// The objects of a bucket that have a term in an index field; read as they are asked for, several at a time.
-    /// </summary>
+    /// <summary>Streams the objects that have a given term in a secondary index.</summary>
     /// <remarks>
-    /// What <see cref="Read{T}(Key,CancellationToken)"/> would show is given if it has the term. One that cannot be
-    /// read says so itself, as those of <see cref="ReadMany{T}(IEnumerable{Key},GetOptions,CancellationToken)"/> do:
-    /// its value throws.
+    /// Objects are read on demand, several at a time, as by <see cref="Read{T}(Key,CancellationToken)"/>. Those that no
+    /// longer have the term are skipped. An object that cannot be read is returned with its
+    /// <see cref="ReadItem{T}.Error"/> set, and its <see cref="ReadItem{T}.Value"/> throws.
     /// <code>
     /// await foreach (var order in client.Find&lt;Order&gt;("orders", "customer", id)) Console.WriteLine(order.Value);
     /// </code>
     /// </remarks>
-    /// <param name="bucket">The bucket; one of a type is named by <see cref="TypedBucket.Name"/>.</param>
-    /// <param name="field">
-    /// The field, as <see
-    /// cref="Indexing.Index{T}(DynamoClientOptions,string,string,System.Linq.Expressions.Expression{Func{T,object}})"/>
-    /// names it.
-    /// </param>
-    /// <param name="term">The term: a text, a whole number, a time or whatever else the field gives.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
-    /// <returns>The objects in the order of their keys.</returns>
-    /// <exception cref="DynamoException">They cannot be told whole, or not any further.</exception>
-    /// <exception cref="InvalidOperationException">Nothing says what the field is.</exception>
-    /// <exception cref="ArgumentException">The field has other terms.</exception>
+    /// <param name="bucket">The bucket. For one in a bucket type, use <see cref="TypedBucket.Name"/>.</param>
+    /// <param name="field">The index field, as registered with <see cref="Indexing"/>.</param>
+    /// <param name="term">The term to match, of the field's type, such as a string, integer or timestamp.</param>
+    /// <param name="cancellationToken">Cancels the query.</param>
+    /// <returns>The matching objects, ordered by key.</returns>
+    /// <exception cref="DynamoException">The query failed, and the results so far are incomplete.</exception>
+    /// <exception cref="InvalidOperationException">The field is not registered in the client's options.</exception>
+    /// <exception cref="ArgumentException">The term's type does not match the field's.</exception>
     public IAsyncEnumerable<ReadItem<T>> Find<T>(
         string bucket, string field, object term, CancellationToken cancellationToken = default) =>
         Find<T>(bucket, field, term, term, cancellationToken);
 
-    /// <summary>
-    /// The objects of a bucket that have a term of a range in an index field, each once for each such term.
-    /// </summary>
+    /// <summary>Streams the objects whose terms are in a range. An object appears once per matching term.</summary>
     /// <inheritdoc cref="Find{T}(string,string,object,CancellationToken)"/>
-    /// <param name="bucket">The bucket; one of a type is named by <see cref="TypedBucket.Name"/>.</param>
-    /// <param name="field">The field.</param>
-    /// <param name="from">The lowest term. Texts have the order of their bytes in UTF-8.</param>
-    /// <param name="to">The highest term, which is looked for too.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
-    /// <returns>The objects in the order of the terms.</returns>
+    /// <param name="bucket">The bucket. For one in a bucket type, use <see cref="TypedBucket.Name"/>.</param>
+    /// <param name="field">The index field.</param>
+    /// <param name="from">The inclusive lower bound. Strings are ordered by their UTF-8 bytes.</param>
+    /// <param name="to">The inclusive upper bound.</param>
+    /// <param name="cancellationToken">Cancels the query.</param>
+    /// <returns>The matching objects, ordered by term.</returns>
     public IAsyncEnumerable<ReadItem<T>> Find<T>(
         string bucket, string field, object from, object to, CancellationToken cancellationToken = default)
     {
@@ -55,46 +47,46 @@ public sealed partial class DynamoClient
         ArgumentNullException.ThrowIfNull(to);
         var indexed = _indexes.GetValueOrDefault(bucket)?.Find(field) ?? throw new InvalidOperationException(
             $"Nothing says what '{field}' is in {TypedBucket.Show(bucket)}. Give the client's options an "
-            + $".Index<{typeof(T).Name}>({Written(bucket)}, \"{field}\", x => …).");
+            + $".Index<{typeof(T).Name}>({BucketArguments(bucket)}, \"{field}\", x => …).");
         var range = new IndexRange(bucket, indexed.Stored, indexed.TermOf(from), indexed.TermOf(to));
-        return Objects<T>(range, cancellationToken);
+        return ReadMatches<T>(range, cancellationToken);
     }
 
-    private async IAsyncEnumerable<ReadItem<T>> Objects<T>(
+    private async IAsyncEnumerable<ReadItem<T>> ReadMatches<T>(
         IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var left = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var places = Places(range, left.Token).GetAsyncEnumerator(CancellationToken.None);
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var matches = Places(range, abandoned.Token).GetAsyncEnumerator(CancellationToken.None);
         var reading = new Queue<Task<ReadItem<T>?>>();
         try
         {
             for (var hasMore = true; ;)
             {
                 while (hasMore && reading.Count < ReadAhead
-                       && (hasMore = await places.MoveNextAsync().ConfigureAwait(false)))
-                    reading.Enqueue(ReadAt<T>(range, places.Current, left.Token));
+                       && (hasMore = await matches.MoveNextAsync().ConfigureAwait(false)))
+                    reading.Enqueue(ReadMatch<T>(range, matches.Current, abandoned.Token));
                 if (!reading.TryDequeue(out var next)) yield break;
                 if (await next.ConfigureAwait(false) is { } item) yield return item;
             }
         }
         finally
         {
-            await left.CancelAsync().ConfigureAwait(false);
+            await abandoned.CancelAsync().ConfigureAwait(false);
             foreach (var rest in reading) await ((Task)rest).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await places.DisposeAsync().ConfigureAwait(false);
+            await matches.DisposeAsync().ConfigureAwait(false);
         }
     }
 
-    // Null when it does not have the term any more.
-    private async Task<ReadItem<T>?> ReadAt<T>(IndexRange range, IndexPlace place, CancellationToken cancellationToken)
+    // Returns null if the object no longer has the term.
+    private async Task<ReadItem<T>?> ReadMatch<T>(IndexRange range, IndexPlace match, CancellationToken cancellationToken)
     {
-        if (!Key.TryIn(range.Bucket, place.Name.Span, out var key)) return null;
+        if (!Key.TryIn(range.Bucket, match.Name.Span, out var key)) return null;
         try
         {
-            var seen = await See(key, GetOptions.None, new Call(Timeout), cancellationToken).ConfigureAwait(false);
+            var seen = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken).ConfigureAwait(false);
             if (ValueOf(seen) is not { } value) return null;
             if (seen.Merged is not null) value = Indexed(key, value);
-            return IndexRows.Has(value, range.Field, place.Term.Span)
+            return IndexRows.Has(value, range.Field, match.Term.Span)
                 ? new ReadItem<T>(key, _format.Read<T>(key, value)) : null;
         }
         catch (Exception fault) when (fault is DynamoException or FormatException)
@@ -103,10 +95,10 @@ public sealed partial class DynamoClient
         }
     }
 
-    // The value of an object, with its terms.
+    // Serializes an object and adds its index terms.
     private Value ToValue<T>(Key key, T item) => Indexed(key, _format.Write(item), item);
 
-    // Whatever a typed call stores passes here, what was merged too.
+    // Adds the index terms. Every value that a typed call stores passes through here, including merged values.
     private Value Indexed(Key key, Value value, object? item = null) =>
         _indexes.TryGetValue(key.Bucket, out var index) ? index.Describe(value, item, _format) : value;
 }

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Dynamo.Client;
 
-// They lie beside the data types now, which need them; programs compiled before find them all the same.
+// These types live in Dynamo.DataTypes. The forwarders keep programs that were compiled against this assembly working.
 [assembly: TypeForwardedTo(typeof(DynamoException))]
 [assembly: TypeForwardedTo(typeof(IValueFormat))]
 [assembly: TypeForwardedTo(typeof(JsonFormat))]

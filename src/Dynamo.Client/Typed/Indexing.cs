@@ -8,34 +8,32 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>Says by what the objects of a bucket can be found.</summary>
+/// <summary>Extension methods that define secondary indexes on the objects in a bucket.</summary>
 public static class Indexing
 {
-    /// <summary>The same options, with a field by which the objects of a bucket can be found.</summary>
+    /// <summary>Returns a copy of the options with a secondary index on a bucket's objects.</summary>
     /// <remarks>
-    /// Each object that a typed call writes from then on, or merges, bears its terms; one that was stored before is
-    /// found when it is written again.
+    /// Typed calls add the index terms to every object that they write or merge. Existing objects are not indexed until
+    /// they are written again.
     /// <code>
     /// options.Index&lt;Order&gt;("orders", "customer", x => x.CustomerId)
     /// await foreach (var order in client.Find&lt;Order&gt;("orders", "customer", id)) Console.WriteLine(order.Value);
     /// </code>
-    /// How terms are stored, for whoever looks for them over HTTP:
+    /// Terms are stored as follows, which matters for queries over HTTP:
     /// <code>
-    ///   string, bool, enums           customer_bin   the text; true; the name
+    ///   string, bool, enums           customer_bin   the string; true or false; the member's name
     ///   Guid                          customer_bin   0f8fad5b-d9cb-469f-a165-70867728950e
-    ///   whole numbers                 total_int      the number
+    ///   integers                      total_int      the number
     ///   DateTime, DateTimeOffset      placed_int     microseconds since 1970 in UTC
     ///   DateOnly                      due_int        20261224
     /// </code>
-    /// A DateTime that does not say its zone is taken for UTC.
+    /// A DateTime of unspecified kind is treated as UTC.
     /// </remarks>
     /// <param name="options">The options.</param>
-    /// <param name="bucket">The bucket, whose objects have one type.</param>
-    /// <param name="field">
-    /// The field's name: letters, digits, <c>_</c>, <c>-</c> and <c>.</c>, in any letter case.
-    /// </param>
-    /// <param name="terms">Gives an object's term, or a collection of them; null is none.</param>
-    /// <exception cref="ArgumentException">The name is none, or nothing of that type can be looked for.</exception>
+    /// <param name="bucket">The bucket. All of its indexes must be defined on the same type.</param>
+    /// <param name="field">The case-insensitive name: ASCII letters, digits, <c>_</c>, <c>-</c> and <c>.</c>.</param>
+    /// <param name="terms">Selects an object's term or collection of terms; null for none.</param>
+    /// <exception cref="ArgumentException">The name is invalid, or the term's type cannot be indexed.</exception>
     public static DynamoClientOptions Index<T>(
         this DynamoClientOptions options, string bucket, string field, Expression<Func<T, object?>> terms)
     {
@@ -50,13 +48,13 @@ public static class Indexing
         return options with { Indexes = options.Indexes.SetItem(bucket, index) };
     }
 
-    /// <summary>The same for a bucket of a type.</summary>
+    /// <summary>Returns a copy of the options with a secondary index on a bucket in a bucket type.</summary>
     /// <inheritdoc cref="Index{T}(DynamoClientOptions,string,string,Expression{Func{T,object}})"/>
     /// <param name="options">The options.</param>
-    /// <param name="type">The bucket's type.</param>
-    /// <param name="bucket">The bucket, whose objects have one type.</param>
+    /// <param name="type">The bucket type.</param>
+    /// <param name="bucket">The bucket. All of its indexes must be defined on the same type.</param>
     /// <param name="field">The field's name.</param>
-    /// <param name="terms">Gives an object's term, or a collection of them; null is none.</param>
+    /// <param name="terms">Selects an object's term or collection of terms; null for none.</param>
     public static DynamoClientOptions Index<T>(
         this DynamoClientOptions options, string type, string bucket, string field,
         Expression<Func<T, object?>> terms) =>
@@ -69,15 +67,13 @@ internal abstract class BucketIndex
     /// <summary>The type of the objects.</summary>
     public abstract Type Type { get; }
 
-    /// <summary>The field of a name, in any letter case; null when there is none.</summary>
+    /// <summary>Returns the field with the given name, ignoring case; null if there is none.</summary>
     public abstract IndexedField? Find(string name);
 
-    /// <summary>
-    /// A value with the terms of the object that it stands for; one that stands for no such object stays as it is.
-    /// </summary>
-    /// <param name="value">The value.</param>
-    /// <param name="item">What it was made of; null when that is not known.</param>
-    /// <param name="format">Reads it.</param>
+    /// <summary>Adds an object's index terms to its value. A value of another type is returned unchanged.</summary>
+    /// <param name="value">The serialized object.</param>
+    /// <param name="item">The object; null if it must be deserialized from the value.</param>
+    /// <param name="format">The serialization format.</param>
     public abstract Value Describe(Value value, object? item, IValueFormat format);
 }
 
@@ -87,7 +83,7 @@ internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : Bu
 {
     public override Type Type => typeof(T);
 
-    /// <summary>The same with another field, in place of one of its name.</summary>
+    /// <summary>Returns a copy with the field added, replacing any field of the same name.</summary>
     public BucketIndex<T> With(IndexedField<T> field) =>
         new(fields.RemoveAll(known => known.Name == field.Name).Add(field));
 
@@ -115,22 +111,22 @@ internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : Bu
 }
 
 /// <summary>One index field of a bucket's objects.</summary>
-/// <param name="Name">Its name in the application, in small letters.</param>
-/// <param name="Kind">What its terms are.</param>
+/// <param name="Name">The application's name for the field, in lower case.</param>
+/// <param name="Kind">The kind of its terms.</param>
 internal abstract record IndexedField(string Name, TermKind Kind)
 {
-    /// <summary>Its name in the store.</summary>
+    /// <summary>The stored name, which ends in <c>_bin</c> or <c>_int</c>.</summary>
     public string Stored { get; } =
         Name.EndsWith(SuffixOf(Kind), StringComparison.Ordinal) ? Name : Name + SuffixOf(Kind);
 
-    /// <summary>What somebody looks for, as it lies in the index.</summary>
-    /// <exception cref="ArgumentException">The field has no such terms.</exception>
-    public byte[] TermOf(object asked)
+    /// <summary>Encodes a query term as it is stored in the index.</summary>
+    /// <exception cref="ArgumentException">The term's type does not match the field's.</exception>
+    public byte[] TermOf(object queryTerm)
     {
-        if (Terms.KindOf(asked.GetType()) == Kind
-            && IndexField.TryRead(Stored, Encoding.UTF8.GetBytes(Terms.Write(asked)), out var term)) return term;
+        if (Terms.KindOf(queryTerm.GetType()) == Kind
+            && IndexField.TryRead(Stored, Encoding.UTF8.GetBytes(Terms.Write(queryTerm)), out var term)) return term;
         throw new ArgumentException(
-            $"The field '{Name}' has {Terms.Show(Kind)}, and {asked} is of the type {asked.GetType().Name}.");
+            $"The field '{Name}' has {Terms.Show(Kind)}, and {queryTerm} is of the type {queryTerm.GetType().Name}.");
     }
 
     private static string SuffixOf(TermKind kind) => kind == TermKind.Text ? IndexField.OfTexts : IndexField.OfNumbers;
@@ -139,7 +135,7 @@ internal abstract record IndexedField(string Name, TermKind Kind)
 /// <inheritdoc/>
 internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, object?> Terms) : IndexedField(Name, Kind)
 {
-    /// <summary>Makes one, or says why there can be none.</summary>
+    /// <summary>Creates a field, or throws if its name or term type is invalid.</summary>
     public static IndexedField<T> Of(string bucket, string name, Expression<Func<T, object?>> terms)
     {
         if (name.Length == 0 || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.'))
@@ -155,7 +151,7 @@ internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, objec
             : new IndexedField<T>(name.ToLowerInvariant(), kind, terms.Compile());
     }
 
-    /// <summary>The terms of an object as people write them.</summary>
+    /// <summary>Returns an object's terms as strings.</summary>
     public IEnumerable<string> TermsOf(T item) => Terms(item) switch
     {
         null => [],
@@ -164,41 +160,40 @@ internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, objec
     };
 }
 
-/// <summary>What terms can be: those of different kinds are not compared.</summary>
+/// <summary>The kinds of index terms. Terms of different kinds are not comparable.</summary>
 internal enum TermKind
 {
-    /// <summary>Nothing that can be looked for.</summary>
+    /// <summary>A type that cannot be indexed.</summary>
     None,
 
-    /// <summary>Texts, and what has a name.</summary>
+    /// <summary>Strings, characters, enums, booleans and GUIDs.</summary>
     Text,
 
-    /// <summary>Whole numbers.</summary>
+    /// <summary>Integers.</summary>
     Number,
 
-    /// <summary>Points in time.</summary>
+    /// <summary>Timestamps.</summary>
     Time,
 
-    /// <summary>Days.</summary>
+    /// <summary>Dates without a time.</summary>
     Day,
 }
 
-/// <summary>Objects of .NET as terms of an index; <see cref="Indexing"/> says how they look.</summary>
+/// <summary>Converts .NET values to index terms, in the formats that <see cref="Indexing"/> documents.</summary>
 internal static class Terms
 {
-    /// <summary>The kind of a type, or of the elements of a collection.</summary>
+    /// <summary>Returns the kind of a type, or of its elements if it is a collection.</summary>
     public static TermKind KindOfAny(Type type)
     {
         if (KindOf(type) is not TermKind.None and var kind) return kind;
         var elements = type.GetInterfaces().Append(type)
             .Where(static i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IEnumerable<>))
             .Select(static i => i.GetGenericArguments()[0]);
-        // Bytes are a text of some kind, and nobody knows of which.
+        // A byte array is a string in an unknown encoding, not a collection of integers.
         return elements.Where(static element => element != typeof(byte)).Select(KindOf)
             .FirstOrDefault(static of => of != TermKind.None);
     }
 
-    /// <summary>The kind of a type.</summary>
     public static TermKind KindOf(Type type)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
@@ -211,7 +206,7 @@ internal static class Terms
             ? TermKind.Number : TermKind.None;
     }
 
-    /// <summary>A term as people write it.</summary>
+    /// <summary>Formats a term as a string.</summary>
     public static string Write(object term) => term switch
     {
         bool yes => yes ? "true" : "false",
@@ -223,7 +218,7 @@ internal static class Terms
         _ => term.ToString() ?? "",
     };
 
-    /// <summary>The kind in a sentence.</summary>
+    /// <summary>Returns a kind's name for use in an error message.</summary>
     public static string Show(TermKind kind) => kind switch
     {
         TermKind.Text => "texts",
@@ -232,10 +227,10 @@ internal static class Terms
         _ => "days",
     };
 
-    // Cut at the microsecond towards the past, so that the order stays before 1970 as well.
+    // Rounds down to microseconds before subtracting the epoch, so that times before 1970 round the same way.
     private static string Microseconds(DateTime utc)
     {
-        const long Each = TimeSpan.TicksPerMicrosecond;
-        return ((utc.Ticks / Each) - (DateTime.UnixEpoch.Ticks / Each)).ToString(CultureInfo.InvariantCulture);
+        const long TicksPerMicrosecond = TimeSpan.TicksPerMicrosecond;
+        return ((utc.Ticks / TicksPerMicrosecond) - (DateTime.UnixEpoch.Ticks / TicksPerMicrosecond)).ToString(CultureInfo.InvariantCulture);
     }
 }

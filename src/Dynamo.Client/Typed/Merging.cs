@@ -3,22 +3,22 @@ using Dynamo.Core;
 
 namespace Dynamo.Client;
 
-/// <summary>Says how versions become one that were written at the same time, bucket by bucket.</summary>
+/// <summary>Extension methods that configure how the client resolves siblings (concurrent versions).</summary>
 public static class Merging
 {
-    private static readonly Resolver ByTime = static (_, siblings) => Latest(siblings);
+    private static readonly Resolver LastWriteWins = static (_, siblings) => Latest(siblings);
 
-    /// <summary>The same options, with a function that merges two objects of a bucket.</summary>
+    /// <summary>Returns a copy of the options with a merge function for a bucket's objects.</summary>
     /// <remarks>
-    /// It must give the same object whichever comes first, and the same again when one of them is merged into the result once more: the union
-    /// of two sets does, a sum does not.
+    /// The function must be commutative and idempotent: neither the order of its arguments nor merging one of them into
+    /// the result again may change the result. A set union qualifies; a sum does not.
     /// <code>
     /// new DynamoClientOptions { Contacts = ["127.0.0.1:18098"] }.Merge&lt;Cart&gt;("carts", (a, b) => a.Union(b))
     /// </code>
     /// </remarks>
-    /// <param name="options">The options; their <see cref="DynamoClientOptions.Format"/> reads the objects.</param>
+    /// <param name="options">The options, whose <see cref="DynamoClientOptions.Format"/> is captured.</param>
     /// <param name="bucket">The bucket.</param>
-    /// <param name="merge">Makes one object of two.</param>
+    /// <param name="merge">Merges two concurrent versions of an object.</param>
     public static DynamoClientOptions Merge<T>(this DynamoClientOptions options, string bucket, Func<T, T, T> merge)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -28,51 +28,50 @@ public static class Merging
             siblings.Select(sibling => format.Read<T>(key, sibling.Value!)!).Aggregate(merge)));
     }
 
-    /// <summary>The same for a bucket of a type.</summary>
+    /// <summary>Returns a copy of the options with a merge function for a bucket in a bucket type.</summary>
     /// <inheritdoc cref="Merge{T}(DynamoClientOptions,string,Func{T,T,T})"/>
-    /// <param name="options">The options; their <see cref="DynamoClientOptions.Format"/> reads the objects.</param>
-    /// <param name="type">The bucket's type.</param>
+    /// <param name="options">The options, whose <see cref="DynamoClientOptions.Format"/> is captured.</param>
+    /// <param name="type">The bucket type.</param>
     /// <param name="bucket">The bucket.</param>
-    /// <param name="merge">Makes one object of two.</param>
+    /// <param name="merge">Merges two concurrent versions of an object.</param>
     public static DynamoClientOptions Merge<T>(this DynamoClientOptions options, string type, string bucket, Func<T, T, T> merge) =>
         options.Merge(TypedBucket.Name(type, bucket), merge);
 
-    /// <summary>The same options, with a bucket of which the version that was written last counts, and the others are given up.</summary>
+    /// <summary>Returns a copy of the options that resolves a bucket's siblings by last write wins.</summary>
     /// <remarks>
-    /// For objects that are written as a whole, such as a page that was rendered. <c>Update</c> cannot keep its promise there: of two changes
-    /// that are made at the same time one is lost, and the client says so once in its log. What several people change takes <c>Merge</c>, or is a
-    /// map.
+    /// Use it for objects that are always replaced whole, such as a rendered page. Of two concurrent <c>Update</c>
+    /// calls one is lost, so the client logs a warning on the first update. For shared data, use <c>Merge</c> or a map.
     /// </remarks>
     /// <param name="options">The options.</param>
     /// <param name="bucket">The bucket.</param>
     public static DynamoClientOptions KeepLatest(this DynamoClientOptions options, string bucket)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return options.With(bucket, ByTime);
+        return options.With(bucket, LastWriteWins);
     }
 
-    /// <summary>The same for a bucket of a type.</summary>
+    /// <summary>Returns a copy of the options that uses last write wins for a bucket in a bucket type.</summary>
     /// <param name="options">The options.</param>
-    /// <param name="type">The bucket's type.</param>
+    /// <param name="type">The bucket type.</param>
     /// <param name="bucket">The bucket.</param>
     public static DynamoClientOptions KeepLatest(this DynamoClientOptions options, string type, string bucket) =>
         options.KeepLatest(TypedBucket.Name(type, bucket));
 
-    /// <summary>Whether a bucket's rule is that of <see cref="KeepLatest(DynamoClientOptions,string)"/>.</summary>
-    internal static bool KeepsLatest(Resolver resolver) => ReferenceEquals(resolver, ByTime);
+    /// <summary>Returns whether a resolver was set by <see cref="KeepLatest(DynamoClientOptions,string)"/>.</summary>
+    internal static bool KeepsLatest(Resolver resolver) => ReferenceEquals(resolver, LastWriteWins);
 
-    /// <summary>The version that was written last, as a bucket that resolves by time would show it.</summary>
+    /// <summary>Returns the sibling that a last-write-wins bucket would choose.</summary>
     internal static Value Latest(ImmutableArray<Sibling> siblings) => siblings.MaxBy(static s => (s.Timestamp, s.Dot))!.Value!;
 
     private static DynamoClientOptions With(this DynamoClientOptions options, string bucket, Resolver resolver) =>
         options with { Resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal).SetItem(bucket, resolver) };
 }
 
-/// <summary>Objects read from values whose key is known.</summary>
+/// <summary>Extensions of <see cref="IValueFormat"/> that name the key in errors.</summary>
 internal static class Reading
 {
-    /// <summary>The object that a stored value stands for.</summary>
-    /// <exception cref="FormatException">It stands for none; the key is named.</exception>
+    /// <summary>Deserializes a stored value.</summary>
+    /// <exception cref="FormatException">The value is malformed. The message names the key.</exception>
     public static T? Read<T>(this IValueFormat format, Key key, Value value)
     {
         try
@@ -87,71 +86,69 @@ internal static class Reading
 }
 
 /// <summary>
-/// Lets a client's updates of one key go one after another. All at once, each would read and merge what all the others
-/// write, and a few hundred take longer than they have.
+/// Per-key locks that make one client's updates of a key run in sequence. Concurrent updates would each read and merge
+/// the siblings of all the others, and a few hundred of them would time out.
 /// </summary>
 internal sealed class KeyTurns
 {
-    private readonly Dictionary<Key, Line> _lines = [];
+    private readonly Dictionary<Key, KeyLock> _locks = [];
 
-    /// <summary>Waits until it is this one's turn, or until it has waited long enough: it then goes beside the others.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="patience">How long it waits. Who is before it may wait for a node that is away, or for this very update.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <returns>The turn, to be disposed when it is over.</returns>
-    public async Task<IDisposable> Take(Key key, TimeSpan patience, CancellationToken cancellationToken)
+    /// <summary>Waits for a key's lock, but proceeds without it after the timeout.</summary>
+    /// <remarks>The holder may be waiting for an unreachable node, or even for this very update.</remarks>
+    /// <returns>A handle to dispose when the update is complete.</returns>
+    public async Task<IDisposable> Take(Key key, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var turn = new Turn(this, key, Join(key));
+        var handle = new Handle(this, key, AddReference(key));
         try
         {
-            turn.IsOwn = await turn.Line.Free.WaitAsync(patience, cancellationToken).ConfigureAwait(false);
-            return turn;
+            handle.IsAcquired = await handle.KeyLock.Semaphore.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            return handle;
         }
         catch
         {
-            turn.Dispose();
+            handle.Dispose();
             throw;
         }
     }
 
-    private Line Join(Key key)
+    private KeyLock AddReference(Key key)
     {
-        lock (_lines)
+        lock (_locks)
         {
-            if (!_lines.TryGetValue(key, out var line)) _lines.Add(key, line = new Line());
-            line.Length++;
-            return line;
+            if (!_locks.TryGetValue(key, out var keyLock)) _locks.Add(key, keyLock = new KeyLock());
+            keyLock.ReferenceCount++;
+            return keyLock;
         }
     }
 
-    private void Leave(Key key, Line line)
+    private void RemoveReference(Key key, KeyLock keyLock)
     {
-        lock (_lines)
+        lock (_locks)
         {
-            if (--line.Length > 0) return;
-            _lines.Remove(key);
+            if (--keyLock.ReferenceCount > 0) return;
+            _locks.Remove(key);
         }
 
-        line.Free.Dispose();
+        keyLock.Semaphore.Dispose();
     }
 
-    private sealed class Line
+    private sealed class KeyLock
     {
-        public SemaphoreSlim Free { get; } = new(1, 1);
+        public SemaphoreSlim Semaphore { get; } = new(1, 1);
 
-        public int Length { get; set; }
+        public int ReferenceCount { get; set; }
     }
 
-    private sealed class Turn(KeyTurns turns, Key key, Line line) : IDisposable
+    private sealed class Handle(KeyTurns locks, Key key, KeyLock keyLock) : IDisposable
     {
-        public Line Line => line;
+        public KeyLock KeyLock => keyLock;
 
-        public bool IsOwn { get; set; }
+        public bool IsAcquired { get; set; }
 
         public void Dispose()
         {
-            if (IsOwn) line.Free.Release();
-            turns.Leave(key, line);
+            if (IsAcquired) keyLock.Semaphore.Release();
+            locks.RemoveReference(key, keyLock);
         }
     }
 }

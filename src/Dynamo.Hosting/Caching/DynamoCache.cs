@@ -8,18 +8,14 @@ using Microsoft.Extensions.Caching.Distributed;
 
 namespace Dynamo.Hosting;
 
-/// <summary>The framework's distributed cache in a bucket of the cluster; it takes writes while half of the cluster is away.</summary>
+/// <summary>An <see cref="IDistributedCache"/> in one bucket. It stays writable during a partition.</summary>
 /// <remarks>
-/// The last one who sets a key wins: every write replaces what it has seen, and of two that were written at once the newer
-/// <see cref="CacheEntry"/> is shown. The bucket itself must go on keeping siblings, as buckets do: one that resolves by time would take the
-/// extension of an old entry for a newer one.
+/// The last set wins: each write replaces what it has read, and siblings resolve to the newer <see cref="CacheEntry"/>.
+/// The bucket must allow siblings. Last-write-wins would let an old entry's extension overwrite a newer entry.
 /// </remarks>
-/// <param name="client">The cluster.</param>
-/// <param name="bucket">The bucket.</param>
-/// <param name="clock">Whose time entries go by.</param>
 internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvider clock) : IBufferDistributedCache
 {
-    private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(1);
 
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) => (await Find(key, token).ConfigureAwait(false))?.ToArray();
 
@@ -43,8 +39,8 @@ internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvid
 
     public Task RefreshAsync(string key, CancellationToken token = default) => Find(key, token);
 
-    // A mark and no deletion: an extension that is on its way would bring a deleted entry back. Also where nothing is found, for the owners may be
-    // away and have it.
+    // Writes a removal marker, because an extension in flight would resurrect a deleted entry. The marker is written
+    // even if no entry is found, since unreachable owners may hold one.
     public Task RemoveAsync(string key, CancellationToken token = default) =>
         Write(Key.Of(bucket, key), CacheEntry.Removed(clock.GetUtcNow()), Stopwatch.GetTimestamp(), token);
 
@@ -71,19 +67,19 @@ internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvid
         return entry.Body;
     }
 
-    // What has come between is left alone, and so is an entry that has ended.
+    // Extends the sliding expiration of the current entry, without restoring a replaced or expired one.
     private async Task Extend(Key id, DateTimeOffset now, long began, CancellationToken token)
     {
         try
         {
-            await Store(id, Longer, began, token).ConfigureAwait(false);
+            await Store(id, Extended, began, token).ConfigureAwait(false);
         }
         catch (DynamoException)
         {
-            // Who reads has what he asked for; the next one who reads extends it.
+            // The read has succeeded regardless, and the next read extends the entry.
         }
 
-        Value? Longer(Value? value)
+        Value? Extended(Value? value)
         {
             if (value is null) return null;
             var entry = CacheEntry.Read(value);
@@ -100,46 +96,46 @@ internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvid
     private Task<Value?> Write(Key id, CacheEntry entry, long began, CancellationToken token) =>
         Store(id, seen => entry.After(seen is null ? null : CacheEntry.Read(seen)).ToValue(), began, token);
 
-    // The store drops what has ended, as soon as all nodes know how; until then entries end for readers alone.
+    // Writes with a TTL. Until all nodes support TTLs, writes without one, and only readers enforce the expiration.
     private async Task<Value?> Store(Key id, Func<Value?, Value?> change, long began, CancellationToken token)
     {
         try
         {
-            return await client.Update(id, change, Lasting, Left(began), token).ConfigureAwait(false);
+            return await client.Update(id, change, OptionsWithTtl, Left(began), token).ConfigureAwait(false);
         }
-        catch (DynamoException fault) when (fault.Outcome is NotReady && Left(began) > Least)
+        catch (DynamoException fault) when (fault.Outcome is NotReady && Left(began) > MinTimeout)
         {
             return await client.Update(id, change, static _ => null, Left(began), token).ConfigureAwait(false);
         }
 
-        PutOptions? Lasting(Value? value) => value is null ? null : new PutOptions { Ttl = CacheEntry.Read(value).Left(clock.GetUtcNow()) };
+        PutOptions? OptionsWithTtl(Value? value) => value is null ? null : new PutOptions { Ttl = CacheEntry.Read(value).Left(clock.GetUtcNow()) };
     }
 
-    // One call of the cache is made of several of the client's, all within the time of one.
-    private TimeSpan Left(long began) => client.Timeout - Stopwatch.GetElapsedTime(began) is var left && left > Least ? left : Least;
+    // The remaining time of a cache operation, whose client calls share one timeout.
+    private TimeSpan Left(long began) => client.Timeout - Stopwatch.GetElapsedTime(began) is var left && left > MinTimeout ? left : MinTimeout;
 }
 
-/// <summary>What a cache holds under a key: the bytes as they are, and beside them when they were set and how long they last.</summary>
+/// <summary>A cached value with its version and expiration settings.</summary>
 /// <remarks>
-/// <see cref="Set"/> decides which of two entries is the newer one, and nothing else does: who extends a life or touches an entry leaves it as it
-/// is, so that an extension which comes late never replaces what has been set, or removed, meanwhile.
+/// <see cref="Set"/> determines which of two entries is newer. Extending an entry leaves it unchanged, so a late
+/// extension never overrides a later set or removal.
 /// </remarks>
-/// <param name="Set">When it was set, in ticks; above that of every entry it replaces, whatever the clocks say.</param>
-/// <param name="Body">The bytes; null when the entry was removed.</param>
-/// <param name="Until">When it ends unless somebody asks for it before; null for never.</param>
-/// <param name="Absolute">When it ends whoever asks for it; null for never.</param>
-/// <param name="Sliding">How long it lasts after somebody has asked for it; null when asking changes nothing.</param>
+/// <param name="Set">The time of the set, in ticks; above that of any replaced entry, despite clock skew.</param>
+/// <param name="Body">The cached bytes; null for a removal marker.</param>
+/// <param name="Until">The expiration time unless the entry is accessed first; null for never.</param>
+/// <param name="Absolute">The absolute expiration; null for none.</param>
+/// <param name="Sliding">The sliding expiration; null for none.</param>
 internal sealed record CacheEntry(
     long Set, ReadOnlyMemory<byte>? Body, DateTimeOffset? Until, DateTimeOffset? Absolute, TimeSpan? Sliding)
 {
-    // A life is extended by a tenth more than was asked for: so an entry that is read all the time is written ten times in it, and not at each reading.
+    // Extensions add a tenth, so a frequently read entry is rewritten ten times per sliding period and not per read.
     private const double Slack = 1.1;
 
-    // Longer than it takes until everybody knows of the removal; and nobody extends what he has not read for so long.
-    private static readonly TimeSpan RemovalLasts = TimeSpan.FromDays(1);
+    // Long enough for a removal to reach all replicas and to outlast any extension in flight.
+    private static readonly TimeSpan RemovalMarkerTtl = TimeSpan.FromDays(1);
 
-    /// <summary>An entry that replaces another one.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">It would have ended before it begins.</exception>
+    /// <summary>Creates an entry for a set.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The absolute expiration is not in the future.</exception>
     public static CacheEntry Of(ReadOnlyMemory<byte> body, DistributedCacheEntryOptions options, DateTimeOffset now)
     {
         var absolute = options.AbsoluteExpirationRelativeToNow is { } after ? After(now, after) : options.AbsoluteExpiration;
@@ -148,20 +144,20 @@ internal sealed record CacheEntry(
         return new CacheEntry(now.UtcTicks, body, null, absolute, options.SlidingExpiration).Touched(now);
     }
 
-    /// <summary>The mark that an entry was removed.</summary>
-    public static CacheEntry Removed(DateTimeOffset now) => new(now.UtcTicks, null, now + RemovalLasts, now + RemovalLasts, null);
+    /// <summary>Creates a removal marker.</summary>
+    public static CacheEntry Removed(DateTimeOffset now) => new(now.UtcTicks, null, now + RemovalMarkerTtl, now + RemovalMarkerTtl, null);
 
-    /// <summary>Whether there is something to be had at a time.</summary>
+    /// <summary>Returns whether the entry is neither removed nor expired.</summary>
     public bool IsAlive(DateTimeOffset now) => Body is not null && !(Until <= now);
 
-    /// <summary>How long the store must keep it; null for as long as nobody removes it.</summary>
+    /// <summary>Returns the TTL to store the entry with; null for none.</summary>
     public TimeSpan? Left(DateTimeOffset now) => Until is not { } until || until - now > Expiry.Longest ? null
         : until - now < Expiry.Shortest ? Expiry.Shortest : until - now;
 
-    /// <summary>Whether asking for it now makes it last longer by more than what was given in advance.</summary>
+    /// <summary>Returns whether an access must extend the entry, because its slack is used up.</summary>
     public bool WantsTouch(DateTimeOffset now) => Sliding is { } sliding && Until < After(now, sliding) && Until < (Absolute ?? DateTimeOffset.MaxValue);
 
-    /// <summary>The entry after somebody has asked for it.</summary>
+    /// <summary>Returns the entry with its expiration renewed by an access.</summary>
     public CacheEntry Touched(DateTimeOffset now)
     {
         if (Sliding is not { } sliding) return this with { Until = Absolute };
@@ -169,27 +165,27 @@ internal sealed record CacheEntry(
         return this with { Until = until > Absolute ? Absolute : until };
     }
 
-    /// <summary>The entry as it replaces one that was seen.</summary>
+    /// <summary>Returns the entry with a version above that of the entry which it replaces.</summary>
     public CacheEntry After(CacheEntry? seen) => seen is null || seen.Set < Set ? this : this with { Set = seen.Set + 1 };
 
-    /// <summary>The newer one of two; of one entry the one that lasts longer.</summary>
+    /// <summary>Returns the newer entry or, for the same version, the one that expires later.</summary>
     public static CacheEntry Newer(CacheEntry a, CacheEntry b)
     {
         var order = (a.Set, a.Until ?? DateTimeOffset.MaxValue).CompareTo((b.Set, b.Until ?? DateTimeOffset.MaxValue));
-        // Two that were set in one moment: either will do, and it must be the same one for everybody.
+        // Break ties by content, so that every client chooses the same entry.
         if (order == 0) order = (a.Body ?? default).Span.SequenceCompareTo((b.Body ?? default).Span);
         return order >= 0 ? a : b;
     }
 
-    /// <summary>Chooses among versions that were written at once.</summary>
+    /// <summary>Resolves siblings to the newest entry.</summary>
     public static Value Newest(Key key, ImmutableArray<Sibling> siblings) =>
         siblings.Select(static sibling => Read(sibling.Value!)).Aggregate(Newer).ToValue();
 
-    // "For ever" is written as the longest time there is, and a calendar ends.
+    // Saturates, because callers pass TimeSpan.MaxValue to mean "never".
     private static DateTimeOffset After(DateTimeOffset now, TimeSpan time) =>
         time > DateTimeOffset.MaxValue - now ? DateTimeOffset.MaxValue : now + time;
 
-    /// <summary>The entry as it is stored.</summary>
+    /// <summary>Serializes the entry, with its version and expiration in the value's metadata.</summary>
     public Value ToValue()
     {
         var metadata = Value.NoMetadata.ToBuilder();
@@ -203,7 +199,7 @@ internal sealed record CacheEntry(
         static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Reads what <see cref="ToValue"/> gave; bytes that somebody else has put there are an entry without an end.</summary>
+    /// <summary>Deserializes an entry. A value without cache metadata is an entry that never expires.</summary>
     public static CacheEntry Read(Value value)
     {
         return new CacheEntry(

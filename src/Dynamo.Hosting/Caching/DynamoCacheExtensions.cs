@@ -4,15 +4,15 @@ using Microsoft.Extensions.Caching.Distributed;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers the framework's distributed cache.</summary>
+/// <summary>Extension methods that register Dynamo as the application's distributed cache.</summary>
 public static class DynamoCacheExtensions
 {
     /// <summary>
-    /// Adds an <see cref="IDistributedCache"/> that lies in the cluster of the registered <see cref="DynamoClient"/>: for sessions, HybridCache and
-    /// output that is cached.
+    /// Adds an <see cref="IDistributedCache"/> that uses the registered <see cref="DynamoClient"/>, for sessions,
+    /// HybridCache and other consumers of that interface.
     /// </summary>
-    /// <param name="services">The application's services, <c>AddDynamoClient</c> among them.</param>
-    /// <param name="bucket">The bucket of the entries, whose properties stay as they are; applications that share a cluster have one each.</param>
+    /// <param name="services">The service collection, on which <c>AddDynamoClient</c> must be called too.</param>
+    /// <param name="bucket">The bucket for the entries, one per application. It must allow siblings (default).</param>
     public static IServiceCollection AddDynamoDistributedCache(this IServiceCollection services, string bucket = "cache")
     {
         ArgumentNullException.ThrowIfNull(services);
