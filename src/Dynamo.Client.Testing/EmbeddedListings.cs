@@ -14,7 +14,8 @@ internal sealed class EmbeddedListings
     {
         if (step.Step == ListingStep.Begin)
             _open[step.Listing] = node.List(new ListRequest(step.Bucket), CancellationToken.None).GetAsyncEnumerator();
-        if (!_open.TryGetValue(step.Listing, out var pages)) return new NotReady("The listing is not known here.");
+        if (!_open.TryGetValue(step.Listing, out var pages))
+            return new NotReady("This node does not know the listing.");
         Outcome page = new Listing(step.Bucket, [], Last: true);
         if (step.Step != ListingStep.Leave && await pages.MoveNextAsync().ConfigureAwait(false)) page = pages.Current;
         if (page is Listing { Last: false }) return page;

@@ -58,7 +58,8 @@ internal sealed partial class ClientActor : UntypedActor
         var ownAddress = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
         var isLocalContact = _contacts.Any(c => c.Address.Host == ownAddress.Host && c.Address.Port == ownAddress.Port);
         _isFallback = isFallback;
-        _localChannel = isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).WayOf(self, isLocalContact);
+        _localChannel =
+            isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).WayOf(self, isLocalContact);
         _asyncRequests = asyncRequests;
         _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
         _privateSystem = new OwnSystem(Context.System.Settings.Config, tls, handshake, self);
@@ -149,7 +150,7 @@ internal sealed partial class ClientActor : UntypedActor
     {
         var read = ClientCodec.TryRead(
             bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out var ringVersion, out var error);
-        if (!read) Warn("a batch of answers", error);
+        if (!read) Warn("a batch of responses", error);
         var from = SendingNode();
         foreach (var (correlation, outcome) in outcomes) _router.OnOutcome(from, correlation, outcome, now, _effects);
         if (read) _router.OnRingVersion(ringVersion, now);
@@ -264,14 +265,15 @@ internal sealed partial class ClientActor : UntypedActor
 
     // Each distinct warning is logged once, up to a limit, so that a misbehaving peer cannot flood the log.
     private void Warn(string what, string reason) =>
-        Warn($"Refused {what} of {Sender?.Path.Address}: {(reason.EndsWith('.') ? reason : reason + ".")}");
+        Warn($"Rejected {what} from {Sender?.Path.Address}: {(reason.EndsWith('.') ? reason : reason + ".")}");
 
     private void Warn(string message)
     {
         if (_loggedWarnings.Count < MaxWarnings && _loggedWarnings.Add(message)) _log.Warning("{0}", message);
     }
 
-    private sealed record FallbackAvailability(bool IsThere) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+    private sealed record FallbackAvailability(bool IsThere)
+        : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
     private sealed class Flush : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {
@@ -290,9 +292,9 @@ internal sealed partial class ClientActor : UntypedActor
         if (_router.Founding is { } founding && founding != snapshot.Founding)
         {
             var (other, own) = (NameOf(snapshot.Founding), NameOf(founding));
-            Warn("a ring", $"it is another cluster's, {other}");
-            _router.Strangers = $"No node of the cluster {own} answers, and the contacts lead to another one, {other}. "
-                + "A client stays with the cluster that it has found first: start the application anew.";
+            Warn("a ring", $"it belongs to a different cluster, {other}");
+            _router.Strangers = $"No node of cluster {own} responds, and the contacts lead to a different "
+                + $"cluster, {other}. A client stays with the first cluster that it finds; restart the application.";
             (Sender as ClientLine)?.Dispose();
             return;
         }
@@ -364,8 +366,8 @@ internal sealed partial class ClientActor : UntypedActor
 
         if (dialled.Fault is { Ends: not null })
         {
-            Warn($"{endpoint.Contact} closes the connection, as a port does behind which no node has started, or a node of an earlier version. It is "
-                + "tried again, and asked over Akka.Remote, which is answered if it reaches this host.");
+            Warn($"{endpoint.Contact} closed the connection. Its node has not started yet, or runs an older version. "
+                + "The client will retry, and also try Akka.Remote, which needs the node to reach this host.");
         }
         else if (endpoint.Trouble.Length > 0)
         {
@@ -394,7 +396,8 @@ internal sealed partial class ClientActor : UntypedActor
         if (Sender is not ClientLine connection)
             return Sender is { } sender ? _nodesAt.GetValueOrDefault(sender.Path.Address) : default;
         if (connection.Place!.Way == connection) connection.Place.AskedSince = null;
-        return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.Via is { IsOpen: true } ? connection.Node : default;
+        return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.Via is { IsOpen: true }
+            ? connection.Node : default;
     }
 
     private static string NameOf(Founding founding) => $"{founding.ClusterName} ({founding.ClusterId})";

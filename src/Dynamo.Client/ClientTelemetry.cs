@@ -19,7 +19,7 @@ internal static class ClientTelemetry
     private static readonly Meter Meter = new(Name);
 
     private static readonly Histogram<double> Duration = Meter.CreateHistogram(
-        "db.client.operation.duration", "s", "How long a request took, from the call to its outcome.", tags: null, advice: new InstrumentAdvice<double>
+        "db.client.operation.duration", "s", "Duration of client requests.", tags: null, advice: new InstrumentAdvice<double>
         {
             HistogramBucketBoundaries = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10],
         });

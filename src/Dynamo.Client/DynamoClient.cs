@@ -69,7 +69,8 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// </exception>
     public static Config TlsConfig(string certificate, string password = "", bool verifyDialled = false, bool verifyCallers = false)
     {
-        if (verifyCallers && !verifyDialled) throw new ArgumentException("Whoever verifies callers verifies whom it calls.", nameof(verifyCallers));
+        if (verifyCallers && !verifyDialled)
+            throw new ArgumentException("verifyCallers requires verifyDialled to be true.", nameof(verifyCallers));
         var tls = new DynamoClientTls
         {
             Certificate = certificate, Password = password, VerifyNodes = verifyDialled, VerifyCallers = verifyCallers,
@@ -327,12 +328,12 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         }
         finally
         {
-            _ = Leave(step, page);
+            _ = ReleaseListing(step, page);
         }
     }
 
     // Releases an unfinished listing. The page in flight is awaited first, since it identifies the node to notify.
-    private async Task Leave(ReadListing listing, Task<Outcome> page)
+    private async Task ReleaseListing(ReadListing listing, Task<Outcome> page)
     {
         if (await page.ConfigureAwait(false) is not Listing { Last: false }) return;
         await _asyncRequests.Ask(new Question(listing with { Step = ListingStep.Leave }), Actor).ConfigureAwait(false);

@@ -103,12 +103,12 @@ public sealed record DynamoClientOptions
         Range(nameof(RingRefresh), RingRefresh, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1));
         Range(nameof(MaxInFlight), MaxInFlight, 1, 1_000_000);
         Range(nameof(MaxAttempts), MaxAttempts, 1, 1 << RoutedRequest.AttemptBits);
-        if (Contacts.Count == 0) errors.Add("There are no contacts.");
+        if (Contacts.Count == 0) errors.Add("Contacts is empty; add a node's host:port.");
         var contacts = new List<Contact>();
         foreach (var text in Contacts.Concat(FallbackContacts))
         {
             if (Contact.Parse(text) is { } contact) contacts.Add(contact);
-            else errors.Add($"The contact {UrlCredentials.Mask(text)} is no host:port of a node's Akka.Remote.");
+            else errors.Add($"The contact {UrlCredentials.Mask(text)} is invalid; use a node's Akka.Remote host:port.");
         }
 
         return errors.Count == 0 ? contacts[..Contacts.Count] : throw new ArgumentException(string.Join(' ', errors));

@@ -53,7 +53,7 @@ public sealed class ReadAnswer
         [] => null,
         [var only] => only.Value,
         _ => throw new InvalidOperationException(
-            $"{Key} has {Siblings.Length} siblings and its bucket no resolver; look at Siblings and merge them."),
+            $"{Key} has {Siblings.Length} siblings and its bucket has no resolver. Add one, or read Siblings."),
     };
 
     /// <summary><see cref="Value"/> decoded as UTF-8; null if the key was not found.</summary>
@@ -84,7 +84,7 @@ public sealed record WriteAnswer(Key Key, Outcome Outcome)
     /// <summary>The live versions after the write; empty unless <see cref="PutOptions.ReturnBody"/> was set.</summary>
     public ImmutableArray<Sibling> Siblings => Outcome is Stored stored ? stored.Siblings : [];
 
-    /// <summary>The counter's value after an increment; null unless <see cref="PutOptions.ReturnBody"/> is set.</summary>
+    /// <summary>The counter's new value; null unless <see cref="PutOptions.ReturnBody"/> is set.</summary>
     public Int128? Count => Counter.ValueOf(Siblings);
 
     /// <summary>The causal context for this writer's next write of the key.</summary>

@@ -63,7 +63,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <exception cref="EmbeddedStartException">The options are invalid, or a data directory is unusable.</exception>
     public static EmbeddedCluster Start(EmbeddedOptions options)
     {
-        if (options.HttpPort is not null) throw new EmbeddedStartException("A cluster with HTTP is started with StartAsync.");
+        if (options.HttpPort is not null) throw new EmbeddedStartException("Use StartAsync to start a cluster with an HttpPort.");
         return StartAsync(options).GetAwaiter().GetResult();
     }
 
@@ -71,7 +71,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <exception cref="EmbeddedStartException">An option, a port or a data directory cannot be used.</exception>
     public static async Task<EmbeddedCluster> StartAsync(EmbeddedOptions options)
     {
-        if (options is { RiakPort: not null, HttpPort: null }) throw new EmbeddedStartException("A RiakPort needs an HttpPort beside it.");
+        if (options is { RiakPort: not null, HttpPort: null }) throw new EmbeddedStartException("RiakPort requires HttpPort to be set.");
         var cluster = Create(options);
         try
         {
@@ -197,7 +197,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     private static EmbeddedCluster Create(EmbeddedOptions options)
     {
         if (options.Nodes is < 1 or > MaxNodes)
-            throw new EmbeddedStartException($"{options.Nodes} nodes were asked for; 1 to {MaxNodes} are possible.");
+            throw new EmbeddedStartException($"The number of nodes must be 1 to {MaxNodes}, but is {options.Nodes}.");
         var members = Enumerable.Range(1, options.Nodes).Select(i =>
             new RingMember(new NodeId($"node{i}"), 1, options.Zones.ElementAtOrDefault(i - 1) ?? ""));
         if (!Founding.TryCreate(options.ClusterName, options.Partitions, 3, members, out var founding, out var error))
@@ -227,7 +227,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
 
     private int? NextRiakPort()
     {
-        // Protocol Buffers ports usually start 11 below the HTTP ports. Nodes get none once the two ranges would collide.
+        // Protocol Buffers ports usually start 11 below the HTTP ports. Nodes get none once the ranges collide.
         lock (_membersLock)
             return _options.RiakPort is null || (_nextRiakPort > 0 && _nextRiakPort == _options.HttpPort) ? null : _nextRiakPort == 0 ? 0 : _nextRiakPort++;
     }
@@ -276,8 +276,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(other);
         if (other.Founding.PartitionCount != Founding.PartitionCount)
-            throw new EmbeddedChangeException($"The clusters have {Founding.PartitionCount} and {other.Founding.PartitionCount} partitions; these must be as many.");
-        if (_linked is not null || other._linked is not null) throw new EmbeddedChangeException("A cluster can have one link, and one of these has one.");
+            throw new EmbeddedChangeException($"The clusters have {Founding.PartitionCount} and {other.Founding.PartitionCount} partitions; the counts must be equal.");
+        if (_linked is not null || other._linked is not null) throw new EmbeddedChangeException("One of the clusters is already linked; a cluster can have only one link.");
         var id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
         await LinkTo(other, id, force).ConfigureAwait(false);
         try
@@ -378,7 +378,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             .OrderBy(s => s.Name == except)
             .ThenByDescending(static s => s.State.Settled.HasMember(s.Name))
             .ThenByDescending(static s => s.State.Commits).FirstOrDefault().Name;
-        return at.IsNone ? throw new EmbeddedChangeException("No member is up to take the change.") : _members[at];
+        return at.IsNone
+            ? throw new EmbeddedChangeException("No member is running to commit the change.") : _members[at];
     }
 
     // Stages and commits a change, one caller at a time. Changes staged on that node over HTTP are committed with it.
@@ -410,7 +411,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         lock (_membersLock)
         {
             if (_members.Count >= MaxNodes && !_members.ContainsKey(node))
-                return $"{MaxNodes} nodes run already, as many as one process may.";
+                return $"An embedded cluster is limited to {MaxNodes} nodes.";
             member = Add(node);
         }
 

@@ -140,7 +140,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
             progress = await _port.RepairProgress().ConfigureAwait(false);
             idle = progress is not null && progress.Exchanges + progress.Failed == ended ? idle + 1 : 0;
             if (idle < maxIdle) continue;
-            // Stalled: exchanges with a member that has just returned wait for its hints, unless repair is requested again.
+            // Exchanges with a member that has just returned wait for its hints, unless repair is requested again.
             progress = await _port.Repair().ConfigureAwait(false);
             (idle, maxIdle) = (0, maxIdle * 2);
         }
@@ -153,15 +153,15 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         };
     }
 
-    internal void Kill() => Stop(inOrder: false);
+    internal void Kill() => Stop(graceful: false);
 
-    private void Stop(bool inOrder)
+    private void Stop(bool graceful)
     {
         lock (_lock)
         {
             var node = _port.Node;
             _port.Node = null;
-            node?.Stop(inOrder);
+            node?.Stop(graceful);
         }
     }
 
@@ -188,6 +188,6 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         _riak = null;
         if (_http is not null) await _http.DisposeAsync().ConfigureAwait(false);
         _http = null;
-        Stop(inOrder: true);
+        Stop(graceful: true);
     }
 }

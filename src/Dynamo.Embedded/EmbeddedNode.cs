@@ -168,10 +168,10 @@ internal sealed class EmbeddedNode : IDisposable
         Ask((node, now) => change(node, now, _effects));
 
     /// <summary>Stops the node as if it had been killed. Requests in flight complete with a failure.</summary>
-    public void Dispose() => Stop(inOrder: false);
+    public void Dispose() => Stop(graceful: false);
 
     /// <summary>Stops the node. A graceful stop records in the store that no data was lost.</summary>
-    public void Stop(bool inOrder)
+    public void Stop(bool graceful)
     {
         _network.Detach(Self);
         lock (_gate)
@@ -186,11 +186,12 @@ internal sealed class EmbeddedNode : IDisposable
         DrainInbox();
         _node.Stop(_clock.Now, _effects);
         foreach (var effect in _effects.List)
-            if (inOrder && effect is Effect.Write seal) _store.Enqueue(seal.Changes, static _ => { }, _failedTransactionsAtStep);
+            if (graceful && effect is Effect.Write seal)
+                _store.Enqueue(seal.Changes, static _ => { }, _failedTransactionsAtStep);
         Backups.Dispose();
         _backup?.Dispose();
         Telemetry.Say(new NodeEvent(
-            EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{Self} has stopped.", ("node", Self), ("in_order", inOrder)));
+            EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{Self} has stopped.", ("node", Self), ("in_order", graceful)));
         Telemetry.Dispose();
         _store.Dispose();
         foreach (var effect in _effects.List)
@@ -299,7 +300,7 @@ internal sealed class EmbeddedNode : IDisposable
     {
         if (_hasLog)
             Telemetry.Say(new NodeEvent(
-                EventLevel.Error, EventNames.Fault, "dynamo.node", "An input was lost because of a fault of the node's own.",
+                EventLevel.Error, EventNames.Fault, "dynamo.node", "An input was dropped because of an internal error.",
                 ("node", Self), ("fault", fault)));
         else
             Console.Error.WriteLine($"{Self}: {fault}");
@@ -418,7 +419,7 @@ internal static class NodeFolder
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new StorageOpenException($"The data folder {path} cannot be emptied: {fault.Message}");
+            throw new StorageOpenException($"The data directory {path} cannot be deleted: {fault.Message}");
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Dynamo.Embedded;
 /// <param name="self">The node's name.</param>
 /// <param name="founding">The cluster's bootstrap configuration.</param>
 /// <param name="urlOf">Returns a node's HTTP URL; empty if it has none.</param>
-/// <param name="startJoiningNode">Starts a joining node if necessary. Returns an error message, or "" on success.</param>
+/// <param name="startJoiningNode">Starts a joining node. Returns an error message, or "" on success.</param>
 internal sealed class EmbeddedNodePort(
     NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string>> startJoiningNode) : INodePort
 {
@@ -185,7 +185,8 @@ internal sealed class EmbeddedNodePort(
     private Task<Outcome> Call(Func<EmbeddedNode, Action<Outcome>, bool> call)
     {
         var response = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_node is not { } node || !call(node, outcome => response.TrySetResult(outcome))) response.TrySetResult(Down());
+        if (_node is not { } node || !call(node, outcome => response.TrySetResult(outcome)))
+            response.TrySetResult(Down());
         return response.Task;
     }
 

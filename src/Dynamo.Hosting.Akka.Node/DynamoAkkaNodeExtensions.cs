@@ -12,7 +12,7 @@ namespace Dynamo.Hosting;
 /// <summary>Akka.Hosting extension methods that run a Dynamo node in the application's process.</summary>
 public static class DynamoAkkaNodeExtensions
 {
-    // The time allowed after draining for leaving the cluster and flushing a buffered store, which may be on a slow disk.
+    // The time allowed, after draining, to leave the cluster and flush a buffered store to a slow disk.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Adds a node that starts and stops with the actor system, but runs in a separate one.</summary>

@@ -43,7 +43,7 @@ public static class DynamoAkkaExtensions
     /// <exception cref="InvalidOperationException">The actor system has no client.</exception>
     public static DynamoClient GetDynamoClient(this ActorSystem system) =>
         system.WithExtension<ClientExtension, ClientExtensionProvider>().Client
-        ?? throw new InvalidOperationException($"{system.Name} has no client of Dynamo; WithDynamoClient(…) gives it one.");
+        ?? throw new InvalidOperationException($"{system.Name} has no Dynamo client. Call WithDynamoClient(…) to add one.");
 
     private sealed class ClientSetup(DynamoClientOptions options) : Setup
     {

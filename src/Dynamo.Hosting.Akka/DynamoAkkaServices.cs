@@ -20,5 +20,5 @@ public static class DynamoAkkaServices
     /// <param name="services">The service collection. <c>AddAkka</c> may be called before or after this method.</param>
     public static IServiceCollection AddDynamoClientFromAkka(this IServiceCollection services) =>
         services.AddSingleton(static provider => (provider.GetService<ActorSystem>()
-            ?? throw new InvalidOperationException("The application has no actor system; AddAkka(…) gives it one.")).GetDynamoClient());
+            ?? throw new InvalidOperationException("The application has no actor system. Call AddAkka(…) to add one.")).GetDynamoClient());
 }

@@ -14,7 +14,7 @@ internal sealed class NodeHost(IHostApplicationLifetime lifetime, ILoggerFactory
 
     /// <summary>The node.</summary>
     /// <exception cref="InvalidOperationException">The host has not started it yet.</exception>
-    public HostedNode Node => _node ?? throw new InvalidOperationException("The node starts with the host, which has not started.");
+    public HostedNode Node => _node ?? throw new InvalidOperationException("The node is not available until the host has started.");
 
     /// <inheritdoc/>
     /// <remarks>The node starts before other services, whose clients may depend on it.</remarks>
@@ -44,7 +44,8 @@ internal sealed class NodeHost(IHostApplicationLifetime lifetime, ILoggerFactory
     private void Log(NodeEvent nodeEvent)
     {
         var log = logs.CreateLogger(nodeEvent.Source);
-        var fields = nodeEvent.Fields.Select(static f => KeyValuePair.Create<string, object?>(f.Name, f.Value)).ToList();
+        var fields =
+            nodeEvent.Fields.Select(static f => KeyValuePair.Create<string, object?>(f.Name, f.Value)).ToList();
         log.Log(LevelOf(nodeEvent.Level), new EventId(0, nodeEvent.Name), fields, null, (_, _) => nodeEvent.Sentence);
     }
 

@@ -14,7 +14,8 @@ internal static class NodeSettingsSection
     // Values are quoted so that they are not parsed as HOCON. A section whose keys are all numbers is a list.
     private static IEnumerable<string> Assignments(IConfiguration section)
     {
-        return section.GetChildren().SelectMany(static child => Flatten(child, $"dynamo.{child.Key.ToLowerInvariant()}"));
+        return section.GetChildren()
+            .SelectMany(static child => Flatten(child, $"dynamo.{child.Key.ToLowerInvariant()}"));
 
         static IEnumerable<string> Flatten(IConfigurationSection at, string path)
         {

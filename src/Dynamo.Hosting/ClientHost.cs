@@ -75,7 +75,7 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
 
 /// <summary>A service that redirects the application's client to an in-process cluster, such as in tests.</summary>
 /// <remarks>If it is registered, the client ignores its configured contacts and TLS options.</remarks>
-/// <param name="Lead">Called with the client's actor system before it starts; see <see cref="ClientDoor.Lead"/>.</param>
+/// <param name="Lead">Receives the client's actor system first; see <see cref="ClientDoor.Lead"/>.</param>
 public sealed record ClientNetwork(Action<ActorSystem> Lead);
 
 /// <summary>Passes the host's logger to <see cref="HostLog"/>.</summary>
@@ -93,7 +93,8 @@ internal sealed class HostLog : ReceiveActor
     {
         var log = Context.System.Settings.Setup.Get<HostLogSetup>() is { HasValue: true } setup ? setup.Value.Log : NullLogger.Instance;
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(logEvent => log.Log(LevelOf(logEvent), default, logEvent.Message.ToString() ?? "", logEvent.Cause, Text));
+        Receive<LogEvent>(
+            logEvent => log.Log(LevelOf(logEvent), default, logEvent.Message.ToString() ?? "", logEvent.Cause, Text));
     }
 
     private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent logEvent) => logEvent.LogLevel() switch

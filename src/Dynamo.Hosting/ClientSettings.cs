@@ -25,7 +25,7 @@ internal static class ClientSettings
             var name = key.Split(':')[0];
             if (name.Length == 0) continue;
             if (!known.TryGetValue(name, out var property))
-                errors.Add($"{At(path, key)} is no setting of the client; there are {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
+                errors.Add($"{At(path, key)} is not a client setting. The settings are {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
             else if (property.PropertyType == typeof(TimeSpan) && value is not null)
                 plain[At(path, key)] = Duration.TryParse(value, out var duration) ? duration.ToString() : Reject(key, value, "a duration, such as 500ms, 10s or 00:00:10");
             else if (property.Name is nameof(DynamoClientOptions.Contacts) or nameof(DynamoClientOptions.FallbackContacts) && key == name && value is not null)
@@ -35,7 +35,7 @@ internal static class ClientSettings
         }
 
         if (needsContacts && errors.Count == 0 && !plain.Keys.Any(k => k.StartsWith(At(path, nameof(DynamoClientOptions.Contacts)), StringComparison.OrdinalIgnoreCase)))
-            errors.Add($"{At(path, nameof(DynamoClientOptions.Contacts))} is not set; it names nodes of the cluster, such as [\"127.0.0.1:18098\"].");
+            errors.Add($"{At(path, nameof(DynamoClientOptions.Contacts))} is not set. List nodes of the cluster, such as [\"127.0.0.1:18098\"].");
         if (errors.Count > 0) throw Invalid(errors);
         var settings = new ConfigurationBuilder().AddInMemoryCollection(plain).Build();
         try
@@ -50,7 +50,7 @@ internal static class ClientSettings
 
         string? Reject(string key, string value, string expected)
         {
-            errors.Add($"{At(path, key)} is \"{value}\", and must be {expected}.");
+            errors.Add($"{At(path, key)} is \"{value}\", but must be {expected}.");
             return null;
         }
     }
@@ -86,7 +86,7 @@ internal static class ConnectionString
     {
         var path = ConfigurationPath.Combine("ConnectionStrings", name);
         var text = configuration.GetConnectionString(name) ?? "";
-        if (isRequired && string.IsNullOrWhiteSpace(text)) throw Invalid($"{path} is not set; it names nodes of the cluster, such as 127.0.0.1:18098.");
+        if (isRequired && string.IsNullOrWhiteSpace(text)) throw Invalid($"{path} is not set. List nodes of the cluster, such as 127.0.0.1:18098.");
         // Everything before the first named setting is the list of contacts.
         var equals = text.IndexOf('=', StringComparison.Ordinal);
         var named = equals < 0 ? text.Length : text.LastIndexOfAny([';', ','], equals) + 1;

@@ -46,7 +46,8 @@ public sealed class ClientDoor : IExtension
     /// <param name="client">The client's actor.</param>
     /// <param name="isLocalContact">Whether the client's contacts include this actor system's address.</param>
     internal InnerWay? WayOf(IActorRef client, bool isLocalContact) =>
-        _localNode is { } local && (isLocalContact || _redirectsAllClients) ? new InnerWay(local.Node, local.Gateway, client) : null;
+        _localNode is { } local && (isLocalContact || _redirectsAllClients)
+            ? new InnerWay(local.Node, local.Gateway, client) : null;
 
     /// <summary>Serves a client whose handshake has been read, until its connection closes.</summary>
     /// <returns>False if no node runs in this actor system.</returns>

@@ -87,11 +87,11 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
     {
         try
         {
-            Action tell = () => Tell(to);
+            Action deliverFrames = () => DeliverFrames(to);
             while (await _stream.ReadAsync(_frames.GetMemory()).ConfigureAwait(false) is > 0 and var read)
             {
                 _frames.Advance(read);
-                deliver(tell);
+                deliver(deliverFrames);
             }
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException or InvalidDataException
@@ -116,12 +116,12 @@ internal sealed class ClientLine : MinimalActorRef, IWay, IDisposable
     /// <inheritdoc/>
     protected override void TellInternal(object message, IActorRef sender) => TryTell(message);
 
-    private void Tell(IActorRef to)
+    private void DeliverFrames(IActorRef to)
     {
         while (_frames.TryRead(out var frame))
         {
             if (frame.IsEmpty || !_kinds.Contains((char)frame[0], StringComparison.Ordinal))
-                throw new InvalidDataException("No such message is expected.");
+                throw new InvalidDataException("Received an unexpected kind of message.");
             to.Tell(_serializer.FromBinary(Copy.Of(frame[1..]), ((char)frame[0]).ToString()), this);
         }
     }
@@ -157,11 +157,11 @@ internal static class LineFormat
     /// <summary>Describes a server by its unexpected response to the handshake; null if it sent nothing.</summary>
     public static string? Name(ReadOnlySpan<byte> response) =>
         response.StartsWith("HTTP"u8)
-            ? "It is an HTTP port; the client needs the port that the nodes' Akka.Remote listens on"
+            ? "It is an HTTP port; use the node's Akka.Remote port"
         : response.Length >= 2 && response[0] is 0x15 or 0x16 && response[1] == 3
-            ? "It speaks TLS, and the client has no Tls among its options"
+            ? "It uses TLS; set Tls in the client's options"
         : response.Length > 0
-            ? $"It answers \"{Encoding.ASCII.GetString(response).ReplaceLineEndings(" ")}\", as no node does"
+            ? $"It is not a node; it sent \"{Encoding.ASCII.GetString(response).ReplaceLineEndings(" ")}\""
         : null;
 }
 
@@ -201,7 +201,8 @@ internal sealed class ClientHandshake
         ? null
         : new DotNettySslSetup(
             _files.Own ?? CreateSelfSignedCertificate(), !_tls.VerifyNodes, _tls.VerifyCallers,
-            (presented, presentedChain, _, _, _) => !_tls.VerifyNodes || (presented is not null && IsTrusted(presented, presentedChain)));
+            (presented, presentedChain, _, _, _) =>
+                !_tls.VerifyNodes || (presented is not null && IsTrusted(presented, presentedChain)));
 
     // Older nodes connect back to respond, which makes the client a TLS server that needs a certificate.
     private static X509Certificate2 CreateSelfSignedCertificate()
@@ -232,7 +233,7 @@ internal sealed class ClientHandshake
         var all = Load(_tls.Certificate, path => CertificateFile.Load(path, _tls.Password));
         var own = all.FirstOrDefault(static c => c.HasPrivateKey);
         if (own is null && _tls.Certificate.Length > 0)
-            throw new ArgumentException($"The certificate file {_tls.Certificate} holds no private key.");
+            throw new ArgumentException($"The certificate file {_tls.Certificate} contains no private key.");
         var name = own?.GetNameInfo(X509NameType.DnsName, forIssuer: false) ?? DefaultServerName;
         X509Certificate2Collection chain = [.. all.Where(c => c != own)];
         var options = new SslClientAuthenticationOptions

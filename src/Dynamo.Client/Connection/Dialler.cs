@@ -48,7 +48,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
             }
         }
 
-        throw fault ?? new DialException("The name has no address");
+        throw fault ?? new DialException("The host name has no address");
     }
 
     private static async Task<IPAddress[]> Resolve(string host, CancellationToken cancel)
@@ -61,7 +61,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
         }
         catch (Exception fault) when (fault is SocketException or OperationCanceledException or ArgumentException)
         {
-            throw new DialException($"The name cannot be resolved: {fault.Message}");
+            throw new DialException($"The host name cannot be resolved: {fault.Message}");
         }
     }
 
@@ -101,11 +101,11 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
             var error = local is not null && isReset ? Closed(local, at) : new DialException(fault switch
             {
                 OperationCanceledException when local is not null =>
-                    $"It has not said a word for {timeout.TotalSeconds:0.#} s",
-                OperationCanceledException => $"Nobody has answered for {timeout.TotalSeconds:0.#} s",
-                AuthenticationException => $"The TLS handshake has failed: {fault.Message.TrimEnd('.')}",
+                    $"The handshake timed out after {timeout.TotalSeconds:0.#} s",
+                OperationCanceledException => $"The connection attempt timed out after {timeout.TotalSeconds:0.#} s",
+                AuthenticationException => $"The TLS handshake failed: {fault.Message.TrimEnd('.')}",
                 _ when local is not null && encrypt is not null =>
-                    $"It speaks no TLS, or has refused this client's certificate: {fault.Message.TrimEnd('.')}",
+                    $"It does not use TLS, or rejected this client's certificate: {fault.Message.TrimEnd('.')}",
                 _ => fault.Message.TrimEnd('.'),
             });
             socket.Dispose();
@@ -119,7 +119,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
     }
 
     private static DialException Closed(IPEndPoint local, IPEndPoint remote) =>
-        new("It closes the connection: a node that is starting, one of an earlier version, or none")
+        new("It closed the connection; the node is starting, runs an older version, or is not running")
         {
             IsAnswer = true,
             Ends = (local, remote),

@@ -134,7 +134,8 @@ internal sealed class OwnSystem(Config settings, DynamoClientTls? tls, ClientHan
     private sealed record ThroughReceptionist(ClusterClientSettings Settings, ClusterClient.Send Send)
         : INoSerializationVerificationNeeded;
 
-    private sealed class AkkaRemoteChannel(Task<(ActorSystem System, IActorRef Relay)> created, Address[] addresses) : IWay
+    private sealed class AkkaRemoteChannel(Task<(ActorSystem System, IActorRef Relay)> created, Address[] addresses)
+        : IWay
     {
         private IActorRef _gateway = ActorRefs.Nobody;
 
@@ -212,6 +213,6 @@ internal sealed class HomeJson : NewtonSoftJsonSerializer
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         InternalCurrentActorCellKeeper.Current?.Self.Path.Elements is ["system", "endpointManager", ..]
-            ? throw new SerializationException("JSON that names types is refused from afar.")
+            ? throw new SerializationException("JSON from remote senders is rejected because it can name any type.")
             : base.FromBinary(bytes, type);
 }

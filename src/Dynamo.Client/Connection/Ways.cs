@@ -39,8 +39,10 @@ internal sealed class Ways
     private volatile bool _isClosed;
 
     /// <summary>Creates a client's connections, with Akka.Remote as the fallback for older nodes.</summary>
-    public Ways(ActorSystem system, IActorRef client, DynamoClientOptions options, ClientHandshake? tls, OwnSystem privateSystem)
-        : this(system, client, new Dialler(tls, ConnectTimeout), options.NodeTimeout, options.Timeout) => _privateSystem = privateSystem;
+    public Ways(
+        ActorSystem system, IActorRef client, DynamoClientOptions options, ClientHandshake? tls, OwnSystem privateSystem)
+        : this(system, client, new Dialler(tls, ConnectTimeout), options.NodeTimeout, options.Timeout) =>
+            _privateSystem = privateSystem;
 
     /// <summary>Creates connections that have no Akka.Remote fallback.</summary>
     /// <param name="system">The actor system.</param>
@@ -53,7 +55,7 @@ internal sealed class Ways
         (_system, _client, _dialler) = (system, client, dialler);
         (_responseTimeout, _drainTimeout) = (responseTimeout, drainTimeout);
         var threads = RequestThreads.Of(system, ClientProtocol.Dispatcher);
-        _deliver = threads is null ? static tell => tell() : threads.Lend;
+        _deliver = threads is null ? static deliver => deliver() : threads.Lend;
     }
 
     /// <summary>The kinds of messages to accept from nodes.</summary>
@@ -78,7 +80,8 @@ internal sealed class Ways
         if (dialled.Line is { } connection)
         {
             Retire(endpoint.Way, now);
-            (endpoint.Way, endpoint.AskedSince, endpoint.Failures, endpoint.Trouble, endpoint.AnswersAkka) = (connection, now, 0, "", false);
+            (endpoint.Way, endpoint.AskedSince, endpoint.Failures, endpoint.Trouble, endpoint.AnswersAkka) =
+                (connection, now, 0, "", false);
             _ = Listen(connection);
             connection.TryTell(request);
             return;

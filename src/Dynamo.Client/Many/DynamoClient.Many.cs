@@ -125,7 +125,8 @@ public sealed partial class DynamoClient
     private Answers<TResult> Many<TItem, TResult>(
         IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection,
         TimeSpan? timeout, CancellationToken cancellationToken) =>
-        new(new ManyRequests<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout).Answer, cancellationToken);
+        new(
+            new ManyRequests<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout).Answer, cancellationToken);
 }
 
 /// <summary>Executes one request per item, with adaptive concurrency.</summary>
@@ -293,7 +294,8 @@ public sealed class Answers<T> : IAsyncEnumerable<T>
     private readonly Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> _execute;
     private readonly CancellationToken _cancel;
 
-    internal Answers(Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> execute, CancellationToken cancel) =>
+    internal Answers(
+        Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> execute, CancellationToken cancel) =>
         (_execute, _cancel) = (execute, cancel);
 
     /// <summary>Executes the requests and returns all results in input order.</summary>

@@ -33,7 +33,7 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         RingSnapshot => SnapshotWithSender,
         AbroadFrame { IsPiece: false } => RemoteCluster,
         AbroadFrame => RemoteClusterChunk,
-        _ => throw new SerializationException($"{o.GetType().Name} is no message between clients and nodes."),
+        _ => throw new SerializationException($"{o.GetType().Name} is not a client protocol message."),
     };
 
     /// <inheritdoc/>
@@ -45,7 +45,7 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         AbroadFrame m => ArrayOf(m.Bytes),
         RingRequest m => Serialize(m),
         RingSnapshot m => Serialize(m),
-        _ => throw new SerializationException($"{obj.GetType().Name} is no message between clients and nodes."),
+        _ => throw new SerializationException($"{obj.GetType().Name} is not a client protocol message."),
     };
 
     /// <inheritdoc/>
@@ -59,7 +59,7 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         SnapshotWithSender => Read(bytes, hasSender: true),
         RemoteCluster => new AbroadFrame(bytes, IsPiece: false),
         RemoteClusterChunk => new AbroadFrame(bytes, IsPiece: true),
-        _ => throw new SerializationException($"No message between clients and nodes has the manifest {manifest}."),
+        _ => throw new SerializationException($"No client protocol message has the manifest {manifest}."),
     };
 
     // A batch is never modified after it is built, so its array can be returned without copying.

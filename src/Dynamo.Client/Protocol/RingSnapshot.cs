@@ -76,7 +76,7 @@ public sealed record RingSnapshot(
     /// <summary>Reads the output of <see cref="Write"/>. Returns null if it is malformed.</summary>
     public static RingSnapshot? Read(ref WireReader from)
     {
-        if (from.Byte() != Format) from.Fail("The ring snapshot has another format version.");
+        if (from.Byte() != Format) from.Fail("The ring snapshot has an unsupported format version.");
         if (Founding.Read(ref from) is not { } founding) return null;
         var version = from.Number();
         var count = from.Count(PartitionId.MaxCount);
@@ -105,7 +105,7 @@ public sealed record RingSnapshot(
             for (; bits < width; bits += 8) pending |= (uint)from.Byte() << bits;
             var owner = pending & ((1u << width) - 1);
             (pending, bits) = (pending >> width, bits - width);
-            if (owner >= nodes) from.Fail("The ring snapshot names an owner that is none of its nodes.");
+            if (owner >= nodes) from.Fail("The ring snapshot names an owner that is not one of its nodes.");
             owners.Add((ushort)owner);
         }
 

@@ -48,7 +48,8 @@ internal sealed partial class RequestRouter
         _unanswered = 0;
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
         var isBehind = !snapshot.Teller.IsNone && _formatLevel < FormatLevel.Newest;
-        _nextRefresh = now + (isBehind && _settings.RingRefresh > FastRefreshInterval ? FastRefreshInterval : _settings.RingRefresh);
+        _nextRefresh =
+            now + (isBehind && _settings.RingRefresh > FastRefreshInterval ? FastRefreshInterval : _settings.RingRefresh);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
             if (RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
@@ -199,7 +200,9 @@ internal sealed partial class RequestRouter
     }
 
     private PutOptions WithTimeout(PutOptions options, bool first, TimeSpan left) =>
-        first && ReferenceEquals(options, PutOptions.None) ? _defaultPutOptions : options with { Timeout = TimeAtNode(left) };
+        first && ReferenceEquals(options, PutOptions.None)
+            ? _defaultPutOptions
+            : options with { Timeout = TimeAtNode(left) };
 
     // Client-coordinated gets, which query the owners directly.
 
@@ -215,7 +218,8 @@ internal sealed partial class RequestRouter
 
     // Returns false if a node must coordinate the get: the ring is unknown, an owner is unhealthy (so fallbacks may
     // hold newer versions), or an owner has recently rejected such a get.
-    private bool TryCoordinateGet(GetRequest get, object caller, Instant now, Instant deadline, List<RouterEffect> effects)
+    private bool TryCoordinateGet(
+        GetRequest get, object caller, Instant now, Instant deadline, List<RouterEffect> effects)
     {
         if (_nodes is null || now < _nodesCoordinateUntil) return false;
         Span<int> list = stackalloc int[Math.Min(_nodes.Count, NValOf(get.Key.Bucket))];
@@ -240,7 +244,8 @@ internal sealed partial class RequestRouter
         return true;
     }
 
-    private void OnOwnerResponse(OwnersGet get, ulong correlation, Outcome response, Instant now, List<RouterEffect> effects)
+    private void OnOwnerResponse(
+        OwnersGet get, ulong correlation, Outcome response, Instant now, List<RouterEffect> effects)
     {
         var owner = (int)(correlation & ((1 << RoutedRequest.AttemptBits) - 1));
         var wasStale = get.Agreement.IsStale;

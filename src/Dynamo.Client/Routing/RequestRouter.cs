@@ -88,10 +88,10 @@ internal sealed partial class RequestRouter
             IncrementRequest increment => (increment.Key, increment.Options.Timeout),
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
-            _ => throw new ArgumentException($"A client sends no {request.GetType().Name}.", nameof(request)),
+            _ => throw new ArgumentException($"A client cannot send a {request.GetType().Name}.", nameof(request)),
         };
         var timeout = left ?? requestedTimeout ?? _settings.Timeout;
-        if ((Refuse(timeout) ?? Refuse(request)) is { } rejection)
+        if ((Validate(timeout) ?? Validate(request)) is { } rejection)
         {
             effects.Add(new RouterEffect.Done(caller, rejection));
             return;
@@ -213,7 +213,7 @@ internal sealed partial class RequestRouter
             $"The client has {open} requests in flight, which is its limit. Retry later or raise MaxInFlight.")
         : null;
 
-    private Outcome? Refuse(TimeSpan timeout)
+    private Outcome? Validate(TimeSpan timeout)
     {
         if (RejectIfFull() is { } overloaded) return overloaded;
         return timeout < TimeSpan.FromMilliseconds(1) || timeout > TimeSpan.FromHours(1)
@@ -222,7 +222,7 @@ internal sealed partial class RequestRouter
     }
 
     // Rejects what no node would accept. A node that cannot decode one request drops its whole batch.
-    private Outcome? Refuse(ClientRequest request)
+    private Outcome? Validate(ClientRequest request)
     {
         var (context, value) = request switch
         {
@@ -230,8 +230,10 @@ internal sealed partial class RequestRouter
             DeleteRequest delete => (delete.Context, null),
             _ => default,
         };
-        var maxContextBytes = request is PutRequest { Key.IsData: true } ? DataContext.MaxTokenBytes : ContextCodec.MaxTokenBytes;
-        if (context.Length > maxContextBytes) return new BadContext($"The context has more than {maxContextBytes} bytes.");
+        var maxContextBytes =
+            request is PutRequest { Key.IsData: true } ? DataContext.MaxTokenBytes : ContextCodec.MaxTokenBytes;
+        if (context.Length > maxContextBytes)
+            return new BadContext($"The context has more than {maxContextBytes} bytes.");
         if (RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
         if (value.Body.Length > _maxValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_maxValueBytes} are allowed.");
@@ -244,16 +246,16 @@ internal sealed partial class RequestRouter
     {
         var (feature, level) = request switch
         {
-            GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("There can be data types", DataTypes.Level),
-            FindRequest => ("Keys can be found by index fields", FindRequest.Level),
-            _ when TypedBucket.IsTyped(BucketTypes.BucketOf(request)) => ("There can be bucket types", BucketTypes.Level),
-            PutRequest { Options.Ttl: not null } => ("Values can expire", Expiry.Level),
-            ReadListing => ("A client can list keys", ReadListing.Level),
+            GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
+            FindRequest => ("secondary indexes", FindRequest.Level),
+            _ when TypedBucket.IsTyped(BucketTypes.BucketOf(request)) => ("bucket types", BucketTypes.Level),
+            PutRequest { Options.Ttl: not null } => ("TTLs", Expiry.Level),
+            ReadListing => ("listing from a client", ReadListing.Level),
             _ => ("", 0),
         };
         if (_nodes is null || !_settings.NeedsConnections || _formatLevel >= level) return null;
-        return new NotReady($"{feature} when every node of the cluster runs a version that knows of it."
-            + (_hasIdentifiedNode ? "" : " No node has said so: a node of an earlier version cannot, nor can one that is reached over Akka.Remote alone."));
+        return new NotReady($"Every node of the cluster must run a version that supports {feature}."
+            + (_hasIdentifiedNode ? "" : " No node has reported its protocol level; older nodes, and nodes reached only over Akka.Remote, do not."));
     }
 
     // Returns whether the attempt had no effect, so that another node can safely be tried.
@@ -368,7 +370,7 @@ internal sealed partial class RequestRouter
     private Outcome TimeoutOutcome(RoutedRequest routed)
     {
         if (_nodes is null)
-            return new NotReady($"No node of the cluster has told the ring in time, so the request was not sent.{Trouble}");
+            return new NotReady($"No node sent the ring before the timeout, so the request was not sent.{Trouble}");
         if (Strangers.Length > 0 && !routed.IsOpen) return new NotReady(Strangers);
         var n = _nodes.Founding.TargetNVal;
         return routed.Request switch
@@ -378,7 +380,7 @@ internal sealed partial class RequestRouter
             DeleteRequest delete => new TimedOut(QuorumKind.W, delete.Options.W.Resolve(n), 0, routed.IsOpen),
             IncrementRequest add => new TimedOut(QuorumKind.W, add.Options.W.Resolve(n), 0, routed.IsOpen),
             ReadListing => routed.Refusal
-                ?? new NotReady("The node that had the rest of the list does not answer any more; the list can be asked for again, from its beginning."),
+                ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
             FindRequest => routed.Refusal ?? new TimedOut(QuorumKind.R, 1, 0),
             _ => new TimedOut(QuorumKind.W, 1, 0, routed.IsOpen),
         };

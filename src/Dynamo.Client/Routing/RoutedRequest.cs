@@ -49,7 +49,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     /// <summary>Whether a node may still respond.</summary>
     public bool IsAwaited => _attempts.Exists(static a => a is { Refused: false, IsLost: false });
 
-    /// <summary>Returns whether a node has been tried, ignoring attempts that were lost with their connection.</summary>
+    /// <summary>Returns whether a node has been tried, ignoring attempts lost with their connection.</summary>
     public bool HasAsked(NodeId node) => _attempts.Exists(a => a.Node == node && !a.IsLost);
 
     /// <summary>Returns whether a response is outstanding from a node that <paramref name="isAlive"/>.</summary>

@@ -37,12 +37,12 @@ public sealed class RefusingSerializer : Serializer
     /// <inheritdoc/>
     public override byte[] ToBinary(object obj) =>
         throw new SerializationException(
-            $"{obj.GetType().FullName} has no serializer, and JSON for any object is switched off.");
+            $"{obj.GetType().FullName} has no serializer, and the default JSON serializer is disabled.");
 
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         throw new SerializationException(
-            "Bytes without a known serializer are refused; JSON for any object is switched off.");
+            "The message was rejected because it has no known serializer and the default JSON serializer is disabled.");
 }
 
 /// <summary>Limits the nesting depth of messages during deserialization.</summary>
@@ -63,7 +63,7 @@ internal static class Nesting
     public static object Within(Func<object> read)
     {
         if (_depth == Deepest)
-            throw new SerializationException($"Messages inside one another more than {Deepest} deep are refused.");
+            throw new SerializationException($"Messages nested more than {Deepest} deep are rejected.");
         _depth++;
         try
         {
@@ -132,7 +132,8 @@ public sealed class AkkaMiscMessages(ExtendedActorSystem system) : SerializerWit
 
     private static string RequireAllowed(string manifest) => Array.IndexOf(AllowedManifests, manifest) >= 0
         ? manifest
-        : throw new SerializationException($"Akka's message {manifest} can name types or stop actors, and is refused.");
+        : throw new SerializationException(
+            $"Akka's message {manifest} can name types or stop actors, and is rejected.");
 }
 
 /// <summary>Akka's serializer for system messages, restricted to those of remote death watch.</summary>
@@ -158,5 +159,5 @@ public sealed class WatchMessages(ExtendedActorSystem system) : Serializer(syste
     public override object FromBinary(byte[] bytes, Type type) =>
         type == typeof(Watch) || type == typeof(Unwatch) || type == typeof(DeathWatchNotification)
             ? _inner.FromBinary(bytes, type)
-            : throw new SerializationException($"The system message {type?.Name} is refused from afar.");
+            : throw new SerializationException($"The system message {type?.Name} is not accepted from remote senders.");
 }

@@ -45,9 +45,9 @@ public sealed record Answered(Address Called, Address? By, string Fault)
 
     /// <summary>Describes a server that does not speak Akka.Remote, from the first bytes that it sent.</summary>
     internal static string WhatSpeaks(ReadOnlySpan<byte> first) =>
-        first.StartsWith("HTTP"u8) ? "HTTP is spoken there, and not Akka.Remote: the port is another one"
-        : first is [0x15 or 0x16, 0x03, ..] ? "TLS is spoken there, and not by this node"
-        : "something else than Akka.Remote is spoken there: the port is another one";
+        first.StartsWith("HTTP"u8) ? "it is an HTTP port, not an Akka.Remote port"
+        : first is [0x15 or 0x16, 0x03, ..] ? "it uses TLS, but this node does not"
+        : "it is not an Akka.Remote port";
 
     private static List<(int Number, ByteString? Bytes, ulong Value)> Fields(byte[] message)
     {

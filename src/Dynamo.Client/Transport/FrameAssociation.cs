@@ -40,7 +40,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         _sender = new FrameSender(stream, transport.MostPending, () => End(DisassociateInfo.Shutdown), HalfClose);
         first.CopyTo(_frames.GetMemory().Span);
         _frames.Advance(first.Length);
-        _deliverFrames = Tell;
+        _deliverFrames = DeliverFrames;
     }
 
     /// <summary>Starts reading once Akka has registered a listener.</summary>
@@ -87,7 +87,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
 
         if (isClosed)
         {
-            Tell(listener, DisassociateInfo.Unknown);
+            NotifyClosed(listener, DisassociateInfo.Unknown);
             return;
         }
 
@@ -161,10 +161,10 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         _sender.Dispose();
         _stream.Dispose();
         _closed.TrySetResult();
-        if (listener is not null) Tell(listener, reason);
+        if (listener is not null) NotifyClosed(listener, reason);
     }
 
-    private void Tell()
+    private void DeliverFrames()
     {
         while (_frames.TryRead(out var payload))
         {
@@ -179,7 +179,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         }
     }
 
-    private static void Tell(IHandleEventListener listener, DisassociateInfo reason)
+    private static void NotifyClosed(IHandleEventListener listener, DisassociateInfo reason)
     {
         try
         {
@@ -249,7 +249,7 @@ internal sealed class FrameReader(int maxBytes)
         var length = BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_from));
         return length >= 0 && length <= maxBytes
             ? length
-            : throw new InvalidDataException($"A frame of {unchecked((uint)length)} bytes has come; at most {maxBytes} are allowed.");
+            : throw new InvalidDataException($"Received a frame of {unchecked((uint)length)} bytes; at most {maxBytes} are allowed.");
     }
 }
 
@@ -262,7 +262,8 @@ internal sealed class FrameReader(int maxBytes)
 /// <param name="maxPendingBytes">The number of queued bytes above which writes are rejected.</param>
 /// <param name="onBroken">Called when sending fails.</param>
 /// <param name="onFinished">Called after <see cref="Finish"/>, once all queued frames have been sent.</param>
-internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onBroken, Action? onFinished = null) : IDisposable
+internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onBroken, Action? onFinished = null)
+    : IDisposable
 {
     private const int MaxRetainedBytes = 1024 * 1024, MaxCopiedBytes = 64 * 1024;
     private readonly object _gate = new();

@@ -74,7 +74,7 @@ public sealed class RequestThreads : ExecutorService
         Wakeup? woken = null;
         lock (_gate)
         {
-            if (_closing) throw new RejectedExecutionException("The threads for requests have ended.");
+            if (_closing) throw new RejectedExecutionException("The request threads have been shut down.");
             _queue.Enqueue(run);
             // A pool thread will take this item as soon as it finishes its current one, sooner than another can wake.
             var isTaken = t_currentPool == this && _queue.Count <= MaxQueuedWithoutWakeup;

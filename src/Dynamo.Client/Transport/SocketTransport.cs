@@ -81,7 +81,8 @@ public sealed class SocketTransport : Transport
             var address = AddressOf(_settings.PublicHost, bound, _settings.PublicPort);
             _local = address;
             _ = Accept(server);
-            if (_settings.Tls is { } tls) _certificateTimer = Every(CertificateCheckInterval, () => CheckCertificate(tls));
+            if (_settings.Tls is { } tls)
+                _certificateTimer = Every(CertificateCheckInterval, () => CheckCertificate(tls));
             return (address, _listener);
         }
         catch (Exception)
@@ -110,15 +111,15 @@ public sealed class SocketTransport : Transport
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {
-            if (fault is AuthenticationException) Tell(remoteAddress, null, $"there is no connection with TLS: {fault.Message}");
-            else if (CountTlsClose(remoteAddress)) Tell(remoteAddress, null, "whoever answers there ends each connection with TLS, and may speak none");
+            if (fault is AuthenticationException) Tell(remoteAddress, null, $"the TLS handshake failed: {fault.Message}");
+            else if (CountTlsClose(remoteAddress)) Tell(remoteAddress, null, "it closes every TLS connection, and may not use TLS");
             throw new InvalidAssociationException($"{fault.Message} {remoteAddress}", fault);
         }
         catch (Exception fault)
         {
             throw new InvalidAssociationException(
                 fault is OperationCanceledException
-                    ? $"{remoteAddress} has not taken the connection within {_settings.ConnectTimeout.TotalSeconds:0.#} s."
+                    ? $"{remoteAddress} did not accept the connection within {_settings.ConnectTimeout.TotalSeconds:0.#} s."
                     : $"{fault.Message} {remoteAddress}",
                 fault);
         }

@@ -79,13 +79,13 @@ internal sealed record SocketTransportSettings
     public static SocketTransportSettings Read(Config config, DotNettySslSetup? setup = null)
     {
         if (config.GetString("byte-order", "little-endian") is not "little-endian" and { } order)
-            throw new ConfigurationException($"Dynamo.Client.SocketTransport writes lengths little-endian, and not {order}.");
+            throw new ConfigurationException($"Dynamo.Client.SocketTransport requires byte-order = little-endian, not {order}.");
         var host = config.GetString("hostname", "") ?? "";
         var publicHost = config.GetString("public-hostname", "") ?? "";
         var publicPort = config.GetInt("public-port");
         var frame = config.GetByteSize("maximum-frame-size", null) ?? 128_000;
         if (frame is < 32_000 or > 1 << 30)
-            throw new ConfigurationException($"maximum-frame-size must be 32000 bytes to 1 GiB, and is {frame}.");
+            throw new ConfigurationException($"maximum-frame-size must be 32000 bytes to 1 GiB, but is {frame}.");
         var tls = TlsHandshake.Read(config, setup);
         var hasAdapters = config.GetStringList("applied-adapters", []) is { Count: > 0 };
         return new SocketTransportSettings

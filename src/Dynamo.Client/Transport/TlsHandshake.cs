@@ -24,8 +24,10 @@ internal sealed class TlsHandshake
     private readonly CertificateValidationCallback? _akkaValidator;
     private readonly bool _validates, _requiresClientCertificate;
 
-    private TlsHandshake(TlsIdentity own, bool validates, bool requiresClientCertificate, CertificateValidationCallback? akkaValidator) =>
-        (_identity, _validates, _requiresClientCertificate, _akkaValidator) = (own, validates, requiresClientCertificate, akkaValidator);
+    private TlsHandshake(
+        TlsIdentity own, bool validates, bool requiresClientCertificate, CertificateValidationCallback? akkaValidator) =>
+        (_identity, _validates, _requiresClientCertificate, _akkaValidator) =
+            (own, validates, requiresClientCertificate, akkaValidator);
 
     /// <summary>Reads the transport's section and the application's optional setup; null if TLS is off.</summary>
     /// <exception cref="ConfigurationException">The certificate is invalid, or a setting is unsupported.</exception>
@@ -36,8 +38,8 @@ internal sealed class TlsHandshake
         var path = config.GetString("ssl.certificate.path", "") ?? "";
         if (path.Length == 0 || config.GetBoolean("ssl.certificate.use-thumbprint-over-file"))
             throw new ConfigurationException(
-                "Dynamo.Client.SocketTransport takes its certificate from the file that ssl.certificate.path names, or from a DotNettySslSetup; for one from elsewhere set "
-                + $"transport-class = \"{ClientProtocol.AkkaTransport}\".");
+                "Dynamo.Client.SocketTransport needs ssl.certificate.path or a DotNettySslSetup. For other certificate "
+                + $"sources, set transport-class = \"{ClientProtocol.AkkaTransport}\".");
         var validates = !config.GetBoolean("ssl.suppress-validation");
         return new TlsHandshake(
             TlsIdentity.OfFile(path, config.GetString("ssl.certificate.password", "") ?? "", keepsName: validates),
@@ -60,7 +62,8 @@ internal sealed class TlsHandshake
                 {
                     TargetHost = _akkaValidator is null ? own.Name : host,
                     ClientCertificateContext = own.Context,
-                    RemoteCertificateValidationCallback = (_, presented, chain, errors) => _akkaValidator is { } validator
+                    RemoteCertificateValidationCallback = (_, presented, chain, errors) =>
+                        _akkaValidator is { } validator
                         ? validator(presented as X509Certificate2, chain, host, errors, NoLogger.Instance)
                         : !_validates || errors == SslPolicyErrors.None,
                 },
@@ -81,8 +84,10 @@ internal sealed class TlsHandshake
                     ClientCertificateRequired = _requiresClientCertificate,
                     RemoteCertificateValidationCallback = (_, presented, chain, errors) => !_requiresClientCertificate
                         || (presented is X509Certificate2 certificate && (_akkaValidator is { } validator
-                            ? validator(certificate, chain, socket.RemoteEndPoint?.ToString() ?? "", errors, NoLogger.Instance)
-                            : !_validates || (errors == SslPolicyErrors.None && certificate.MatchesHostname(own.Name)))),
+                            ? validator(
+                                certificate, chain, socket.RemoteEndPoint?.ToString() ?? "", errors, NoLogger.Instance)
+                            : !_validates || (errors == SslPolicyErrors.None
+                                && certificate.MatchesHostname(own.Name)))),
                 },
                 cancel));
     }
@@ -147,7 +152,7 @@ internal sealed class TlsIdentity
             if (CertificateFile.Read(saved, password, before is null ? null : DateTimeOffset.UtcNow, out error) is not { } read) return null;
             var presented = new Shown(read.Certificate, read.Signers);
             if (before is null || !keepsName || presented.Name == before.Name) return presented;
-            error = $"bears \"{presented.Name}\" as its first DNS name and not \"{before.Name}\", by which the others know this system";
+            error = $"has \"{presented.Name}\" as its first DNS name, but peers expect \"{before.Name}\"";
             return null;
         }
     }

@@ -19,7 +19,7 @@ internal sealed class Turnstile(ActorSystem system)
         if (!Reserve.IsTouched()) return true;
         socket.Dispose();
         OpenFiles.CountRefused();
-        Complain(local, $"of the {OpenFiles.Limit} files that this process may open few are left. Raise the limit (LimitNOFILE, ulimit -n)");
+        Complain(local, $"the process is near its limit of {OpenFiles.Limit} open files. Raise it (LimitNOFILE, ulimit -n)");
         return false;
     }
 
@@ -29,6 +29,6 @@ internal sealed class Turnstile(ActorSystem system)
         var now = Environment.TickCount64;
         if (now < _nextWarningAt) return;
         _nextWarningAt = now + (long)TimeSpan.FromMinutes(1).TotalMilliseconds;
-        Logging.GetLogger(system, "dynamo.remote").Warning("A connection to {0} could not be taken, and others may not be either: {1}", local, reason);
+        Logging.GetLogger(system, "dynamo.remote").Warning("Could not accept a connection on {0}; others may fail too: {1}", local, reason);
     }
 }

@@ -46,7 +46,7 @@ public sealed partial class DynamoClient
         ArgumentNullException.ThrowIfNull(from);
         ArgumentNullException.ThrowIfNull(to);
         var indexed = _indexes.GetValueOrDefault(bucket)?.Find(field) ?? throw new InvalidOperationException(
-            $"Nothing says what '{field}' is in {TypedBucket.Show(bucket)}. Give the client's options an "
+            $"{TypedBucket.Show(bucket)} has no index field '{field}'. Define it in the client's options with "
             + $".Index<{typeof(T).Name}>({BucketArguments(bucket)}, \"{field}\", x => …).");
         var range = new IndexRange(bucket, indexed.Stored, indexed.TermOf(from), indexed.TermOf(to));
         return ReadMatches<T>(range, cancellationToken);
@@ -78,12 +78,14 @@ public sealed partial class DynamoClient
     }
 
     // Returns null if the object no longer has the term.
-    private async Task<ReadItem<T>?> ReadMatch<T>(IndexRange range, IndexPlace match, CancellationToken cancellationToken)
+    private async Task<ReadItem<T>?> ReadMatch<T>(
+        IndexRange range, IndexPlace match, CancellationToken cancellationToken)
     {
         if (!Key.TryIn(range.Bucket, match.Name.Span, out var key)) return null;
         try
         {
-            var seen = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken).ConfigureAwait(false);
+            var seen = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken)
+                .ConfigureAwait(false);
             if (ValueOf(seen) is not { } value) return null;
             if (seen.Merged is not null) value = Indexed(key, value);
             return IndexRows.Has(value, range.Field, match.Term.Span)

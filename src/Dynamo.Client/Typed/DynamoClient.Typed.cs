@@ -149,15 +149,16 @@ public sealed partial class DynamoClient
         // Fail on the first update, instead of on the first conflict in production.
         if (!_resolvers.TryGetValue(key.Bucket, out var resolver))
             throw new InvalidOperationException(
-                $"Nothing says how two versions in {TypedBucket.Show(key.Bucket)} become one. Give the client's options a "
-                + $".Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …) for its objects, or keep them as maps, which merge by themselves.");
+                $"Update needs a merge function for {TypedBucket.Show(key.Bucket)}. Add one to the client's options with "
+                + $".Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …), or store the objects as maps, which merge automatically.");
         if (Merging.KeepsLatest(resolver) && _warned.TryAdd(key.Bucket, true))
             _log.Warning(
-                "{0}", $"Update in {TypedBucket.Show(key.Bucket)} may lose changes: of those made at the same time KeepLatest keeps one. "
-                + $"Give the client's options a .Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …) instead, or keep its objects as maps.");
+                "{0}", $"Update in {TypedBucket.Show(key.Bucket)} may lose changes: KeepLatest keeps only one of several concurrent updates. "
+                + $"Use .Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …) in the client's options instead, or store the objects as maps.");
         var call = new Call(timeout);
         using var updateLock = await _updateLocks.Take(key, call.Left / 2, cancellationToken).ConfigureAwait(false);
-        var (value, written) = await Replace(key, change, OptionsWithReturnBody, call, cancellationToken).ConfigureAwait(false);
+        var (value, written) = await Replace(key, change, OptionsWithReturnBody, call, cancellationToken)
+            .ConfigureAwait(false);
         // The change is now stored. If merging fails, the siblings remain for the next writer to merge.
         for (var i = 0; i < MaxMerges && written is { IsSuccess: true, Siblings.Length: > 1 } && call.HasTime; i++)
         {
@@ -179,7 +180,8 @@ public sealed partial class DynamoClient
 
         return value;
 
-        PutOptions OptionsWithReturnBody(Value? toWrite) => (optionsOf(toWrite) ?? PutOptions.None) with { ReturnBody = toWrite is not null };
+        PutOptions OptionsWithReturnBody(Value? toWrite) =>
+            (optionsOf(toWrite) ?? PutOptions.None) with { ReturnBody = toWrite is not null };
     }
 
     // Formats a bucket as C# arguments, for the sample code in error messages.
@@ -215,7 +217,8 @@ public sealed partial class DynamoClient
         }
     }
 
-    private async Task<ReadAnswer> ReadOrThrow(Key key, GetOptions options, Call call, CancellationToken cancellationToken)
+    private async Task<ReadAnswer> ReadOrThrow(
+        Key key, GetOptions options, Call call, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
         var outcome = await call.Read(

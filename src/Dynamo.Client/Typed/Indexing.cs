@@ -43,7 +43,7 @@ public static class Indexing
         var known = options.Indexes.GetValueOrDefault(bucket) ?? new BucketIndex<T>([]);
         if (known is not BucketIndex<T> index)
             throw new ArgumentException(
-                $"{TypedBucket.Show(bucket)} has index fields of {known.Type.Name}, and none of {typeof(T).Name}.");
+                $"{TypedBucket.Show(bucket)} already has indexes on {known.Type.Name}, not {typeof(T).Name}.");
         index = index.With(IndexedField<T>.Of(bucket, field, terms));
         return options with { Indexes = options.Indexes.SetItem(bucket, index) };
     }
@@ -126,7 +126,7 @@ internal abstract record IndexedField(string Name, TermKind Kind)
         if (Terms.KindOf(queryTerm.GetType()) == Kind
             && IndexField.TryRead(Stored, Encoding.UTF8.GetBytes(Terms.Write(queryTerm)), out var term)) return term;
         throw new ArgumentException(
-            $"The field '{Name}' has {Terms.Show(Kind)}, and {queryTerm} is of the type {queryTerm.GetType().Name}.");
+            $"The field '{Name}' has {Terms.Show(Kind)}, but {queryTerm} is of type {queryTerm.GetType().Name}.");
     }
 
     private static string SuffixOf(TermKind kind) => kind == TermKind.Text ? IndexField.OfTexts : IndexField.OfNumbers;
@@ -139,15 +139,15 @@ internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, objec
     public static IndexedField<T> Of(string bucket, string name, Expression<Func<T, object?>> terms)
     {
         if (name.Length == 0 || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.'))
-            throw new ArgumentException($"'{name}' names no index field: it has letters, digits, _, - and . alone.");
+            throw new ArgumentException($"'{name}' is not a valid index field name; use letters, digits, _, - and .");
         var body = terms.Body;
         while (body is UnaryExpression { NodeType: ExpressionType.Convert } boxed && boxed.Type == typeof(object))
             body = boxed.Operand;
         var kind = Client.Terms.KindOfAny(body.Type);
         return kind == TermKind.None
             ? throw new ArgumentException(
-                $"The field '{name}' of {TypedBucket.Show(bucket)} gives {body.Type.Name}, which is no text, whole "
-                + "number or time. Give one of these, such as the cents of a price: x => (long)(x.Price * 100).")
+                $"The field '{name}' of {TypedBucket.Show(bucket)} has type {body.Type.Name}. Use a string, "
+                + "an integer or a timestamp, such as a price in cents: x => (long)(x.Price * 100).")
             : new IndexedField<T>(name.ToLowerInvariant(), kind, terms.Compile());
     }
 
@@ -221,16 +221,17 @@ internal static class Terms
     /// <summary>Returns a kind's name for use in an error message.</summary>
     public static string Show(TermKind kind) => kind switch
     {
-        TermKind.Text => "texts",
-        TermKind.Number => "whole numbers",
-        TermKind.Time => "times",
-        _ => "days",
+        TermKind.Text => "strings",
+        TermKind.Number => "integers",
+        TermKind.Time => "timestamps",
+        _ => "dates",
     };
 
     // Rounds down to microseconds before subtracting the epoch, so that times before 1970 round the same way.
     private static string Microseconds(DateTime utc)
     {
         const long TicksPerMicrosecond = TimeSpan.TicksPerMicrosecond;
-        return ((utc.Ticks / TicksPerMicrosecond) - (DateTime.UnixEpoch.Ticks / TicksPerMicrosecond)).ToString(CultureInfo.InvariantCulture);
+        return ((utc.Ticks / TicksPerMicrosecond) - (DateTime.UnixEpoch.Ticks / TicksPerMicrosecond))
+            .ToString(CultureInfo.InvariantCulture);
     }
 }

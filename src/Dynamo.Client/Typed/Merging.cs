@@ -101,7 +101,8 @@ internal sealed class KeyTurns
         var handle = new Handle(this, key, AddReference(key));
         try
         {
-            handle.IsAcquired = await handle.KeyLock.Semaphore.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            handle.IsAcquired = await handle.KeyLock.Semaphore.WaitAsync(timeout, cancellationToken)
+                .ConfigureAwait(false);
             return handle;
         }
         catch
