@@ -45,7 +45,7 @@ public sealed class AdmissionControl
 
     /// <summary>Returns the rejection for a request that node <paramref name="self"/> has shed.</summary>
     public static Overloaded Refusal(NodeId self) => new(
-        $"{self} is overloaded: it has as many requests under way as it can answer in time. Nothing was done; try again in a second.");
+        $"{self} is overloaded: too many requests are in flight. The request had no effect; retry in a second.");
 
     /// <summary>Records the queueing delay of a request, and adjusts the limit at the end of a window.</summary>
     /// <param name="lag">The time from arrival until the local replica responded or proved unneeded.</param>

@@ -122,7 +122,7 @@ public sealed class Coordinator : INodeMachine
                 OnForward(from, forward, now, effects);
                 break;
             case ForwardMerge forward when View?.PropertiesOf(forward.Key.Bucket).Replicate == false:
-                effects.Send(from, new ForwardReply(forward.Id, new BadRequest("The bucket stays in its cluster.")));
+                effects.Send(from, new ForwardReply(forward.Id, new BadRequest("The bucket is not replicated between clusters (replicate is false).")));
                 break;
             case ForwardMerge forward:
                 BeginForwarded(
@@ -334,9 +334,9 @@ public sealed class Coordinator : INodeMachine
     // Returns the error for a request that can be rejected without reading or sending anything.
     private Outcome? Refuse(ClientRequest request)
     {
-        if (View is null) return new NotReady("The node does not know its cluster yet.");
+        if (View is null) return new NotReady("The node has not loaded its cluster membership yet.");
         if (View.Rings is { Absence: { Length: > 0 } absence }) return new NotReady(absence);
-        if (View.SelfIndex < 0) return new NotReady($"{_self} is no member of the cluster.");
+        if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
         if ((BucketTypes.Refuse(request, View) ?? FindRequest.Refuse(request, View.Rings)

@@ -22,8 +22,8 @@ public static class Expiry
         PutRequest { Options.Ttl: { } ttl, Value: not null } =>
             Check(ttl) is { Length: > 0 } error ? new BadRequest(error) : NotYet(rings) is { } reason ? new NotReady(reason) : null,
         PutRequest { Options.Ttl: not null } or DeleteRequest { Options.Ttl: not null } =>
-            new BadRequest("A delete has no time to live."),
-        IncrementRequest { Options.Ttl: not null } => new BadRequest("A counter has no time to live."),
+            new BadRequest("A delete cannot have a time to live."),
+        IncrementRequest { Options.Ttl: not null } => new BadRequest("A counter cannot have a time to live."),
         _ => null,
     };
 
@@ -35,5 +35,5 @@ public static class Expiry
 
     // An older node could not read expiring values. Rings is null if the membership is static.
     internal static string? NotYet(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
-        : $"Values can expire when every member runs a version that knows of it{rings.UnsaidSuffix}";
+        : $"A time to live cannot be set until every member runs a version that supports it{rings.UnsaidSuffix}";
 }

@@ -96,11 +96,13 @@ internal sealed class IndexCoordinator
                 _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.Lacking);
                 break;
             case IndexPageReply { KeysLeft: > 0 } reply:
-                Outcome = new NotReady($"{from} still looks for the index fields of what an earlier version has stored: about {reply.KeysLeft} keys are left.");
+                Outcome = new NotReady(
+                    $"{from} is still indexing data stored by an earlier version; about {reply.KeysLeft} keys remain.");
                 return;
             case IndexPageReply { Failed: true, After: not null }:
                 // The regular expression timed out, and would on any other owner too.
-                Outcome = new BadRequest("The regular expression takes too long for these terms: count less, or ask for fewer terms.");
+                Outcome = new BadRequest(
+                    "The regular expression timed out. Use smaller repetition counts or a narrower range of terms.");
                 return;
             case IndexPageReply { Failed: false, IsUnfilled: true } when _plan.Unfilled.Add(from):
                 // The owner has lost its disk since the survey, so the plan must be redone.

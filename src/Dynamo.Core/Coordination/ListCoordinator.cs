@@ -96,7 +96,8 @@ public sealed class ListCoordinator
         _pending.Remove(from);
         if (reply.IsUnfilled && _plan.Unfilled.Add(from) && query.Share is not null)
         {
-            Outcome = new NotReady($"{from} has begun anew with an empty store meanwhile, so the listing would be incomplete; it can be asked for again.");
+            Outcome = new NotReady(
+                $"{from} restarted with an empty store, so the listing would be incomplete. Retry the listing.");
             return;
         }
 
@@ -123,7 +124,7 @@ public sealed class ListCoordinator
     {
         if (Outcome is not null || ReferenceEquals(view.Ring, _view.Ring)) return;
         if (view.Ring.Nodes.SequenceEqual(_view.Ring.Nodes) && view.Ring.OwnerIndexes.SequenceEqual(_view.Ring.OwnerIndexes)) return;
-        Outcome = new NotReady("The ring has changed meanwhile, so the listing would be incomplete; it can be asked for again.");
+        Outcome = new NotReady("The ring changed, so the listing would be incomplete. Retry the listing.");
     }
 
     /// <summary>Replaces nodes that have timed out, and ends the listing at its deadline.</summary>
@@ -133,7 +134,7 @@ public sealed class ListCoordinator
         if (_unreadSince != Instant.Never)
         {
             if (now >= _unreadSince + ReaderPatience)
-                Outcome = new NotReady($"Nobody has read the listing for {ReaderPatience.TotalMinutes} minutes, so it has ended.");
+                Outcome = new NotReady($"The listing expired after {ReaderPatience.TotalMinutes} minutes without a read.");
             return;
         }
 

@@ -103,8 +103,9 @@ internal sealed class ListPlan
             if (MayBeIncomplete(owners[0]))
             {
                 rejection = new NotReady(owners.Find(Lacking.Contains) is { IsNone: false } lacking
-                    ? $"{lacking} was away, and what was written meanwhile is still on its way to it: the list would be incomplete."
-                    : $"{owners[0]} began with an empty store, and no owner that could fill it can be reached: the list would be incomplete.");
+                    ? $"{lacking} is still receiving writes that it missed, so the listing would be incomplete."
+                    : $"{owners[0]} started with an empty store and no owner that could refill it is reachable, "
+                        + "so the listing would be incomplete.");
                 return null;
             }
 

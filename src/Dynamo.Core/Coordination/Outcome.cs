@@ -65,7 +65,7 @@ public sealed record OwnerRead(ReadQuorum Quorum, ulong Versions, Outcome? Shown
 {
     public override bool IsSuccess => true;
 
-    public override string Sentence => Versions == 0 ? "The owner knows nothing of the key." : "The owner knows the key.";
+    public override string Sentence => Versions == 0 ? "The owner has no record of the key." : "The owner has a record of the key.";
 }
 
 /// <summary>The result of a write that met its quorum.</summary>
@@ -116,7 +116,7 @@ public enum QuorumKind
 public sealed record Unavailable(QuorumKind Kind, int Needed, int Got, bool MayTakeEffect = false) : Outcome
 {
     public override string Sentence =>
-        $"Unavailable: {Kind.ToString().ToLowerInvariant()} asks for {Needed} replicas and {Got} could be had."
+        $"Unavailable: {Kind.ToString().ToLowerInvariant()} requires {Needed} replicas, but only {Got} could be used."
         + (MayTakeEffect ? " The write may still take effect." : "");
 }
 
@@ -125,7 +125,7 @@ public sealed record Unavailable(QuorumKind Kind, int Needed, int Got, bool MayT
 public sealed record TimedOut(QuorumKind Kind, int Needed, int Got, bool MayTakeEffect = false) : Outcome
 {
     public override string Sentence =>
-        $"Timed out: {Kind.ToString().ToLowerInvariant()} asks for {Needed} replicas and {Got} answered in time."
+        $"Timed out: {Kind.ToString().ToLowerInvariant()} requires {Needed} replicas, but only {Got} responded in time."
         + (MayTakeEffect ? " The write may still take effect." : "");
 }
 

@@ -45,9 +45,9 @@ public sealed class OwnerReader
         refusal = null;
         var settled = (ulong)(view.Rings?.Settled.Number ?? 0);
         if (view.Rings is { Next: not null } or { TakesPart: false })
-            refusal = new NotReady($"The ring of {view.Self} is changing, so it answers gets as a coordinator only.");
+            refusal = new NotReady($"The ring of {view.Self} is changing, so it rejects client-coordinated gets.");
         else if (settled != request.RingVersion)
-            refusal = new NotReady($"{view.Self} works by ring {settled}, and the client goes by ring {request.RingVersion}.");
+            refusal = new NotReady($"{view.Self} uses ring {settled}, but the client uses ring {request.RingVersion}.");
         if (refusal is not null) return null;
 
         var bucket = view.PropertiesOf(request.Key.Bucket);

@@ -14,7 +14,7 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
     {
         var (key, record) = (merge.Key, merge.Record);
         if (record.IsEmpty || key.IsData != record.Rows is not null || (key.IsData && key.Path.Length > 0))
-            return new BadRequest("These versions are not those of such a key.");
+            return new BadRequest("The record is empty or does not match the kind of key.");
         if (record.BodyBytes > settings.MaxRecordBytes)
             return new TooLarge($"All versions together have {record.BodyBytes} bytes; at most {settings.MaxRecordBytes} are allowed.");
         var bucket = view.PropertiesOf(key.Bucket);
@@ -29,7 +29,7 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
         {
             if (bucket.DataType is { } kind && path[0] != (byte)kind) return new BadRequest(DataTypes.Mismatch((DataKind)path[0], kind));
             if (key.Name.Length + path.Length > Key.MaxNameBytes)
-                return new BadRequest($"The key and the names down to a field have more than {Key.MaxNameBytes} bytes together.");
+                return new BadRequest($"The key and the field path total more than {Key.MaxNameBytes} bytes.");
         }
 
         return null;

@@ -137,8 +137,8 @@ internal sealed class DataContext
         {
             var common = from.Count(previous.Length);
             byte[] path = [.. previous.AsSpan(0, common), .. from.Bytes(Key.MaxNameBytes)];
-            if ((bytes += path.Length) > MaxPathBytes) from.Fail("Its rows have too long names.");
-            if (path.AsSpan().SequenceCompareTo(previous) <= 0) from.Fail("Its rows are not in order.");
+            if ((bytes += path.Length) > MaxPathBytes) from.Fail("The context's row paths are too long.");
+            if (path.AsSpan().SequenceCompareTo(previous) <= 0) from.Fail("The context's rows are not sorted.");
             previous = path;
             context._rows.Add((path, ReadClock(ref from, replicas)));
         }
@@ -160,7 +160,7 @@ internal sealed class DataContext
             ranges[i] = new DotRange(replicas[index].Replica, first, unchecked(first + length));
         }
 
-        if (!VersionVector.TryFromSorted(ranges, out var clock)) from.Fail("The versions of a row are not in order.");
+        if (!VersionVector.TryFromSorted(ranges, out var clock)) from.Fail("The versions of a row are not sorted.");
         return clock;
     }
 

@@ -11,17 +11,17 @@ public static class DataTypes
         "Data types require bucket property 'allow_mult=true' and 'last_write_wins=false'.";
 
     /// <summary>The error message for an attempt to set the data type of a single bucket.</summary>
-    internal const string IsOfTypes = "A datatype is that of a bucket type from the beginning: create a type with it.";
+    internal const string IsOfTypes = "A datatype can be set only when a bucket type is created. Create a new type.";
 
     /// <summary>Returns the rejection for an invalid CRDT request, otherwise null.</summary>
     internal static Outcome? Refuse(ClientRequest request, ClusterView view, NodeSettings settings) => request switch
     {
         GetRequest get => Refuse(get.Key, view),
-        OwnerReadRequest { Key.IsData: true } => new BadRequest("A data type is read through a node."),
+        OwnerReadRequest { Key.IsData: true } => new BadRequest("Client-coordinated gets do not support data types."),
         UpdateRequest update => Refuse(update.Key, view) ?? Refuse(update, view, settings),
         DeleteRequest { Key.IsData: true } =>
-            new BadRequest("A data type is deleted by an update that removes its root."),
-        IncrementRequest { Key.IsData: true } => new BadRequest("A counter that is no field of a map has a plain key."),
+            new BadRequest("To delete a data type, send an update that removes its root."),
+        IncrementRequest { Key.IsData: true } => new BadRequest("A counter outside a map requires a plain key."),
         IncrementRequest add when view.PropertiesOf(add.Key.Bucket).DataType is { } kind and not DataKind.Counter =>
             new BadRequest(Mismatch(DataKind.Counter, kind)),
         _ => null,
@@ -29,7 +29,7 @@ public static class DataTypes
 
     /// <summary>Returns an error message if some member is too old to support CRDTs, otherwise null.</summary>
     internal static string? NotYet(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
-        : $"There can be data types when every member runs a version that knows of them{rings.UnsaidSuffix}";
+        : $"Data types cannot be used until every member runs a version that supports them{rings.UnsaidSuffix}";
 
     private static NotReady? Refuse(Key key, ClusterView view) =>
         key.IsData && NotYet(view.Rings) is { } reason ? new NotReady(reason) : null;
@@ -37,7 +37,7 @@ public static class DataTypes
     private static Outcome? Refuse(UpdateRequest request, ClusterView view, NodeSettings settings)
     {
         var (bucket, update) = (view.PropertiesOf(request.Key.Bucket), request.Update);
-        if (request.Options.Ttl is not null) return new BadRequest("A data type has no time to live.");
+        if (request.Options.Ttl is not null) return new BadRequest("A data type cannot have a time to live.");
         if (bucket.IsLastWriteWins) return new BadRequest(NeedsSiblings);
         if (request.Wrong.Length > 0) return new BadRequest(request.Wrong);
         if (update.Bytes > settings.MaxValueBytes)
@@ -47,7 +47,7 @@ public static class DataTypes
         if (longest > Key.MaxNameBytes)
         {
             return new BadRequest(
-                $"The key and the names down to a field have {longest} bytes together; "
+                $"The key and the field path total {longest} bytes; "
                 + $"at most {Key.MaxNameBytes} are allowed.");
         }
 

@@ -133,16 +133,16 @@ public sealed class DataUpdate
     /// <summary>Decodes an untrusted update. Returns null and an error message if it is malformed.</summary>
     internal static DataUpdate? Read(Value? value, out string error)
     {
-        error = value?.ContentType == ContentType ? "" : "A bucket of data types takes updates of them, and no values.";
+        error = value?.ContentType == ContentType ? "" : "A data type accepts only updates, not plain values.";
         if (error.Length > 0) return null;
         var from = new WireReader(value!.Body.Span);
-        if (from.Byte() != Version) from.Fail("It is of another version.");
+        if (from.Byte() != Version) from.Fail("Its format version is not supported.");
         var root = Path(ref from);
         // Removing a container expands to one change per row, so the total may exceed MaxChanges.
         var count = from.Count(MaxRows);
         var remaining = MaxChanges;
         var update = new DataUpdate(root.Kind);
-        if (!from.Failed && update.Root != root) from.Fail("It begins within a data type.");
+        if (!from.Failed && update.Root != root) from.Fail("Its root path is not the root of a data type.");
         for (var i = 0; i < count && !from.Failed; i++)
         {
             var change = new DataChange(
@@ -150,20 +150,20 @@ public sealed class DataUpdate
                 from.Bool() ? RecordCodec.ReadVector(ref from) : null);
             if (from.Failed) break;
             if (!IsValid(change) || !change.Path.Bytes.StartsWith(root.Bytes))
-                from.Fail("A change does not go with the place that it names.");
+                from.Fail("A change is not valid for its path.");
             if (change.Seen is null && --remaining < 0) from.Fail($"It has more than {MaxChanges} changes.");
             update.With(change);
         }
 
         from.End();
         if (!from.Failed) return update;
-        error = $"The update of a data type cannot be read. {from.Error}";
+        error = $"The data type update is invalid. {from.Error}";
         return null;
     }
 
     private static DataPath Path(ref WireReader from)
     {
-        if (!DataPath.TryRead(from.Bytes(Key.MaxNameBytes), out var path)) from.Fail("A path leads nowhere.");
+        if (!DataPath.TryRead(from.Bytes(Key.MaxNameBytes), out var path)) from.Fail("A path is malformed.");
         return path;
     }
 

@@ -31,17 +31,18 @@ public sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
         not FindRequest => null,
         FindRequest find when find.Check() is { Length: > 0 } error => new BadRequest(error),
         _ when rings is not null and { FormatLevel: < Level } =>
-            new NotReady($"Keys can be found by index fields when every member runs a version that knows of it{rings.UnsaidSuffix}"),
+            new NotReady(
+                $"Indexes cannot be queried until every member runs a version that supports them{rings.UnsaidSuffix}"),
         _ => null,
     };
 
     private string Check() =>
         IndexField.Check(Range.Field) is { Length: > 0 } error ? error
         : Key.CheckBucket(Range.Bucket) is { Length: > 0 } bucket && !TypedBucket.IsTyped(Range.Bucket) ? bucket
-        : Limit is < 1 or > MostOnPage ? $"A page has 1 to {MostOnPage} matches."
-        : Range.From.Length > MaxTermBytes || Range.To.Length > MaxTermBytes ? $"A term has at most {MaxTermBytes} bytes."
+        : Limit is < 1 or > MostOnPage ? $"The page size must be 1 to {MostOnPage}."
+        : Range.From.Length > MaxTermBytes || Range.To.Length > MaxTermBytes ? $"A term must not exceed {MaxTermBytes} bytes."
         : Pattern.Length == 0 ? ""
-        : IndexField.IsOfNumbers(Range.Field) ? "Numbers match no regular expression."
+        : IndexField.IsOfNumbers(Range.Field) ? "A regular expression cannot be used with an integer field."
         : TermPattern.TryRead(Pattern, out _);
 }
 
@@ -83,7 +84,7 @@ internal static class TermPattern
     public static string TryRead(string pattern, out Regex regex)
     {
         regex = null!;
-        if (Encoding.UTF8.GetByteCount(pattern) > FindRequest.MaxTermBytes) return $"A regular expression has at most {FindRequest.MaxTermBytes} bytes.";
+        if (Encoding.UTF8.GetByteCount(pattern) > FindRequest.MaxTermBytes) return $"A regular expression must not exceed {FindRequest.MaxTermBytes} bytes.";
         foreach (var (name, characters) in Classes) pattern = pattern.Replace(name, characters, StringComparison.Ordinal);
         try
         {
@@ -93,11 +94,12 @@ internal static class TermPattern
         }
         catch (ArgumentException error)
         {
-            return $"The regular expression '{pattern}' cannot be read: {error.Message}";
+            return $"The regular expression '{pattern}' is invalid: {error.Message}";
         }
         catch (NotSupportedException)
         {
-            return $"The regular expression '{pattern}' could take any time: look-around, back references, atomic groups and repetitions that count so far are not supported.";
+            return $"The regular expression '{pattern}' is not supported. Remove lookaround, backreferences, "
+                + "atomic groups and very large repetition counts.";
         }
     }
 

@@ -42,7 +42,7 @@ public static class IndexField
     /// <summary>Validates a lowercase field name. Returns an error message, or an empty string if valid.</summary>
     public static string Check(string field) =>
         IsOfAll(field) || IsOfNumbers(field) || field.EndsWith(OfTexts, StringComparison.Ordinal) ? ""
-            : $"'{field}' names no index field: one with texts ends with _bin, one with whole numbers with _int.";
+            : $"'{field}' is not a valid index field: the name must end in _bin (strings) or _int (integers).";
 
     /// <summary>Attempts to encode a term. Returns false if an integer field is given an invalid integer.</summary>
     /// <param name="field">The field.</param>

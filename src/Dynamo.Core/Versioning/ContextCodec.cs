@@ -25,7 +25,7 @@ public sealed class ContextCodec
     internal const int MaxKeysBytes = 16 * 1024;
 
     private const string RiakContextMessage =
-        "The context is Riak's, and says nothing here: read the key from this cluster, and give back the context of that answer.";
+        "The context was issued by Riak. Read the key from this cluster and use the context that it returns.";
 
     private const byte Version = 2, VersionWithHmac = 1;
     private const int ChecksumBytes = 8, HeaderBytes = 1 + ChecksumBytes;
@@ -155,7 +155,7 @@ public sealed class ContextCodec
 
     private bool TryValidate(Key key, ReadOnlySpan<byte> token, ReadOnlySpan<byte> versions, int maxBytes, out string error)
     {
-        if (token.Length <= HeaderBytes) error = "The context is cut short.";
+        if (token.Length <= HeaderBytes) error = "The context is truncated.";
         else if (token.Length > maxBytes) error = $"The context has more than {maxBytes} bytes.";
         else if (!versions.Contains(token[0]) && IsRiakContext(token)) error = RiakContextMessage;
         else if (!versions.Contains(token[0]))
