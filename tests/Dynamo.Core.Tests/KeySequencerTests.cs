@@ -57,7 +57,7 @@ public sealed class KeySequencerTests
     {
         var random = new Prng(11);
         var open = new List<(int Sender, Key Key, string Name)>();
-        var mostQueued = 0;
+        var maxQueued = 0;
         for (var i = 0; i < 5_000; i++)
         {
             var (sender, key) = (random.Below(3), random.Chance(0.5) ? A : B);
@@ -74,10 +74,10 @@ public sealed class KeySequencerTests
             }
 
             Assert.Equal(open.Count - open.DistinctBy(static c => (c.Sender, c.Key)).Count(), _sequencer.Queued);
-            mostQueued = Math.Max(mostQueued, _sequencer.Queued);
+            maxQueued = Math.Max(maxQueued, _sequencer.Queued);
         }
 
-        Assert.True(mostQueued > 10);
+        Assert.True(maxQueued > 10);
     }
 
     private bool Send(int sender, Key key, string name) => _sequencer.StartOrQueue(sender, key, name, Second, Start);

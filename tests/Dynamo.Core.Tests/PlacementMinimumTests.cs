@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Small rings, where trying everything tells how few partitions a change could have moved.</summary>
+/// <summary>Small rings, where exhaustive search finds the minimum number of partition moves.</summary>
 public class PlacementMinimumTests(ITestOutputHelper output)
 {
     [Theory]
@@ -12,7 +12,7 @@ public class PlacementMinimumTests(ITestOutputHelper output)
     [InlineData(16, 3)]
     public void A_change_moves_no_more_than_two_above_the_minimum(int q, int n)
     {
-        int judged = 0, exact = 0, worst = 0;
+        int verified = 0, exact = 0, worst = 0;
         for (var seed = 1; seed <= 60; seed++)
         {
             var prng = new Prng((ulong)seed);
@@ -29,13 +29,13 @@ public class PlacementMinimumTests(ITestOutputHelper output)
                 // With N nodes there is one pattern only, and a capped node has no fair share to search for.
                 if (members.Count > n && !after.Violations.Any(v => v.Demand == PlacementDemand.Shares))
                 {
-                    var least = Least(members, q, n, before);
-                    var above = after.Moved - least;
+                    var minMoves = MinMoves(members, q, n, before);
+                    var above = after.Moved - minMoves;
                     Assert.True(above >= 0, $"the search missed {above}");
                     Assert.True(
                         above <= 2,
-                        $"seed {seed}, change {change}: {after.Moved} moved, {least} would do");
-                    judged++;
+                        $"seed {seed}, change {change}: {after.Moved} moved, {minMoves} would do");
+                    verified++;
                     if (above == 0) exact++;
                     worst = Math.Max(worst, above);
                 }
@@ -44,12 +44,12 @@ public class PlacementMinimumTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"Q = {q}, N = {n}: {judged} changes, {exact} with the minimum, at worst {worst} above it");
-        Assert.True(judged >= 100 && exact * 20 >= judged * 19, $"{exact} of {judged}");
+        output.WriteLine($"Q = {q}, N = {n}: {verified} changes, {exact} with the minimum, at worst {worst} above it");
+        Assert.True(verified >= 100 && exact * 20 >= verified * 19, $"{exact} of {verified}");
     }
 
     /// <summary>The fewest moves of any fair assignment with distinct windows, by iterative deepening.</summary>
-    private static int Least(List<RingMember> members, int q, int n, PlacementResult before)
+    private static int MinMoves(List<RingMember> members, int q, int n, PlacementResult before)
     {
         var shares = Placement.Shares(members, q).ToDictionary(s => s.Node);
         var range = members.Select(m => shares[m.Node]).ToArray();
@@ -67,10 +67,10 @@ public class PlacementMinimumTests(ITestOutputHelper output)
             {
                 var cost = old[p] == node ? 0 : 1;
                 if (cost > left || counts[node] == range[node].Ceiling) continue;
-                var clash = false;
-                for (var d = 1; d < n && !clash; d++)
-                    clash = p >= d && owners[p - d] == node || p + d >= q && owners[p + d - q] == node;
-                if (clash) continue;
+                var conflict = false;
+                for (var d = 1; d < n && !conflict; d++)
+                    conflict = p >= d && owners[p - d] == node || p + d >= q && owners[p + d - q] == node;
+                if (conflict) continue;
                 owners[p] = node;
                 counts[node]++;
                 if (Search(p + 1, left - cost)) return true;

@@ -10,20 +10,20 @@ public class PlacementPropertyTests(ITestOutputHelper output)
     private readonly SortedDictionary<string, int> _seen = new(StringComparer.Ordinal);
 
     [Fact]
-    public void A_placement_keeps_its_demands_or_says_which_gave_way()
+    public void A_placement_meets_its_constraints_or_reports_the_violations()
     {
         for (var seed = 1; seed <= Rings; seed++)
         {
             var prng = new Prng((ulong)seed);
-            var (members, q) = Draw(prng);
+            var (members, q) = Generate(prng);
             var result = Placement.Assign(members, q, N, default);
-            Judge(seed, "new", members, members, q, default, result);
+            Verify(seed, "new", members, members, q, default, result);
             for (var change = 0; change < ChangesPerRing; change++)
             {
                 var before = members.ToArray();
                 var kind = Change(prng, members, change);
                 var next = Placement.Assign(members, q, N, result.Owners.AsSpan());
-                Judge(seed, kind, before, members, q, result.Owners.AsSpan(), next);
+                Verify(seed, kind, before, members, q, result.Owners.AsSpan(), next);
                 result = next;
             }
         }
@@ -38,7 +38,7 @@ public class PlacementPropertyTests(ITestOutputHelper output)
             Assert.True(_seen.GetValueOrDefault(needed) >= 10, $"only {_seen.GetValueOrDefault(needed)} of {needed}");
     }
 
-    private void Judge(
+    private void Verify(
         int seed, string kind, IReadOnlyList<RingMember> before, IReadOnlyList<RingMember> members, int q,
         ReadOnlySpan<NodeId> previous, PlacementResult result)
     {
@@ -103,7 +103,7 @@ public class PlacementPropertyTests(ITestOutputHelper output)
         }
     }
 
-    private static (List<RingMember> Members, int Q) Draw(Prng prng)
+    private static (List<RingMember> Members, int Q) Generate(Prng prng)
     {
         var zones = 1 + prng.Below(5);
         var evenZones = prng.Chance(0.5);
@@ -142,7 +142,7 @@ public class PlacementPropertyTests(ITestOutputHelper output)
     private void Count(string what) => _seen[what] = _seen.GetValueOrDefault(what) + 1;
 }
 
-/// <summary>What a placement must be, computed the slow and obvious way.</summary>
+/// <summary>A naive reference model of placement.</summary>
 internal static class PlacementModel
 {
     public static bool WindowsAreDistinct(PlacementResult result, int n, bool wraps)

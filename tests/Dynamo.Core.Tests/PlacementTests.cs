@@ -26,7 +26,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void With_N_nodes_distinctness_outweighs_the_weights_and_the_plan_says_so()
+    public void With_N_nodes_distinctness_overrides_weights_and_the_violation_is_reported()
     {
         var result = Placement.Assign(Ring("1 2 4"), 64, 3, default);
 
@@ -51,12 +51,12 @@ public class PlacementTests
     [Theory]
     [InlineData(1, "Preference lists have 1 node instead of 3, because the ring has no more.")]
     [InlineData(2, "Preference lists have 2 nodes instead of 3, because the ring has no more.")]
-    public void Fewer_nodes_than_N_share_by_weight_and_the_plan_says_so(int nodes, string sentence)
+    public void Fewer_nodes_than_N_share_by_weight_and_the_violation_is_reported(int nodes, string message)
     {
         var result = Placement.Assign(Ring(nodes == 1 ? "1" : "1 3"), 64, 3, default);
 
         Assert.Equal(nodes == 1 ? [64] : [16, 48], Counts(result));
-        Assert.Equal(sentence, Assert.Single(result.Violations).Sentence);
+        Assert.Equal(message, Assert.Single(result.Violations).Sentence);
     }
 
     [Theory]
@@ -93,7 +93,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void Too_small_a_zone_gives_way_where_there_are_fewer_zones_than_N()
+    public void A_small_zone_violates_zone_distinctness_when_there_are_fewer_zones_than_N()
     {
         var members = Ring("1 1 1 1 1 1 1 1 1 1").Select((m, i) => m with { Zone = i == 0 ? "a" : "b" }).ToArray();
 
@@ -124,7 +124,7 @@ public class PlacementTests
     [InlineData(64)]
     [InlineData(256)]
     [InlineData(1024)]
-    public void A_cluster_that_grows_and_shrinks_one_by_one_moves_what_it_must(int q)
+    public void Growing_and_shrinking_one_node_at_a_time_causes_no_violations(int q)
     {
         var result = Placement.Assign(Ring("1 1 1"), q, 3, default);
         foreach (var nodes in new[] { 4, 5, 6, 7, 8, 9, 8, 7, 6, 5, 4 })
@@ -159,7 +159,7 @@ public class PlacementTests
     [InlineData("1 2 4 4 5 3", 3, 12185405106834144858UL, 10003592287683607641UL)]
     [InlineData("8 1 2 1 3 5 7 2 1 1 4", 5, 13775401335670837220UL, 13402187627083450124UL)]
     [InlineData("2 2 1 1 1 1 1", 2, 12581302754966225625UL, 10624867318466108900UL)]
-    public void Every_machine_finds_the_same_placement(string weights, int zones, ulong fresh, ulong joined)
+    public void Placement_is_deterministic_across_machines(string weights, int zones, ulong fresh, ulong joined)
     {
         var members = Ring(weights, zones);
         var first = Placement.Assign(members, 256, 3, default);
@@ -184,7 +184,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void Nonsense_is_refused()
+    public void Invalid_arguments_are_rejected()
     {
         Assert.Throws<ArgumentException>(() => Placement.Assign([], 64, 3, default));
         Assert.Throws<ArgumentException>(() => Placement.Assign(Ring("1"), 63, 3, default));

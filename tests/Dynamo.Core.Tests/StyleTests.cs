@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>The few rules of the house that a machine can keep.</summary>
+/// <summary>Architecture rules that can be checked automatically.</summary>
 public class StyleTests
 {
     // Only these may reference Akka.NET: everything else must restore, build and run without it.
@@ -19,21 +19,21 @@ public class StyleTests
     ];
 
     [Fact]
-    public void Akka_stays_in_its_rooms()
+    public void Only_allowed_projects_reference_Akka()
     {
         var users = Projects().Where(p => References(p).Any(static r => r.StartsWith("Akka", StringComparison.Ordinal)));
         Assert.Empty(users.Select(Path.GetFileNameWithoutExtension).Except(MayUseAkka));
     }
 
     [Fact]
-    public void What_may_not_use_akka_does_not_reference_what_does()
+    public void Projects_without_Akka_do_not_reference_it_transitively()
     {
         foreach (var project in Projects().Where(p => !MayUseAkka.Contains(Path.GetFileNameWithoutExtension(p))))
             Assert.Empty(References(project).Intersect(MayUseAkka));
     }
 
     [Fact]
-    public void Core_stands_on_nothing()
+    public void Core_has_no_dependencies()
     {
         var core = Projects().Single(p => Path.GetFileName(p) == "Dynamo.Core.csproj");
         Assert.Equal(["Microsoft.CodeAnalysis.BannedApiAnalyzers"], References(core));
@@ -41,7 +41,7 @@ public class StyleTests
     }
 
     [Fact]
-    public void Nothing_is_named_so_that_Akka_Actor_stops_resolving()
+    public void No_project_or_namespace_shadows_Akka()
     {
         Assert.DoesNotContain(Projects(), static p => Path.GetFileNameWithoutExtension(p) == "Dynamo.Akka");
         Assert.DoesNotContain(Sources(), static f => File.ReadAllText(f).Contains("namespace Dynamo." + "Akka", StringComparison.Ordinal));

@@ -1,6 +1,8 @@
 namespace Dynamo.Core.Tests.Admission;
 
-/// <summary>A node takes as many requests as pass its own queues in time. Section 6.5 of the paper, for requests themselves.</summary>
+/// <summary>
+/// The in-flight limit adapts to queueing delay. Applies section 6.5 of the paper to client requests.
+/// </summary>
 public class AdmissionControlTests
 {
     private static readonly Instant Begin = new(1_700_000_000_000_000);
@@ -9,15 +11,15 @@ public class AdmissionControlTests
     private Instant _now = Begin;
 
     [Fact]
-    public void While_requests_pass_quickly_the_limit_is_the_hard_one()
+    public void Low_queueing_delay_keeps_the_limit_at_the_maximum()
     {
         var control = new AdmissionControl(Settings);
-        Feed(control, Short, open: 5_000, windows: 100);
+        Feed(control, Short, inFlight: 5_000, windows: 100);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
     }
 
     [Fact]
-    public void One_late_request_puts_the_brake_on_and_the_next_quick_one_takes_it_off()
+    public void One_late_request_drops_the_limit_to_the_minimum_and_the_next_fast_one_restores_it()
     {
         var control = new AdmissionControl(Settings);
         control.OnLag(Settings.QueueTarget * 2, 5_000, _now);
@@ -28,9 +30,9 @@ public class AdmissionControlTests
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
     }
 
-    // Nobody would pass who could take it off again, and the next burst would find it on.
+    // Otherwise no later request would restore the limit, and the next burst would be throttled.
     [Fact]
-    public void The_last_of_a_load_leaves_no_brake_behind()
+    public void The_last_requests_of_a_burst_do_not_leave_the_limit_lowered()
     {
         var control = new AdmissionControl(Settings);
         control.OnLag(Settings.QueueTarget * 3, Settings.MinRequestsInFlight + 1, _now);
@@ -40,7 +42,7 @@ public class AdmissionControlTests
     }
 
     [Fact]
-    public void The_brake_never_widens_the_door()
+    public void A_late_request_never_raises_the_limit()
     {
         var narrow = new AdmissionControl(Settings with { MaxRequestsInFlight = 8 });
         narrow.OnLag(Long * 2, 8, _now);
@@ -48,33 +50,33 @@ public class AdmissionControlTests
     }
 
     [Fact]
-    public void One_bad_window_is_a_pause_and_two_are_a_load()
+    public void The_limit_falls_only_after_two_consecutive_slow_windows()
     {
         var control = new AdmissionControl(Settings);
         for (var i = 0; i < 20; i++) control.OnLag(Short, 900, _now);
-        Feed(control, Long, open: 900, windows: 1);
+        Feed(control, Long, inFlight: 900, windows: 1);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
-        Feed(control, Short, open: 900, windows: 1);
-        Feed(control, Long, open: 900, windows: 1);
+        Feed(control, Short, inFlight: 900, windows: 1);
+        Feed(control, Long, inFlight: 900, windows: 1);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
-        Feed(control, Long, open: 900, windows: 1);
+        Feed(control, Long, inFlight: 900, windows: 1);
         Assert.Equal(600, control.Limit);
     }
 
     [Fact]
-    public void It_falls_to_the_floor_within_two_seconds_never_below_and_comes_back_by_itself()
+    public void The_limit_falls_to_the_minimum_within_two_seconds_and_recovers_automatically()
     {
         var control = new AdmissionControl(Settings);
-        Feed(control, Long, open: 10_000, windows: 20);
+        Feed(control, Long, inFlight: 10_000, windows: 20);
         Assert.Equal(Settings.MinRequestsInFlight, control.Limit);
-        Feed(control, Long, open: 10, windows: 20);
+        Feed(control, Long, inFlight: 10, windows: 20);
         Assert.Equal(Settings.MinRequestsInFlight, control.Limit);
-        Feed(control, Short, open: 1, windows: 80);
+        Feed(control, Short, inFlight: 1, windows: 80);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
     }
 
     [Fact]
-    public void A_tenth_of_slow_requests_is_borne_and_more_is_not()
+    public void Up_to_ten_percent_of_slow_requests_are_tolerated()
     {
         foreach (var (slow, falls) in ((int, bool)[])[(10, false), (11, true)])
         {
@@ -91,10 +93,10 @@ public class AdmissionControlTests
     }
 
     [Fact]
-    public void A_hard_limit_below_the_floor_holds()
+    public void A_maximum_below_the_minimum_takes_precedence()
     {
         var control = new AdmissionControl(Settings with { MaxRequestsInFlight = 8 });
-        Feed(control, Long, open: 8, windows: 20);
+        Feed(control, Long, inFlight: 8, windows: 20);
         Assert.Equal((8, 8), (control.Limit, control.ForwardedLimit));
     }
 
@@ -103,11 +105,13 @@ public class AdmissionControlTests
     {
         var control = new AdmissionControl(Settings);
         Assert.Equal(Settings.MaxRequestsInFlight, control.ForwardedLimit);
-        Feed(control, Long, open: 10_000, windows: 20);
+        Feed(control, Long, inFlight: 10_000, windows: 20);
         Assert.Equal(control.Limit * 2, control.ForwardedLimit);
     }
 
-    /// <summary>A server of a known speed, its queue and the control: what clients get at twice what it can bear.</summary>
+    /// <summary>
+    /// Simulates a server of known capacity, with its queue and admission control, at twice that capacity.
+    /// </summary>
     [Theory]
     [InlineData(400)]
     [InlineData(5_000)]
@@ -116,27 +120,27 @@ public class AdmissionControlTests
     {
         var server = new Server(perSecond);
         server.Offer(perSecond / 2, seconds: 5);
-        Assert.Equal(0, server.Refused);
+        Assert.Equal(0, server.Rejected);
         server.Offer(perSecond * 2, seconds: 60);
-        var (accepted, refused) = (server.Lags.Order().ToList(), server.Refused);
+        var (accepted, rejected) = (server.Lags.Order().ToList(), server.Rejected);
         Assert.True(accepted[(int)(accepted.Count * 0.999)] < TimeSpan.FromSeconds(1), $"p99.9 is {accepted[(int)(accepted.Count * 0.999)]}");
         Assert.InRange(accepted.Count, perSecond * 60 * 0.95, perSecond * 60 * 1.01);
-        Assert.InRange(refused, perSecond * 60 * 0.9, perSecond * 60 * 1.1);
-        // What waits when the load falls keeps the brake on for a moment.
+        Assert.InRange(rejected, perSecond * 60 * 0.9, perSecond * 60 * 1.1);
+        // The backlog keeps the limit low for a moment after the load falls.
         server.Offer(perSecond / 2, seconds: 1);
-        Assert.InRange(server.Refused, 0, perSecond / 10);
+        Assert.InRange(server.Rejected, 0, perSecond / 10);
         server.Offer(perSecond / 2, seconds: 10);
-        Assert.Equal(0, server.Refused);
+        Assert.Equal(0, server.Rejected);
         Assert.True(server.Lags[^1] < TimeSpan.FromMilliseconds(50));
     }
 
-    private void Feed(AdmissionControl control, TimeSpan lag, int open, int windows)
+    private void Feed(AdmissionControl control, TimeSpan lag, int inFlight, int windows)
     {
         for (; windows > 0; windows--)
         {
-            for (var i = 0; i < 30; i++) control.OnLag(lag, open, _now);
+            for (var i = 0; i < 30; i++) control.OnLag(lag, inFlight, _now);
             _now += AdmissionControl.Window;
-            control.OnLag(lag, open, _now);
+            control.OnLag(lag, inFlight, _now);
         }
     }
 
@@ -150,19 +154,19 @@ public class AdmissionControlTests
 
         public List<TimeSpan> Lags { get; private set; } = [];
 
-        public int Refused { get; private set; }
+        public int Rejected { get; private set; }
 
         // Time is counted in 1/perSecond of a microsecond, so that no rounding makes it faster or slower.
         public void Offer(int rate, int seconds)
         {
-            (Lags, Refused) = ([], 0);
+            (Lags, Rejected) = ([], 0);
             for (var i = 0L; i < (long)rate * seconds; i++)
             {
                 _micros += 1_000_000L * perSecond / rate;
                 Serve();
                 if (_queue.Count >= _control.Limit)
                 {
-                    Refused++;
+                    Rejected++;
                     continue;
                 }
 

@@ -10,7 +10,7 @@ public class BackgroundPaceTests
     private Instant _now = new(1_700_000_000_000_000);
 
     [Fact]
-    public void A_node_without_load_gives_all()
+    public void An_idle_node_gives_background_work_the_full_share()
     {
         Assert.Equal((1.0, Instant.Never), (_pace.Share, _pace.Deadline));
         Feed(Settings.BackgroundTarget, backlog: 0, windows: 20);
@@ -18,7 +18,7 @@ public class BackgroundPaceTests
     }
 
     [Fact]
-    public void Slow_requests_halve_it_down_to_the_floor_and_never_to_nothing()
+    public void Slow_requests_halve_the_share_down_to_a_nonzero_floor()
     {
         var last = _pace.Share;
         for (var window = 0; window < 3; window++)
@@ -33,14 +33,14 @@ public class BackgroundPaceTests
     }
 
     [Fact]
-    public void A_store_that_falls_behind_halves_it_though_requests_are_quick()
+    public void A_store_backlog_halves_the_share_even_if_requests_are_fast()
     {
         Feed(TimeSpan.Zero, Settings.MaxStoreBacklog / 4, windows: 1);
         Assert.Equal(0.5, _pace.Share);
     }
 
     [Fact]
-    public void Quick_requests_bring_it_back_within_three_seconds()
+    public void Fast_requests_restore_the_share_within_three_seconds()
     {
         Feed(Settings.BackgroundTarget * 2, backlog: 0, windows: 20);
         Feed(Settings.BackgroundTarget / 2, backlog: 0, windows: 10);
@@ -48,7 +48,7 @@ public class BackgroundPaceTests
     }
 
     [Fact]
-    public void Where_no_requests_come_any_more_time_alone_brings_it_back()
+    public void The_share_recovers_over_time_when_requests_stop()
     {
         Feed(Settings.BackgroundTarget * 2, backlog: 0, windows: 20);
         for (var wakes = 0; _pace.Share < 1; wakes++)
@@ -67,7 +67,7 @@ public class BackgroundPaceTests
     }
 
     [Fact]
-    public void One_slow_request_in_fifty_is_borne()
+    public void One_slow_request_in_fifty_is_tolerated()
     {
         Feed(TimeSpan.Zero, backlog: 0, windows: 1);
         for (var i = 0; i < 49; i++) _pace.OnLag(TimeSpan.Zero, 0, _now);
@@ -79,7 +79,7 @@ public class BackgroundPaceTests
     [Theory]
     [InlineData(10, 1)] // A window's worth of 40 a second.
     [InlineData(11, BackgroundPace.WhileAsked)]
-    public void While_clients_ask_a_quarter_is_left_however_quick_their_requests_are(int requestsEachWindow, double share)
+    public void Sustained_client_load_caps_the_share_at_a_quarter_regardless_of_latency(int requestsEachWindow, double share)
     {
         Feed(TimeSpan.Zero, backlog: 0, windows: 1);
         for (var window = 0; window < 20; window++)
@@ -89,13 +89,13 @@ public class BackgroundPaceTests
             Assert.Equal(share, _pace.Share);
         }
 
-        // They have gone, and all of it comes back.
+        // The full share returns when the load stops.
         Feed(TimeSpan.Zero, backlog: 0, windows: 10);
         Assert.Equal(1, _pace.Share);
     }
 
     [Fact]
-    public void What_is_asked_after_a_long_silence_is_judged_by_its_rate()
+    public void Requests_after_a_long_idle_period_are_evaluated_by_their_rate()
     {
         Feed(TimeSpan.Zero, backlog: 0, windows: 1);
         for (var i = 0; i < 30; i++)

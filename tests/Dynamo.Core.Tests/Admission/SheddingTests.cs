@@ -4,7 +4,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Admission;
 
-/// <summary>What is refused as too much: said at once, with nothing done, and never turned into work for somebody else.</summary>
+/// <summary>Load shedding: the rejection is immediate, has no effect, and creates no work for other nodes.</summary>
 public class SheddingTests
 {
     private static readonly NodeSettings OneAtATime = NodeSettings.Standard with { MinRequestsInFlight = 1 };
@@ -12,7 +12,7 @@ public class SheddingTests
     private readonly Effects _effects = new();
 
     [Fact]
-    public void A_request_over_the_limit_is_answered_at_once_and_nothing_of_it_leaves_the_node()
+    public void A_request_over_the_limit_is_rejected_immediately_and_sends_no_messages()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: OneAtATime);
         var (node, key) = (cluster.Nodes[0], Key.Of("b", "k"));
@@ -32,28 +32,28 @@ public class SheddingTests
         Assert.Single(cluster.Observations, static o => o.Observation is Observation.Shed { Where: ShedPlace.Door });
     }
 
-    // By then it has waited for its turn, and a refusal would come as late as an answer.
+    // An admitted request has already been queued, so a rejection would arrive as late as a response.
     [Fact]
-    public void What_a_door_has_let_in_is_not_refused_as_too_much_again()
+    public void An_admitted_request_is_not_shed_later()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: OneAtATime);
         var (node, key) = (cluster.Nodes[0], Key.Of("b", "k"));
         Overload(cluster, node, key);
         cluster.Wire = static (_, _, _) => false;
         var arrival = new Arrival(cluster.Now, IsTraced: false);
-        Assert.Equal([null, typeof(Overloaded), null], ((Arrival[])[arrival, arrival, arrival with { HasPassedDoor = true }]).Select(Ending));
+        Assert.Equal([null, typeof(Overloaded), null], ((Arrival[])[arrival, arrival, arrival with { HasPassedDoor = true }]).Select(OutcomeType));
 
-        Type? Ending(Arrival how)
+        Type? OutcomeType(Arrival requestArrival)
         {
             var effects = new Effects();
-            cluster.Machine(node).Request(new GetRequest(key, new GetOptions { R = QuorumSize.All }), cluster.Now, effects, how);
+            cluster.Machine(node).Request(new GetRequest(key, new GetOptions { R = QuorumSize.All }), cluster.Now, effects, requestArrival);
             return effects.List.OfType<Effect.Reply>().SingleOrDefault()?.Outcome.GetType();
         }
     }
 
-    // What is answered and still waits to leave a hint takes memory too.
+    // A request that has responded but may still have to write a hint also uses memory.
     [Fact]
-    public void A_door_is_shut_while_as_many_requests_are_under_way_as_may_be()
+    public void Admission_stops_at_the_maximum_number_of_requests_in_flight()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { MaxRequestsInFlight = 2 });
         var machine = cluster.Machine(cluster.Nodes[0]);
@@ -69,13 +69,13 @@ public class SheddingTests
     }
 
     [Fact]
-    public void A_put_that_every_owner_is_too_busy_for_is_refused_and_becomes_no_hint()
+    public void A_put_that_every_owner_sheds_is_rejected_without_a_hint()
     {
-        // An owner is handed a put only while there are members that cannot name versions.
+        // Puts are forwarded to an owner only while some members do not support dot requests.
         var cluster = new VirtualCluster(nodes: 5, settings: OneAtATime with { FormatLevel = VersionAsk.Level - 1 });
         var key = Key.Of("b", "k");
         var owners = cluster.Ring.PreferenceList(cluster.Ring.PartitionOf(key), 3);
-        var stranger = cluster.Nodes.First(node => !owners.Contains(node));
+        var nonOwner = cluster.Nodes.First(node => !owners.Contains(node));
         foreach (var owner in owners) Overload(cluster, owner, key);
         // Each owner has two requests that do not end: one of its own, and one that was forwarded.
         cluster.Wire = (from, _, message) => !(owners.Contains(from) && message is ReplicaPut or ReplicaGet or ReplicaDigest);
@@ -84,15 +84,15 @@ public class SheddingTests
             cluster.Begin(owner, new PutRequest(key, default, new Value(), PutOptions.None));
             var effects = new Effects();
             cluster.Machine(owner).OnMessage(
-                stranger, new ForwardPut(new RequestId(1), new PutRequest(key, default, new Value(), PutOptions.None), TimeSpan.FromSeconds(9),
+                nonOwner, new ForwardPut(new RequestId(1), new PutRequest(key, default, new Value(), PutOptions.None), TimeSpan.FromSeconds(9),
                     cluster.Machine(owner).Fence), cluster.Now, effects);
         }
 
-        var outcome = cluster.Begin(stranger, new PutRequest(key, default, new Value(), PutOptions.None));
+        var outcome = cluster.Begin(nonOwner, new PutRequest(key, default, new Value(), PutOptions.None));
         cluster.RunUntil(() => outcome.Count > 0, TimeSpan.FromSeconds(5));
         Assert.IsType<Overloaded>(Assert.Single(outcome));
         Assert.Equal(3, cluster.Observations.Count(static o => o.Observation is Observation.Shed { Where: ShedPlace.Forwarded }));
-        Assert.DoesNotContain(cluster.Observations, o => o.Node == stranger && o.Observation is Observation.HintStored);
+        Assert.DoesNotContain(cluster.Observations, o => o.Node == nonOwner && o.Observation is Observation.HintStored);
     }
 
     [Theory]
@@ -101,19 +101,19 @@ public class SheddingTests
     [InlineData(200, PutReason.Write, true)]
     [InlineData(200, PutReason.Handoff, true)]
     [InlineData(99, PutReason.Handoff, false)]
-    public void A_replica_refuses_when_its_store_has_fallen_behind_and_background_work_first(int backlog, PutReason reason, bool refused)
+    public void A_replica_with_a_store_backlog_sheds_writes_starting_with_background_work(int backlog, PutReason reason, bool rejected)
     {
         var replica = ReplicaOver(backlog);
         replica.OnMessage(new NodeId("o"), new ReplicaPut(new RequestId(1), new PartitionId(3), Key.Of("b", "k"), Record.Empty, default, reason), default, _effects);
-        var answers = _effects.List.OfType<Effect.Send>().Select(static s => s.Message).OfType<ReplicaPutReply>();
-        if (!refused) Assert.DoesNotContain(answers, static reply => reply.Refusal != WriteRefusal.None);
-        else Assert.Equal((WriteRefusal.Overloaded, false), (Assert.Single(answers).Refusal, Assert.Single(answers).Durable));
-        Assert.Equal(refused, _effects.List.Any(static e => e is Effect.Observe { Observation: Observation.Shed { Where: ShedPlace.Store } }));
-        Assert.Equal(refused, !_effects.List.Any(static e => e is Effect.Write));
+        var replies = _effects.List.OfType<Effect.Send>().Select(static s => s.Message).OfType<ReplicaPutReply>();
+        if (!rejected) Assert.DoesNotContain(replies, static reply => reply.Refusal != WriteRefusal.None);
+        else Assert.Equal((WriteRefusal.Overloaded, false), (Assert.Single(replies).Refusal, Assert.Single(replies).Durable));
+        Assert.Equal(rejected, _effects.List.Any(static e => e is Effect.Observe { Observation: Observation.Shed { Where: ShedPlace.Store } }));
+        Assert.Equal(rejected, !_effects.List.Any(static e => e is Effect.Write));
     }
 
     [Fact]
-    public void A_put_whose_own_store_has_fallen_behind_is_refused_with_nothing_written_and_goes_to_nobody_else()
+    public void A_put_shed_by_the_local_store_is_neither_written_nor_forwarded()
     {
         var coordinator = Begin(out var own);
         ReplicaOver(200).OnMessage(new NodeId("a"), own, default, _effects);
@@ -126,7 +126,7 @@ public class SheddingTests
     }
 
     [Fact]
-    public void Who_refuses_a_write_as_too_much_has_not_acknowledged_it_and_is_remembered_by_the_coordinator_alone()
+    public void A_replica_that_sheds_a_write_does_not_count_as_an_ack_and_its_hint_stays_on_the_coordinator()
     {
         var coordinator = Begin(out var own);
         coordinator.OnCoordinated(new CoordinateWriteReply(own.Id, Record.Empty, VersionVector.Empty, WriteRefusal.None, ""), default, _effects);
@@ -176,8 +176,8 @@ public class SheddingTests
 
     private static Replica ReplicaOver(int backlog)
     {
-        var store = DispatchProxy.Create<INodeStore, BehindStore>();
-        ((BehindStore)(object)store).Backlog = backlog;
+        var store = DispatchProxy.Create<INodeStore, BackloggedStore>();
+        ((BackloggedStore)(object)store).Backlog = backlog;
         return new Replica(new NodeId("a"), new PartitionId(3), store, NodeSettings.Standard with { MaxStoreBacklog = 200 }, 1);
     }
 
@@ -185,8 +185,8 @@ public class SheddingTests
 
     private T Single<T>() => Assert.Single(Sent<T>());
 
-    // A memory store that says that writes wait in it.
-    private class BehindStore : DispatchProxy
+    // An in-memory store that reports a write backlog.
+    private class BackloggedStore : DispatchProxy
     {
         private readonly Dynamo.Storage.MemoryEngine _engine = new();
 

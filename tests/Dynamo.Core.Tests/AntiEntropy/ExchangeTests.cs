@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Core.Tests.AntiEntropy;
 
-/// <summary>Exchanges between whole nodes. Section 4.7 of the paper.</summary>
+/// <summary>Anti-entropy exchanges between nodes. Section 4.7 of the paper.</summary>
 public class ExchangeTests(ITestOutputHelper output)
 {
     private static readonly Key Cart = Key.Of("carts", "alice");
@@ -12,13 +12,13 @@ public class ExchangeTests(ITestOutputHelper output)
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public void What_one_owner_holds_alone_reaches_the_others_whoever_begins(int beginner)
+    public void A_record_on_one_owner_reaches_the_others_regardless_of_the_initiator(int initiator)
     {
         var cluster = new VirtualCluster(nodes: 5);
         var owners = cluster.Owners(Cart);
         Store(cluster, owners[0], Cart, Write("n01", 1, "milk"));
-        Assert.True(cluster.Repair(owners[beginner]));
-        if (beginner > 0) Assert.True(cluster.Repair(owners[0]));
+        Assert.True(cluster.Repair(owners[initiator]));
+        if (initiator > 0) Assert.True(cluster.Repair(owners[0]));
         foreach (var owner in owners) Assert.Equal("milk", Text(cluster.Local(owner, Cart)));
         Assert.DoesNotContain(cluster.Nodes.Except(owners), other => !cluster.Local(other, Cart).Clock.IsEmpty);
     }
@@ -43,31 +43,31 @@ public class ExchangeTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void An_owner_that_lists_no_such_key_is_given_it_unasked_and_keeps_what_it_has_been_told_since()
+    public void A_missing_key_is_pushed_without_a_read_and_merged_with_concurrent_writes()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { SyncEvery = TimeSpan.Zero });
         var milk = Write("n01", 1, "milk");
         var bread = Write("n02", 1, "bread");
         var (holder, lacking) = (cluster.Nodes[0], cluster.Nodes[1]);
         Store(cluster, holder, Cart, milk);
-        var asked = 0;
-        var isTold = false;
+        var reads = 0;
+        var isWritten = false;
         cluster.Wire = (from, to, message) =>
         {
-            if (message is ReplicaGet && to == lacking) asked++;
-            if (message is not LeafGetReply { Entries.IsEmpty: true } || from != lacking || isTold) return true;
-            isTold = true;
+            if (message is ReplicaGet && to == lacking) reads++;
+            if (message is not LeafGetReply { Entries.IsEmpty: true } || from != lacking || isWritten) return true;
+            isWritten = true;
             Store(cluster, lacking, Cart, bread);
             return true;
         };
         Assert.True(cluster.Repair(holder));
-        Assert.True(isTold);
-        Assert.Equal(0, asked);
+        Assert.True(isWritten);
+        Assert.Equal(0, reads);
         Assert.Equal(milk.Merge(bread), cluster.Local(lacking, Cart));
     }
 
     [Fact]
-    public void Every_n_val_has_owners_of_its_own()
+    public void Each_n_val_is_synchronized_among_its_own_owners()
     {
         var cluster = new VirtualCluster(nodes: 5);
         foreach (var n in (int[])[1, 2, 5])
@@ -88,7 +88,7 @@ public class ExchangeTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_wiped_node_gets_every_key_back_by_itself()
+    public void A_wiped_node_recovers_every_key_automatically()
     {
         var cluster = new VirtualCluster(nodes: 5, partitions: 16, settings: NodeSettings.Standard with { SyncKeysPerSecond = 100_000 });
         var keys = Enumerable.Range(0, 3_000).Select(static i => Key.Of("carts", $"k{i}")).ToList();
@@ -138,10 +138,10 @@ public class ExchangeTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_tree_kept_with_each_write_is_the_tree_that_a_scan_makes()
+    public void An_incrementally_updated_tree_equals_a_tree_rebuilt_by_a_scan()
     {
         var cluster = new VirtualCluster(nodes: 3, partitions: 8, settings: NodeSettings.Standard with { SyncEvery = TimeSpan.Zero });
-        // Where there is nothing no tree is built.
+        // No tree is built for an empty partition.
         for (var i = 0; i < 60; i++) cluster.Put(cluster.Nodes[0], Key.Of("carts", $"k{i}"), "v");
         Assert.True(cluster.Repair(cluster.Nodes[0]));
         var random = new Prng(17);
@@ -179,13 +179,13 @@ public class ExchangeTests(ITestOutputHelper output)
     private static string? Root(VirtualCluster cluster, NodeId node, int partition)
     {
         string? sums = null;
-        var asker = cluster.Nodes.First(other => other != node);
+        var requester = cluster.Nodes.First(other => other != node);
         cluster.Wire = (_, _, message) =>
         {
             if (message is TreeGetReply { Status: TreeStatus.Ready } reply) sums = string.Join(' ', reply.Hashes);
             return true;
         };
-        cluster.Deliver(asker, node, new TreeGet(new RequestId(RequestId.SyncBit), new PartitionId(partition), 3, 0, [0]));
+        cluster.Deliver(requester, node, new TreeGet(new RequestId(RequestId.SyncBit), new PartitionId(partition), 3, 0, [0]));
         cluster.Wire = static (_, _, _) => true;
         return sums;
     }
@@ -199,7 +199,7 @@ public class ExchangeTests(ITestOutputHelper output)
         return Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 1, value), DotRange.Of(dot));
     }
 
-    // Behind the back of the machines, as it would lie there after a restart.
+    // Writes directly to the store, bypassing the state machines, as if the record predated a restart.
     private static void Store(VirtualCluster cluster, NodeId node, Key key, Record record) => cluster.Store(node).Enqueue(
         [new StoreChange.PutRecord(cluster.Ring.PartitionOf(key), key, new StoredRecord(record, 0, 0))], static _ => { });
 

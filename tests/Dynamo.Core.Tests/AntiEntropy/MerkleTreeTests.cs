@@ -1,28 +1,28 @@
 namespace Dynamo.Core.Tests.AntiEntropy;
 
-/// <summary>The tree of sums by itself. Section 4.7 of the paper.</summary>
+/// <summary>The Merkle tree in isolation. Section 4.7 of the paper.</summary>
 public class MerkleTreeTests
 {
     private const int Q = 8;
 
     [Fact]
-    public void The_order_of_changes_does_not_matter_and_a_way_back_leads_to_the_same_sums()
+    public void Changes_are_commutative_and_reversible()
     {
         var random = new Prng(7);
         var records = Enumerable.Range(0, 200).Select(i => (Key: Key.Of("b", $"k{i}"), Record: Any.Record(random))).ToList();
-        var there = new MerkleTree(Q);
-        foreach (var (key, record) in records) there.Change(key, Record.Empty, record);
-        var back = new MerkleTree(Q);
+        var forward = new MerkleTree(Q);
+        foreach (var (key, record) in records) forward.Change(key, Record.Empty, record);
+        var backward = new MerkleTree(Q);
         foreach (var (key, record) in Enumerable.Reverse(records))
         {
             var other = Any.Record(random);
-            back.Change(key, Record.Empty, other);
-            back.Change(key, other, record);
+            backward.Change(key, Record.Empty, other);
+            backward.Change(key, other, record);
         }
 
-        Assert.Equal(Sums(there), Sums(back));
-        foreach (var (key, record) in records) back.Change(key, record, Record.Empty);
-        Assert.Equal(Sums(new MerkleTree(Q)), Sums(back));
+        Assert.Equal(Sums(forward), Sums(backward));
+        foreach (var (key, record) in records) backward.Change(key, record, Record.Empty);
+        Assert.Equal(Sums(new MerkleTree(Q)), Sums(backward));
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public class MerkleTreeTests
     }
 
     [Fact]
-    public void A_key_changes_its_own_leaf_and_the_way_to_it_and_nothing_else()
+    public void A_key_changes_only_the_path_from_its_leaf_to_the_root()
     {
         var key = Key.Of("carts", "alice");
         var tree = new MerkleTree(Q);

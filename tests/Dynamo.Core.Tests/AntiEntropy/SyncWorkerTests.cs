@@ -3,7 +3,9 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests.AntiEntropy;
 
-/// <summary>What the worker owes to whom: single keys asked for in between never stand for a comparison of the whole pair.</summary>
+/// <summary>
+/// Exchange scheduling: a request to sync individual keys never replaces a comparison of the whole pair.
+/// </summary>
 public class SyncWorkerTests
 {
     private static readonly NodeId Self = new("n1"), Peer = new("n2");
@@ -15,26 +17,26 @@ public class SyncWorkerTests
     private readonly List<PartitionId> _compared = [];
     private readonly List<Key> _read = [];
 
-    // Trees that are built when they are first asked for.
+    // Trees that are built on the first request.
     private readonly HashSet<PartitionId> _unbuilt = [];
     private Instant _now = new(1_000_000);
 
     [Fact]
-    public void A_repair_compares_a_pair_of_which_single_keys_were_asked_for_meanwhile()
+    public void A_repair_still_compares_a_pair_for_which_individual_keys_were_requested()
     {
         _worker.OnView(View(reachable: true), _store, _now, _effects);
         Assert.Equal(8, _worker.Repair(_now));
-        Give(new SyncKeys(PairOfSome, [Some]));
+        Deliver(new SyncKeys(PairOfSome, [Some]));
         Run(() => _worker.Progress.PairsLeft == 0);
         Assert.Equal(Enumerable.Range(0, 8), _compared.Select(static p => p.Index).Order());
         Assert.Equal([Some, Some], _read);
     }
 
     [Fact]
-    public void Single_keys_do_not_wait_for_a_return_nor_take_the_place_of_the_comparison_after_it()
+    public void Individual_keys_neither_wait_for_nor_replace_the_comparison_after_a_peer_returns()
     {
         _worker.OnView(View(reachable: true), _store, _now, _effects);
-        Give(new SyncKeys(PairOfSome, [Some]));
+        Deliver(new SyncKeys(PairOfSome, [Some]));
         Run(() => _read.Count == 2);
         Assert.Empty(_compared);
         _now += NodeSettings.Standard.SyncAfterReturn;
@@ -43,10 +45,10 @@ public class SyncWorkerTests
     }
 
     [Fact]
-    public void Single_keys_of_a_peer_that_is_away_are_forgotten()
+    public void Individual_keys_for_an_unreachable_peer_are_dropped()
     {
         _worker.OnView(View(reachable: false), _store, _now, _effects);
-        Give(new SyncKeys(PairOfSome, [Some]));
+        Deliver(new SyncKeys(PairOfSome, [Some]));
         Run(() => _worker.Deadline > _now);
         _worker.OnView(View(reachable: true), _store, _now, _effects);
         _worker.Repair(_now);
@@ -56,7 +58,7 @@ public class SyncWorkerTests
     }
 
     [Fact]
-    public void An_exchange_with_a_peer_that_is_known_to_be_away_does_not_wait_for_it()
+    public void An_exchange_fails_immediately_when_its_peer_becomes_unreachable()
     {
         _worker.OnView(View(reachable: true), _store, _now, _effects);
         _worker.Repair(_now);
@@ -72,7 +74,7 @@ public class SyncWorkerTests
     }
 
     [Fact]
-    public void A_repair_after_a_cut_does_not_wait_for_an_answer_that_was_lost_in_it()
+    public void A_repair_does_not_wait_for_a_response_lost_in_a_network_partition()
     {
         _worker.OnView(View(reachable: true), _store, _now, _effects);
         _worker.Repair(_now);
@@ -87,7 +89,7 @@ public class SyncWorkerTests
     }
 
     [Fact]
-    public void Pairs_that_agree_and_trees_still_to_be_built_are_left_for_a_tenth_of_the_pause()
+    public void The_pause_is_a_tenth_as_long_after_matching_pairs_and_unbuilt_trees()
     {
         var worker = new SyncWorker(Self, NodeSettings.Standard with { SyncPause = TimeSpan.FromMilliseconds(100) }, entropy: 7);
         worker.OnView(View(reachable: true), _store, _now, _effects);
@@ -99,7 +101,7 @@ public class SyncWorkerTests
         _unbuilt.UnionWith(_compared);
         worker.Repair(_now);
         Run(worker, () => worker.Progress.PairsLeft == 0);
-        // Each is asked once more a second later.
+        // Each tree is requested again a second later.
         Assert.InRange(_now - began, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1.2));
         Assert.Equal(8 * 3, _compared.Count);
     }
@@ -113,27 +115,27 @@ public class SyncWorkerTests
         _worker.OnView(View(reachable: true), _store, _now, _effects);
         var keys = Enumerable.Range(0, 100).Select(static i => Key.Of("b", $"{i}"));
         _worker.OnMessage(Self, new SyncKeys(PairOfSome, [.. keys]), _now, _effects);
-        Queue<(NodeId From, Message Answer)> answers = [];
-        var (repaired, most) = (new HashSet<Key>(), 0);
-        for (var step = 0; repaired.Count < 100 || answers.Count > 0; step++)
+        Queue<(NodeId From, Message Reply)> replies = [];
+        var (repaired, maxInFlight) = (new HashSet<Key>(), 0);
+        for (var step = 0; repaired.Count < 100 || replies.Count > 0; step++)
         {
-            Assert.True(step < 10_000, "It comes to an end.");
+            Assert.True(step < 10_000, "The repair did not finish.");
             foreach (var sent in _effects.List.OfType<Effect.Send>())
             {
                 if (sent.Message is ReplicaGet get)
-                    answers.Enqueue((sent.To, sent.To == Peer
+                    replies.Enqueue((sent.To, sent.To == Peer
                         ? new ReplicaGetReply(get.Id, StoreReadStatus.Found, record)
                         : new ReplicaGetReply(get.Id, StoreReadStatus.Missing, Core.Record.Empty)));
                 else if (sent.Message is ReplicaPut put && repaired.Add(put.Key))
-                    answers.Enqueue((sent.To, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, default)));
+                    replies.Enqueue((sent.To, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, default)));
             }
 
             _effects.Clear();
-            // Nothing is known of what they weigh before the first have come.
-            if (repaired.Count > NodeSettings.Standard.SyncWindow) most = Math.Max(most, answers.Count);
-            if (answers.TryDequeue(out var next))
+            // The record size is unknown until the first records arrive.
+            if (repaired.Count > NodeSettings.Standard.SyncWindow) maxInFlight = Math.Max(maxInFlight, replies.Count);
+            if (replies.TryDequeue(out var next))
             {
-                _worker.OnMessage(next.From, next.Answer, _now, _effects);
+                _worker.OnMessage(next.From, next.Reply, _now, _effects);
                 continue;
             }
 
@@ -141,7 +143,7 @@ public class SyncWorkerTests
             _worker.OnTime(_now, _effects);
         }
 
-        Assert.InRange(most, 1, 10);
+        Assert.InRange(maxInFlight, 1, 10);
     }
 
     private static SyncPair PairOfSome => new(Ring.PartitionOf(Some), 3, Peer);
@@ -149,10 +151,10 @@ public class SyncWorkerTests
     private static ClusterView View(bool reachable) =>
         new(Self, Ring, _ => reachable, ImmutableSortedDictionary<string, PropertyEntry>.Empty);
 
-    private void Give(Message message)
+    private void Deliver(Message message)
     {
         _worker.OnMessage(Self, message, _now, _effects);
-        Answer(_worker);
+        Reply(_worker);
     }
 
     private void Run(Func<bool> until) => Run(_worker, until);
@@ -161,15 +163,15 @@ public class SyncWorkerTests
     {
         for (var step = 0; !until(); step++)
         {
-            Assert.True(step < 1_000, "It comes to an end.");
+            Assert.True(step < 1_000, "The worker did not finish.");
             if (worker.Deadline > _now) _now = worker.Deadline;
             worker.OnTime(_now, _effects);
-            Answer(worker);
+            Reply(worker);
         }
     }
 
-    // Both sides' replicas: equal trees, no rows.
-    private void Answer(SyncWorker worker)
+    // Responds as both replicas, with equal trees and no rows.
+    private void Reply(SyncWorker worker)
     {
         while (_effects.List.OfType<Effect.Send>().ToList() is { Count: > 0 } sent)
         {

@@ -2,28 +2,28 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>A node that is cut off while a request is under way: it knows within about a second that nobody will answer.</summary>
+/// <summary>A node that becomes isolated during a request detects it within about a second.</summary>
 public class CutOffTests
 {
     private static readonly Key Key = Key.Of("b", "k");
 
-    // Half a second of silence, and the time in which the detector finds that all are silent.
-    private static readonly TimeSpan Enough = TimeSpan.FromSeconds(1.3);
+    // The replica timeout of half a second, plus the time to detect that no peer responds.
+    private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(1.3);
 
     public static TheoryData<int, int> Cases => new() { { 3, 0 }, { 3, 2 }, { 5, 0 }, { 5, 4 } };
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void A_put_that_needs_others_fails_soon_and_what_an_owner_has_written_is_kept(int nodes, int place)
+    public void A_quorum_put_fails_fast_and_an_owner_keeps_its_local_write(int nodes, int position)
     {
         var cluster = new VirtualCluster(nodes);
-        var node = Cut(cluster, place);
+        var node = Isolate(cluster, position);
         var begun = cluster.Now;
         var outcome = Assert.IsType<Unavailable>(cluster.Put(node, Key, "v", options: new PutOptions { W = QuorumSize.Of(2) }));
-        // One that is no owner has asked the owners for the version's name meanwhile, and writes nothing.
-        var isOwner = place < 3;
+        // A non-owner first requests a dot from the owners, and writes nothing.
+        var isOwner = position < 3;
         Assert.Equal((QuorumKind.W, 2, isOwner), (outcome.Kind, outcome.Needed, outcome.MayTakeEffect));
-        Assert.InRange(cluster.Now - begun, TimeSpan.Zero, Enough * (isOwner ? 1 : 2));
+        Assert.InRange(cluster.Now - begun, TimeSpan.Zero, DetectionTime * (isOwner ? 1 : 2));
 
         cluster.Heal();
         cluster.Run(TimeSpan.FromMinutes(1));
@@ -32,22 +32,22 @@ public class CutOffTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void A_get_that_needs_others_fails_as_soon(int nodes, int place)
+    public void A_quorum_get_fails_fast(int nodes, int position)
     {
         var cluster = new VirtualCluster(nodes);
         cluster.Put(cluster.Nodes[0], Key, "v");
-        var node = Cut(cluster, place);
+        var node = Isolate(cluster, position);
         var begun = cluster.Now;
         Assert.IsNotType<Found>(cluster.Get(node, Key, new GetOptions { R = QuorumSize.Of(2) }));
-        Assert.InRange(cluster.Now - begun, TimeSpan.Zero, Enough * 2);
+        Assert.InRange(cluster.Now - begun, TimeSpan.Zero, DetectionTime * 2);
     }
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void What_needs_others_is_not_begun_later_so_that_its_client_may_turn_to_another(int nodes, int place)
+    public void Later_quorum_requests_are_rejected_immediately_so_that_clients_can_fail_over(int nodes, int position)
     {
         var cluster = new VirtualCluster(nodes);
-        var node = Cut(cluster, place);
+        var node = Isolate(cluster, position);
         cluster.Run(TimeSpan.FromSeconds(1.8));
         Assert.True(cluster.Machine(node).View!.IsReachable(cluster.Nodes.First(other => other != node)));
         var begun = cluster.Now;
@@ -64,7 +64,7 @@ public class CutOffTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void What_one_may_keep_alone_waits_for_nobody_while_a_node_is_to_join(int nodes, int place)
+    public void A_put_with_W_1_does_not_wait_for_peers_during_a_join(int nodes, int position)
     {
         var cluster = new VirtualCluster(nodes);
         var (first, late) = (cluster.Nodes[0], new NodeId("zz"));
@@ -72,10 +72,10 @@ public class CutOffTests
         cluster.Kill(late);
         Assert.Equal("", cluster.Change(first, false, new MembershipChange.Join(new RingMember(late), new ChangeOrigin(first, "test", default))));
         cluster.Run(TimeSpan.FromSeconds(5));
-        var node = Cut(cluster, place);
+        var node = Isolate(cluster, position);
         cluster.Run(TimeSpan.FromSeconds(1.8));
         Assert.NotNull(cluster.Machine(node).View!.Other);
-        // Some have other owners by the coming ring.
+        // Some of these keys have different owners in the next ring.
         for (var i = 0; i < 30; i++)
         {
             var begun = cluster.Now;
@@ -85,7 +85,7 @@ public class CutOffTests
     }
 
     [Fact]
-    public void Two_that_are_cut_off_together_find_each_other_however_far_down_the_list()
+    public void Two_nodes_partitioned_together_form_a_quorum_regardless_of_preference_list_position()
     {
         var cluster = new VirtualCluster(6);
         cluster.Put(cluster.Nodes[0], Key, "v");
@@ -97,7 +97,7 @@ public class CutOffTests
     }
 
     [Fact]
-    public void A_node_of_which_one_other_is_silent_waits_for_it()
+    public void A_node_is_isolated_only_while_all_its_peers_are_unresponsive()
     {
         var cluster = new VirtualCluster(3);
         var owners = cluster.Owners(Key);
@@ -111,9 +111,9 @@ public class CutOffTests
         Assert.False(cluster.Machine(owners[2]).View!.HearsNobody);
     }
 
-    private static NodeId Cut(VirtualCluster cluster, int place)
+    private static NodeId Isolate(VirtualCluster cluster, int position)
     {
-        var node = cluster.Ring.PreferenceList(cluster.Ring.PartitionOf(Key), cluster.Nodes.Count)[place];
+        var node = cluster.Ring.PreferenceList(cluster.Ring.PartitionOf(Key), cluster.Nodes.Count)[position];
         cluster.Partition([node], [.. cluster.Nodes.Where(other => other != node)]);
         return node;
     }

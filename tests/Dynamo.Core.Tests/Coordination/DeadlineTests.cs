@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>When a coordinator wants to be told the time.</summary>
+/// <summary>The coordinator's timer deadline.</summary>
 public sealed class DeadlineTests
 {
     private static readonly NodeId A = new("a"), B = new("b"), C = new("c");
@@ -19,7 +19,7 @@ public sealed class DeadlineTests
     }
 
     [Fact]
-    public void Nobody_is_woken_for_a_request_that_has_ended()
+    public void A_finished_request_leaves_no_deadline()
     {
         Assert.Equal(Instant.Never, _coordinator.Deadline);
         var first = Get("first");
@@ -28,28 +28,28 @@ public sealed class DeadlineTests
         _now += TimeSpan.FromMilliseconds(100);
         var second = Get("second");
         Assert.Equal(due, _coordinator.Deadline);
-        // The later one ends first, and what is due first is due still.
-        AllAnswer(second);
+        // The later request finishes first, so the earlier deadline remains.
+        ReplyFromAll(second);
         Assert.Equal(due, _coordinator.Deadline);
-        AllAnswer(first);
+        ReplyFromAll(first);
         Assert.Equal(0, _coordinator.InFlight);
         Assert.Equal(Instant.Never, _coordinator.Deadline);
     }
 
     [Fact]
-    public void Who_is_silent_is_waited_for_although_others_have_ended()
+    public void A_pending_request_keeps_its_deadline_when_others_finish()
     {
         var first = Get("first");
         _now += TimeSpan.FromMilliseconds(100);
         Get("second");
-        AllAnswer(first);
+        ReplyFromAll(first);
         Assert.Equal(_now + Settings.ReplicaTimeout, _coordinator.Deadline);
     }
 
     [Theory]
     [InlineData(0, 500)]
     [InlineData(1_000_000, 1500)]
-    public void Who_was_sent_a_long_value_may_take_longer(int bytes, int milliseconds)
+    public void The_replica_timeout_grows_with_the_value_size(int bytes, int milliseconds)
     {
         var value = new Value { Body = new byte[bytes] };
         var put = _coordinator.Request(
@@ -67,7 +67,7 @@ public sealed class DeadlineTests
 
     private RequestId Get(string key) => _coordinator.Request(new GetRequest(Key.Of("b", key), GetOptions.None), _now, _effects);
 
-    private void AllAnswer(RequestId get)
+    private void ReplyFromAll(RequestId get)
     {
         foreach (var node in (NodeId[])[A, B, C])
             _coordinator.OnMessage(node, new ReplicaGetReply(get, StoreReadStatus.Missing, Core.Record.Empty), _now, _effects);

@@ -4,7 +4,10 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>A get at an owner asks R for their records and the rest which versions they hold, and for the record only where that differs.</summary>
+/// <summary>
+/// A get on an owner reads R records and digests from the other replicas, and fetches a record only if its digest
+/// differs.
+/// </summary>
 public class DigestReadTests(ITestOutputHelper output)
 {
     private static readonly Key Key = Key.Of("b", "k");
@@ -20,9 +23,9 @@ public class DigestReadTests(ITestOutputHelper output)
     [InlineData(1, 0)]
     [InlineData(2, 1)]
     [InlineData(3, 2)]
-    public void Where_all_hold_the_same_one_record_less_than_R_is_sent(int r, int records)
+    public void Replicas_in_sync_transfer_R_minus_one_records(int r, int records)
     {
-        var (cluster, owners) = Clustered(out var sent);
+        var (cluster, owners) = CreateCluster(out var sent);
         cluster.Put(owners[0], Key, "milk");
         cluster.Run(TimeSpan.FromSeconds(1));
         sent.Clear();
@@ -39,9 +42,9 @@ public class DigestReadTests(ITestOutputHelper output)
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1)]
-    public void A_long_record_is_sent_by_one_at_most(bool isAtOwner, int records)
+    public void A_large_record_is_sent_by_at_most_one_replica(bool isAtOwner, int records)
     {
-        var (cluster, owners) = Clustered(out var sent);
+        var (cluster, owners) = CreateCluster(out var sent);
         cluster.Put(owners[0], Key, new string('m', 100_000));
         cluster.Run(TimeSpan.FromSeconds(1));
         sent.Clear();
@@ -55,25 +58,25 @@ public class DigestReadTests(ITestOutputHelper output)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Another_is_asked_for_a_long_record_only_when_the_own_copy_is_late(bool isLate)
+    public void A_large_record_is_fetched_remotely_only_when_the_local_read_is_late(bool isLate)
     {
         var get = Begin(r: 2);
-        var record = Some(1);
+        var record = RecordOf(1);
         var digest = new ReplicaDigestReply(Id, StoreReadStatus.Found, RecordCodec.DigestOf(record));
-        // The first of them was asked for its record.
+        // The first of these had been sent a full read.
         for (var i = 1; i < 5; i++) get.OnDigest(Owners[i], digest, _effects);
         Assert.True(get.Deadline < default(Instant) + NodeSettings.Standard.ReplicaTimeout);
         if (isLate) get.OnTime(get.Deadline, _effects);
-        Assert.Equal(isLate ? [Owners[1]] : [], Asked<ReplicaGet>());
+        Assert.Equal(isLate ? [Owners[1]] : [], RecipientsOf<ReplicaGet>());
         get.OnReply(Owners[isLate ? 1 : 0], new ReplicaGetReply(Id, StoreReadStatus.Found, record), _effects);
         Assert.Same(record, get.Result!.Merged);
         Assert.Equal(!isLate, get.IsFinished);
     }
 
     [Fact]
-    public void Nobody_has_anything_and_says_so_in_its_digest()
+    public void Digests_report_a_missing_key_without_further_reads()
     {
-        var (cluster, owners) = Clustered(out var sent);
+        var (cluster, owners) = CreateCluster(out var sent);
         Assert.IsType<NotFound>(cluster.Get(owners[0], Key, new GetOptions { R = QuorumSize.Of(1) }));
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(2, sent.Count(static m => m == nameof(ReplicaDigestReply)));
@@ -85,16 +88,16 @@ public class DigestReadTests(ITestOutputHelper output)
     [InlineData(1, 2, 1)]
     [InlineData(0, 2, 1)]
     [InlineData(0, 3, 2)]
-    public void A_stale_owner_is_found_and_repaired_whoever_coordinates(int reader, int r, int records)
+    public void A_stale_owner_is_detected_and_repaired_by_any_coordinator(int reader, int r, int records)
     {
-        var (cluster, owners) = Clustered(out var sent);
+        var (cluster, owners) = CreateCluster(out var sent);
         cluster.Put(owners[2], Key, "milk");
         cluster.Run(TimeSpan.FromSeconds(1));
-        // The first owner keeps its old copy; or, where it reads, both others have another than it has.
-        cluster.Wire = (_, to, message) => Note(sent, message) && (to != owners[0] || message is not ReplicaPut);
+        // The first owner misses the write. If it coordinates the read, both other replicas differ from it.
+        cluster.Wire = (_, to, message) => Track(sent, message) && (to != owners[0] || message is not ReplicaPut);
         cluster.Put(owners[2], Key, "beer", VirtualCluster.ContextOf(cluster.Get(owners[2], Key)));
         cluster.Run(TimeSpan.FromMilliseconds(100));
-        cluster.Wire = (_, _, message) => Note(sent, message);
+        cluster.Wire = (_, _, message) => Track(sent, message);
         sent.Clear();
         var read = cluster.Get(owners[reader], Key, new GetOptions { R = QuorumSize.Of(r) });
         cluster.Run(TimeSpan.FromMilliseconds(100));
@@ -105,15 +108,15 @@ public class DigestReadTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Where_the_own_copy_is_late_one_of_those_that_agree_is_asked_for_theirs()
+    public void When_the_local_read_is_late_the_record_is_fetched_from_one_of_the_matching_replicas()
     {
         var get = Begin(r: 2);
-        var record = Some(1);
+        var record = RecordOf(1);
         var digest = new ReplicaDigestReply(Id, StoreReadStatus.Found, RecordCodec.DigestOf(record));
         get.OnDigest(Owners[2], digest, _effects);
-        Assert.Empty(Asked<ReplicaGet>());
+        Assert.Empty(RecipientsOf<ReplicaGet>());
         get.OnDigest(Owners[3], digest, _effects);
-        Assert.Equal([Owners[2]], Asked<ReplicaGet>());
+        Assert.Equal([Owners[2]], RecipientsOf<ReplicaGet>());
         Assert.Null(get.Result);
         get.OnReply(Owners[2], new ReplicaGetReply(Id, StoreReadStatus.Found, record), _effects);
         Assert.Same(record, get.Result!.Merged);
@@ -122,19 +125,19 @@ public class DigestReadTests(ITestOutputHelper output)
         Assert.False(get.IsFinished);
         get.OnReply(Owners[1], new ReplicaGetReply(Id, StoreReadStatus.Found, record), _effects);
         Assert.True(get.IsFinished);
-        Assert.Single(Asked<ReplicaGet>());
+        Assert.Single(RecipientsOf<ReplicaGet>());
     }
 
     [Fact]
-    public void Versions_that_differ_are_all_asked_for_and_merged()
+    public void All_differing_versions_are_fetched_and_merged()
     {
         var get = Begin(r: 3);
-        Record[] records = [Some(1), Some(1), Some(1), Some(2), Some(3)];
+        Record[] records = [RecordOf(1), RecordOf(1), RecordOf(1), RecordOf(2), RecordOf(3)];
         for (var i = 3; i < 5; i++)
             get.OnDigest(Owners[i], new ReplicaDigestReply(Id, StoreReadStatus.Found, RecordCodec.DigestOf(records[i])), _effects);
-        Assert.Empty(Asked<ReplicaGet>());
+        Assert.Empty(RecipientsOf<ReplicaGet>());
         get.OnReply(Owners[0], new ReplicaGetReply(Id, StoreReadStatus.Found, records[0]), _effects);
-        Assert.Equal([Owners[3], Owners[4]], Asked<ReplicaGet>());
+        Assert.Equal([Owners[3], Owners[4]], RecipientsOf<ReplicaGet>());
         for (var i = 4; i > 0; i--) get.OnReply(Owners[i], new ReplicaGetReply(Id, StoreReadStatus.Found, records[i]), _effects);
         Assert.True(get.IsFinished);
         Assert.Equal(3, get.Result!.Merged.Siblings.Length);
@@ -142,14 +145,14 @@ public class DigestReadTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void An_owner_whose_record_does_not_come_is_replaced_and_one_that_has_only_given_its_digest_is_asked()
+    public void After_a_read_timeout_the_record_is_fetched_from_an_owner_that_sent_a_digest()
     {
         var get = Begin(r: 2);
-        var record = Some(1);
+        var record = RecordOf(1);
         get.OnDigest(Owners[2], new ReplicaDigestReply(Id, StoreReadStatus.Found, RecordCodec.DigestOf(record)), _effects);
-        // This node's own store and the other owners have said nothing for as long as a replica may.
+        // The local store and the other owners exceed the replica timeout.
         get.OnTime(get.Deadline, _effects);
-        Assert.Equal([Owners[2]], Asked<ReplicaGet>());
+        Assert.Equal([Owners[2]], RecipientsOf<ReplicaGet>());
         var then = get.Deadline;
         Assert.True(then < default(Instant) + NodeSettings.Standard.RequestTimeout);
         get.OnTime(then, _effects);
@@ -163,14 +166,14 @@ public class DigestReadTests(ITestOutputHelper output)
     [InlineData(StoreReadStatus.Corrupt)]
     [InlineData(StoreReadStatus.Failed)]
     [InlineData(StoreReadStatus.Missing)]
-    public void Without_a_copy_here_that_can_be_read_the_others_are_asked_for_one(StoreReadStatus own)
+    public void Without_a_readable_local_copy_the_record_is_fetched_from_another_replica(StoreReadStatus own)
     {
         var get = Begin(r: 2);
-        var record = Some(1);
+        var record = RecordOf(1);
         get.OnReply(Owners[0], new ReplicaGetReply(Id, own, Record.Empty), _effects);
         var digest = new ReplicaDigestReply(Id, StoreReadStatus.Found, RecordCodec.DigestOf(record));
         for (var i = 2; i < 5; i++) get.OnDigest(Owners[i], digest, _effects);
-        Assert.Equal([Owners[2]], Asked<ReplicaGet>());
+        Assert.Equal([Owners[2]], RecipientsOf<ReplicaGet>());
         get.OnReply(Owners[2], new ReplicaGetReply(Id, StoreReadStatus.Found, record), _effects);
         Assert.Same(record, get.Result!.Merged);
         get.OnReply(Owners[1], new ReplicaGetReply(Id, StoreReadStatus.Found, record), _effects);
@@ -189,8 +192,8 @@ public class DigestReadTests(ITestOutputHelper output)
             {
                 0 => Any.Record(random),
                 1 => record.Merge(Any.Record(random)),
-                // The same versions, made of their parts and as they come over a wire.
-                _ => Again(Record.TryCreate(record.Clock, record.Siblings, out var made) ? made : throw new InvalidOperationException()),
+                // The same versions, rebuilt from their parts and passed through the codec.
+                _ => RoundTrip(Record.TryCreate(record.Clock, record.Siblings, out var made) ? made : throw new InvalidOperationException()),
             };
             if (record.IsEmpty || other.IsEmpty) continue;
             var agree = record.HasSameVersions(other);
@@ -203,27 +206,27 @@ public class DigestReadTests(ITestOutputHelper output)
         Assert.True(same > 500 && different > 500, $"{same} and {different}");
     }
 
-    private static Record Again(Record record)
+    private static Record RoundTrip(Record record)
     {
         var reader = new WireReader(RecordCodec.ToBytes(record));
         return RecordCodec.ReadRecord(ref reader);
     }
 
-    private static (VirtualCluster Cluster, ImmutableArray<NodeId> Owners) Clustered(out List<string> sent)
+    private static (VirtualCluster Cluster, ImmutableArray<NodeId> Owners) CreateCluster(out List<string> sent)
     {
         var (cluster, names) = (new VirtualCluster(4), new List<string>());
-        cluster.Wire = (_, _, message) => Note(names, message);
+        cluster.Wire = (_, _, message) => Track(names, message);
         sent = names;
         return (cluster, [.. cluster.Owners(Key)]);
     }
 
-    private static bool Note(List<string> sent, Message message)
+    private static bool Track(List<string> sent, Message message)
     {
         if (message is ReplicaGet or ReplicaGetReply or ReplicaDigest or ReplicaDigestReply) sent.Add(message.GetType().Name);
         return true;
     }
 
-    private static Record Some(ulong counter)
+    private static Record RecordOf(ulong counter)
     {
         var replica = new ReplicaId(Owners[counter % 3], 1);
         return Record.Empty.Put(VersionVector.Empty, new Sibling(new Dot(replica, counter), (long)counter, new Value()), new DotRange(replica, counter, counter));
@@ -237,11 +240,11 @@ public class DigestReadTests(ITestOutputHelper output)
             Id, Key, quorum, lastWriteWins: false, view.TargetsOf(Partition, 5), Owners[0], default,
             NodeSettings.Standard.RequestTimeout, NodeSettings.Standard.ReplicaTimeout);
         get.Start(_effects);
-        Assert.Equal(Owners[..r], Asked<ReplicaGet>());
-        Assert.Equal(Owners[r..], Asked<ReplicaDigest>());
+        Assert.Equal(Owners[..r], RecipientsOf<ReplicaGet>());
+        Assert.Equal(Owners[r..], RecipientsOf<ReplicaDigest>());
         _effects.Clear();
         return get;
     }
 
-    private NodeId[] Asked<T>() => [.. _effects.List.OfType<Effect.Send>().Where(static s => s.Message is T).Select(static s => s.To)];
+    private NodeId[] RecipientsOf<T>() => [.. _effects.List.OfType<Effect.Send>().Where(static s => s.Message is T).Select(static s => s.To)];
 }

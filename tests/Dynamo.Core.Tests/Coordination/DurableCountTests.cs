@@ -14,7 +14,7 @@ public class DurableCountTests
     private static readonly PartitionId Partition = Cluster.Ring.PartitionOf(Cart);
     private static readonly ImmutableArray<NodeId> Owners = [.. Cluster.Owners(Cart)];
 
-    private enum Word
+    private enum Ack
     {
         Issued,
         Applied,
@@ -22,14 +22,14 @@ public class DurableCountTests
         Failed,
     }
 
-    private static readonly Word[][] BufferScripts = [[Word.Durable], [Word.Applied, Word.Durable], [Word.Applied, Word.Failed], [Word.Applied]];
-    private static readonly Word[][] OwnScripts =
-        [.. BufferScripts, [Word.Issued, Word.Durable], [Word.Issued, Word.Failed], [Word.Issued]];
+    private static readonly Ack[][] BufferScripts = [[Ack.Durable], [Ack.Applied, Ack.Durable], [Ack.Applied, Ack.Failed], [Ack.Applied]];
+    private static readonly Ack[][] OwnScripts =
+        [.. BufferScripts, [Ack.Issued, Ack.Durable], [Ack.Issued, Ack.Failed], [Ack.Issued]];
 
-    private static readonly Word[][] Scripts = [.. BufferScripts, [Word.Failed], []];
+    private static readonly Ack[][] Scripts = [.. BufferScripts, [Ack.Failed], []];
 
     [Fact]
-    public void A_put_is_answered_as_soon_as_both_counts_are_met_and_refused_as_soon_as_one_cannot_be()
+    public void A_put_succeeds_as_soon_as_W_and_DW_are_met_and_fails_as_soon_as_either_is_impossible()
     {
         var seen = new SortedDictionary<string, int>(StringComparer.Ordinal);
         foreach (var own in OwnScripts)
@@ -40,14 +40,14 @@ public class DurableCountTests
         {
             var expected = "pending";
             var put = Begin(w, dw, out var effects);
-            var (scripts, heard, next) = (new[] { own, second, third }, new Word?[3], new int[3]);
-            foreach (var who in order)
+            var (scripts, lastAcks, next) = (new[] { own, second, third }, new Ack?[3], new int[3]);
+            foreach (var replica in order)
             {
-                var word = scripts[who][next[who]++];
-                heard[who] = word;
-                Hear(put, who, word, effects);
+                var ack = scripts[replica][next[replica]++];
+                lastAcks[replica] = ack;
+                Deliver(put, replica, ack, effects);
                 put.CheckInvariants();
-                if (expected == "pending") expected = Expect(heard, w, dw);
+                if (expected == "pending") expected = Expect(lastAcks, w, dw);
                 Assert.Equal(expected, Describe(put.Outcome));
             }
 
@@ -55,67 +55,68 @@ public class DurableCountTests
             if (!put.IsFinished) put.OnTime(put.Deadline, effects);
             put.OnTime(Instant.Never, effects);
             Assert.True(put.IsFinished);
-            // Whoever does not hold it durably is remembered here, the own copy excepted: that is written anew.
-            foreach (var who in Enumerable.Range(0, 3).Where(who => heard[who] != Word.Durable))
+            // The coordinator keeps a hint for each replica without a durable copy. The local copy is rewritten
+            // instead.
+            foreach (var replica in Enumerable.Range(0, 3).Where(replica => lastAcks[replica] != Ack.Durable))
                 Assert.True(
-                    who == 0 || effects.List.OfType<Effect.Send>().Any(send => send.To == Owners[0]
-                        && send.Message is ReplicaPut hint && hint.IntendedFor == Owners[who]),
-                    $"{string.Join(',', heard)} leaves no hint for owner {who}");
+                    replica == 0 || effects.List.OfType<Effect.Send>().Any(send => send.To == Owners[0]
+                        && send.Message is ReplicaPut hint && hint.IntendedFor == Owners[replica]),
+                    $"{string.Join(',', lastAcks)} leaves no hint for owner {replica}");
         }
 
         Assert.True(seen["Stored"] > 4000 && seen["Unavailable"] > 2000 && seen["pending"] > 500, string.Join(", ", seen));
     }
 
     [Fact]
-    public void An_owner_that_has_applied_only_is_still_waited_for_when_the_client_has_its_answer()
+    public void A_put_keeps_waiting_for_durable_acks_after_it_has_responded()
     {
         var put = Begin(w: 2, dw: 0, out var effects);
-        Hear(put, 0, Word.Applied, effects);
-        Hear(put, 1, Word.Applied, effects);
+        Deliver(put, 0, Ack.Applied, effects);
+        Deliver(put, 1, Ack.Applied, effects);
         Assert.IsType<Stored>(put.Outcome);
-        Hear(put, 0, Word.Durable, effects);
-        Hear(put, 1, Word.Durable, effects);
-        Hear(put, 2, Word.Applied, effects);
+        Deliver(put, 0, Ack.Durable, effects);
+        Deliver(put, 1, Ack.Durable, effects);
+        Deliver(put, 2, Ack.Applied, effects);
         Assert.False(put.IsFinished);
-        Hear(put, 2, Word.Durable, effects);
+        Deliver(put, 2, Ack.Durable, effects);
         Assert.True(put.IsFinished);
     }
 
     [Fact]
-    public void A_time_out_says_how_many_copies_were_durable()
+    public void A_timeout_reports_the_number_of_durable_copies()
     {
         var put = Begin(w: 2, dw: 2, out var effects);
-        for (var who = 0; who < 3; who++) Hear(put, who, Word.Applied, effects);
-        Hear(put, 1, Word.Durable, effects);
+        for (var replica = 0; replica < 3; replica++) Deliver(put, replica, Ack.Applied, effects);
+        Deliver(put, 1, Ack.Durable, effects);
         put.OnTime(put.Deadline, effects);
         put.OnTime(Instant.Never, effects);
         Assert.Equal(new TimedOut(QuorumKind.DW, 2, 1, MayTakeEffect: true), put.Outcome);
     }
 
     [Fact]
-    public void A_buffer_that_loses_the_own_copy_has_it_written_anew()
+    public void A_local_copy_lost_from_the_write_buffer_is_written_again()
     {
         var put = Begin(w: 1, dw: 0, out var effects);
-        Hear(put, 0, Word.Applied, effects);
+        Deliver(put, 0, Ack.Applied, effects);
         effects.Clear();
-        Hear(put, 0, Word.Failed, effects);
+        Deliver(put, 0, Ack.Failed, effects);
         var again = Assert.IsType<ReplicaPut>(Assert.Single(effects.List.OfType<Effect.Send>(), send => send.To == Owners[0]).Message);
         Assert.True(again.IntendedFor.IsNone);
-        Hear(put, 0, Word.Durable, effects, isPut: true);
-        Hear(put, 1, Word.Durable, effects);
-        Hear(put, 2, Word.Durable, effects);
+        Deliver(put, 0, Ack.Durable, effects, isPut: true);
+        Deliver(put, 1, Ack.Durable, effects);
+        Deliver(put, 2, Ack.Durable, effects);
         Assert.True(put.IsFinished);
     }
 
-    // The model: what each replica has said last.
-    private static string Expect(Word?[] heard, int w, int dw)
+    // The model: the expected outcome, given each replica's latest ack.
+    private static string Expect(Ack?[] lastAcks, int w, int dw)
     {
-        var open = heard.Count(static word => word is null or Word.Issued);
-        var applied = heard.Count(static word => word is Word.Applied);
-        var durable = heard.Count(static word => word is Word.Durable);
+        var pending = lastAcks.Count(static ack => ack is null or Ack.Issued);
+        var applied = lastAcks.Count(static ack => ack is Ack.Applied);
+        var durable = lastAcks.Count(static ack => ack is Ack.Durable);
         return applied + durable >= w && durable >= dw ? "Stored"
-            : applied + durable + open < w ? $"Unavailable W {w}/{applied + durable}"
-            : durable + applied + open < dw ? $"Unavailable DW {dw}/{durable}"
+            : applied + durable + pending < w ? $"Unavailable W {w}/{applied + durable}"
+            : durable + applied + pending < dw ? $"Unavailable DW {dw}/{durable}"
             : "pending";
     }
 
@@ -137,40 +138,40 @@ public class DurableCountTests
         return put;
     }
 
-    private static void Hear(PutCoordinator put, int who, Word word, Effects effects, bool isPut = false)
+    private static void Deliver(PutCoordinator put, int replica, Ack ack, Effects effects, bool isPut = false)
     {
-        var refusal = word == Word.Failed ? WriteRefusal.StoreFailed : WriteRefusal.None;
-        if (who == 0 && !isPut)
+        var refusal = ack == Ack.Failed ? WriteRefusal.StoreFailed : WriteRefusal.None;
+        if (replica == 0 && !isPut)
             put.OnCoordinated(
                 new CoordinateWriteReply(
-                    new RequestId(1), Record.Empty, VersionVector.Empty, refusal, "", Copy: StateAfter(word)), new Instant(0), effects);
+                    new RequestId(1), Record.Empty, VersionVector.Empty, refusal, "", Copy: StateAfter(ack)), new Instant(0), effects);
         else
-            put.OnReply(Owners[who], new ReplicaPutReply(new RequestId(1), word == Word.Durable, refusal, default), effects);
+            put.OnReply(Owners[replica], new ReplicaPutReply(new RequestId(1), ack == Ack.Durable, refusal, default), effects);
     }
 
-    private static CopyState StateAfter(Word word) => word switch
+    private static CopyState StateAfter(Ack ack) => ack switch
     {
-        Word.Issued => CopyState.Issued,
-        Word.Applied => CopyState.Applied,
+        Ack.Issued => CopyState.Issued,
+        Ack.Applied => CopyState.Applied,
         _ => CopyState.Durable,
     };
 
     private static IEnumerable<(int W, int DW)> Counts() =>
         from w in Enumerable.Range(1, 3) from dw in Enumerable.Range(0, w + 1) select (w, dw);
 
-    // Every order in which three can say that many words each, the own copy first: without it nobody else is asked.
+    // Every interleaving of the three replicas' acks. The local ack comes first because it triggers replication.
     private static IEnumerable<int[]> Orders(int own, int second, int third)
     {
-        return Weave([0], own - 1, second, third);
+        return Interleave([0], own - 1, second, third);
 
-        static IEnumerable<int[]> Weave(int[] so, int a, int b, int c)
+        static IEnumerable<int[]> Interleave(int[] prefix, int a, int b, int c)
         {
-            if (a + b + c == 0) yield return so;
+            if (a + b + c == 0) yield return prefix;
             int[] left = [a, b, c];
-            for (var who = 0; who < 3; who++)
+            for (var replica = 0; replica < 3; replica++)
             {
-                if (left[who] == 0) continue;
-                foreach (var order in Weave([.. so, who], a - (who == 0 ? 1 : 0), b - (who == 1 ? 1 : 0), c - (who == 2 ? 1 : 0)))
+                if (left[replica] == 0) continue;
+                foreach (var order in Interleave([.. prefix, replica], a - (replica == 0 ? 1 : 0), b - (replica == 1 ? 1 : 0), c - (replica == 2 ? 1 : 0)))
                     yield return order;
             }
         }

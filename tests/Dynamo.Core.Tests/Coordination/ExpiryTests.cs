@@ -2,7 +2,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>A value with a time to live is shown until then, and nothing that it had replaced comes back after it.</summary>
+/// <summary>A value with a TTL is visible until it expires, and the values that it replaced do not reappear.</summary>
 public class ExpiryTests
 {
     private static readonly NodeId First = new("n01"), Second = new("n02");
@@ -20,7 +20,7 @@ public class ExpiryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_value_ends_at_its_time_and_uncovers_nothing(bool lastWriteWins)
+    public void A_value_expires_on_time_without_resurrecting_older_values(bool lastWriteWins)
     {
         var cluster = new VirtualCluster(5, settings: Settings);
         if (lastWriteWins) cluster.SetProperties(First, "b", new BucketProperties { LastWriteWins = true });
@@ -37,27 +37,27 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void While_a_member_is_away_its_tombstone_stays_and_its_room_is_free()
+    public void While_a_member_is_down_an_expired_value_becomes_a_tombstone_without_a_body()
     {
         var cluster = new VirtualCluster(4, settings: Settings);
         var before = cluster.Put(First, Key, "older", options: new PutOptions { W = QuorumSize.All });
-        var away = cluster.Owners(Key)[1];
-        cluster.Kill(away);
+        var down = cluster.Owners(Key)[1];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(5));
         var at = cluster.Owners(Key)[0];
         cluster.Put(at, Key, "short", VirtualCluster.ContextOf(before), Minute);
         cluster.Run(TimeSpan.FromMinutes(20));
         Assert.True(cluster.Local(at, Key).IsDeleted);
         Assert.Equal(0, cluster.Local(at, Key).BodyBytes);
-        // It comes back with the older value, and is given what has replaced that, by a hint.
-        cluster.Start(away);
+        // The member returns with the older value and receives the newer version by hinted handoff.
+        cluster.Start(down);
         AssertNothing(cluster);
         Assert.True(cluster.RunUntil(() => cluster.Owners(Key).All(owner => cluster.Local(owner, Key).IsEmpty), TimeSpan.FromMinutes(30)));
         AssertNothing(cluster);
     }
 
     [Fact]
-    public void Of_two_siblings_each_has_its_own_time()
+    public void Siblings_expire_independently()
     {
         var cluster = new VirtualCluster(3, settings: Settings);
         cluster.Put(First, Key, "short", options: Minute);
@@ -70,7 +70,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_value_written_again_lives_on()
+    public void Rewriting_a_value_resets_its_TTL()
     {
         var cluster = new VirtualCluster(3, settings: Settings);
         var context = VirtualCluster.ContextOf(cluster.Put(First, Key, "v", options: Minute));
@@ -87,7 +87,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_bucket_has_a_time_for_puts_that_do_not_say_and_counters_live_for_ever()
+    public void The_bucket_TTL_is_the_default_for_puts_and_does_not_apply_to_counters()
     {
         var cluster = new VirtualCluster(3, settings: Settings);
         cluster.SetProperties(First, "b", new BucketProperties { Ttl = TimeSpan.FromMinutes(1) });
@@ -103,23 +103,23 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void What_cannot_expire_says_so()
+    public void An_invalid_or_unsupported_TTL_is_rejected()
     {
         var cluster = new VirtualCluster(1, settings: Settings);
         var context = VirtualCluster.ContextOf(cluster.Put(First, Key, "v"));
         Assert.Contains("counter", Reason(cluster.Increment(First, Key.Of("b", "c"), 1, Minute)), StringComparison.Ordinal);
         Assert.Contains("delete", Reason(cluster.Execute(First, new DeleteRequest(Key, context, Minute, GetOptions.None))), StringComparison.Ordinal);
-        foreach (var wrong in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromSeconds(-1), TimeSpan.MaxValue])
+        foreach (var invalid in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromSeconds(-1), TimeSpan.MaxValue])
         {
-            Assert.Contains("1 millisecond", Reason(cluster.Put(First, Key, "v", options: new PutOptions { Ttl = wrong })), StringComparison.Ordinal);
-            Assert.Contains("1 millisecond", new BucketProperties { Ttl = wrong }.Check(), StringComparison.Ordinal);
+            Assert.Contains("1 millisecond", Reason(cluster.Put(First, Key, "v", options: new PutOptions { Ttl = invalid })), StringComparison.Ordinal);
+            Assert.Contains("1 millisecond", new BucketProperties { Ttl = invalid }.Check(), StringComparison.Ordinal);
         }
 
         static string Reason(Outcome outcome) => Assert.IsType<BadRequest>(outcome).Reason;
     }
 
     [Fact]
-    public void In_a_cluster_that_is_upgraded_under_load_expiry_begins_when_every_member_knows_it()
+    public void During_a_rolling_upgrade_expiry_is_enabled_once_every_member_supports_it()
     {
         var cluster = new VirtualCluster(3, settings: Settings with { FormatLevel = 0 });
         var served = 0;
@@ -129,14 +129,14 @@ public class ExpiryTests
             Serve();
             cluster.FormatLevels[node] = FormatLevel.Newest;
             cluster.Start(node);
-            var refused = Assert.IsType<NotReady>(cluster.Put(node, Key, "v", options: Minute));
-            Assert.Contains("every member", refused.Reason, StringComparison.Ordinal);
+            var rejected = Assert.IsType<NotReady>(cluster.Put(node, Key, "v", options: Minute));
+            Assert.Contains("every member", rejected.Reason, StringComparison.Ordinal);
             Assert.IsType<NotReady>(cluster.SetProperties(node, "b", new BucketProperties { Ttl = TimeSpan.FromHours(1) }));
             cluster.Run(TimeSpan.FromSeconds(10));
             Serve();
             if (node == cluster.Nodes[^1]) break;
-            refused = Assert.IsType<NotReady>(cluster.Put(node, Key, "v", options: Minute));
-            Assert.Contains(cluster.Nodes[^1].Name, refused.Reason, StringComparison.Ordinal);
+            rejected = Assert.IsType<NotReady>(cluster.Put(node, Key, "v", options: Minute));
+            Assert.Contains(cluster.Nodes[^1].Name, rejected.Reason, StringComparison.Ordinal);
         }
 
         Assert.IsType<Stored>(cluster.Put(First, Key, "v", options: Minute));
@@ -156,7 +156,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void More_values_than_a_replica_remembers_are_let_go_of_all_the_same()
+    public void More_expiring_values_than_a_replica_can_track_trigger_a_rescan()
     {
         var expiry = new ReplicaExpiry(Settings);
         var dot = new Dot(new ReplicaId(First, 1), 1);

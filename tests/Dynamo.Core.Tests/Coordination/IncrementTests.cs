@@ -2,12 +2,15 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>An acknowledged increment counts once whatever fails; one whose coordinator fell silent is never tried elsewhere.</summary>
+/// <summary>
+/// An acknowledged increment counts exactly once. If its coordinator stops responding, it is never retried on another
+/// node.
+/// </summary>
 public class IncrementTests
 {
     private static readonly Key Visits = Key.Of("visits", "home");
     private readonly VirtualCluster _cluster = new(nodes: 6);
-    private readonly List<(NodeId To, ForwardIncrement Message)> _handed = [];
+    private readonly List<(NodeId To, ForwardIncrement Message)> _forwarded = [];
     private readonly NodeId[] _owners;
     private readonly NodeId _outside;
 
@@ -18,7 +21,7 @@ public class IncrementTests
     }
 
     [Fact]
-    public void Any_node_takes_it_and_owners_count_each_in_one_entry()
+    public void Any_node_accepts_increments_and_each_owner_uses_one_entry()
     {
         for (var i = 0; i < 20; i++)
             foreach (var node in _cluster.Nodes) Assert.IsType<Stored>(_cluster.Increment(node, Visits, 1));
@@ -27,7 +30,7 @@ public class IncrementTests
     }
 
     [Fact]
-    public void The_answer_has_no_context_unless_it_shows_the_entries()
+    public void The_response_has_a_context_only_with_return_body()
     {
         var plain = Assert.IsType<Stored>(_cluster.Increment(_owners[0], Visits, 3));
         Assert.True(plain.Context.IsEmpty);
@@ -39,7 +42,7 @@ public class IncrementTests
     }
 
     [Fact]
-    public void A_delete_takes_what_it_has_read_and_a_concurrent_increment_keeps_all_its_entry_has_counted()
+    public void A_delete_removes_the_entries_it_read_and_a_concurrently_incremented_entry_survives_whole()
     {
         _cluster.Increment(_owners[0], Visits, 5);
         _cluster.Increment(_owners[1], Visits, 7);
@@ -56,21 +59,21 @@ public class IncrementTests
     [Theory]
     [InlineData(true, true)]
     [InlineData(false, false)]
-    public void A_bucket_that_keeps_no_siblings_refuses_it(bool allowMult, bool lastWriteWins)
+    public void A_bucket_without_siblings_rejects_increments(bool allowMult, bool lastWriteWins)
     {
         _cluster.SetProperties(_outside, "visits", new BucketProperties { AllowMult = allowMult, LastWriteWins = lastWriteWins });
         _cluster.Run(TimeSpan.FromSeconds(10));
-        var refused = Assert.IsType<BadRequest>(_cluster.Increment(_outside, Visits));
-        Assert.Equal(IncrementRequest.NeedsSiblings, refused.Reason);
+        var rejected = Assert.IsType<BadRequest>(_cluster.Increment(_outside, Visits));
+        Assert.Equal(IncrementRequest.NeedsSiblings, rejected.Reason);
         Assert.Null(_cluster.Count(_outside, Visits));
     }
 
     [Fact]
-    public void A_candidate_that_gives_no_ticket_is_passed_over()
+    public void A_candidate_that_issues_no_ticket_is_skipped()
     {
         Watch((_, to, message) => to != _owners[0] || message is not ForwardIncrement);
         Assert.IsType<Stored>(_cluster.Increment(_outside, Visits, 1));
-        Assert.Equal(_owners[1], Assert.Single(_handed).To);
+        Assert.Equal(_owners[1], Assert.Single(_forwarded).To);
         Assert.Equal(1, _cluster.Count(_outside, Visits));
     }
 
@@ -79,34 +82,34 @@ public class IncrementTests
     {
         Watch(static (_, _, message) => message is not ForwardIncrement);
         Assert.IsType<Stored>(_cluster.Increment(_outside, Visits, 1));
-        Assert.Empty(_handed);
+        Assert.Empty(_forwarded);
         Assert.Equal(1, _cluster.Count(_owners[0], Visits));
     }
 
     [Fact]
-    public void A_silent_coordinator_that_may_have_counted_is_not_replaced()
+    public void An_unresponsive_coordinator_that_may_have_applied_the_increment_is_not_replaced()
     {
         Watch(static (_, _, message) => message is not ForwardReply);
         var late = Assert.IsType<TimedOut>(_cluster.Increment(_outside, Visits, 1));
         Assert.True(late.MayTakeEffect);
-        Assert.Single(_handed);
+        Assert.Single(_forwarded);
         Assert.Equal(1, _cluster.Count(_owners[0], Visits));
     }
 
     [Fact]
-    public void Nor_when_it_is_dead()
+    public void A_dead_coordinator_is_not_replaced()
     {
         Watch((_, to, message) => message is not ForwardIncrement { Ticket: not 0 });
         var pending = _cluster.Begin(_outside, new IncrementRequest(Visits, 1, PutOptions.None));
-        _cluster.RunUntil(() => _handed.Count > 0, TimeSpan.FromSeconds(1));
-        _cluster.Kill(_handed[0].To);
+        _cluster.RunUntil(() => _forwarded.Count > 0, TimeSpan.FromSeconds(1));
+        _cluster.Kill(_forwarded[0].To);
         Assert.True(_cluster.RunUntil(() => pending.Count > 0, TimeSpan.FromMinutes(1)));
         Assert.True(Assert.IsType<TimedOut>(pending.Single()).MayTakeEffect);
-        Assert.Single(_handed);
+        Assert.Single(_forwarded);
     }
 
     [Fact]
-    public void Without_any_ticket_in_time_nothing_can_have_taken_effect()
+    public void A_timeout_before_any_ticket_is_issued_has_no_effect()
     {
         Watch((_, to, message) => message is not (ForwardIncrement or IncrementTicket));
         var hurried = new PutOptions { Timeout = TimeSpan.FromMilliseconds(50) };
@@ -118,11 +121,11 @@ public class IncrementTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Handed_over_twice_it_counts_once_also_by_a_node_that_has_restarted(bool restarts)
+    public void A_duplicated_forward_counts_once_even_after_a_restart(bool restarts)
     {
         Watch(static (_, _, _) => true);
         Assert.IsType<Stored>(_cluster.Increment(_outside, Visits, 1));
-        var (to, message) = Assert.Single(_handed);
+        var (to, message) = Assert.Single(_forwarded);
         if (restarts)
         {
             _cluster.Kill(to);
@@ -136,7 +139,7 @@ public class IncrementTests
     }
 
     [Fact]
-    public void Only_the_candidate_asked_last_gets_it_and_only_once()
+    public void The_increment_is_forwarded_once_and_only_to_the_latest_candidate()
     {
         var (a, b) = (new NodeId("a"), new NodeId("b"));
         var effects = new Effects();
@@ -149,8 +152,8 @@ public class IncrementTests
         Assert.DoesNotContain(effects.List, static e => e is Effect.Send { Message: ForwardIncrement { Ticket: not 0 } });
         forwarder.OnTicket(b, 6, now, effects);
         forwarder.OnTicket(b, 7, now, effects);
-        var handed = Assert.Single(effects.List, static e => e is Effect.Send { Message: ForwardIncrement { Ticket: not 0 } });
-        Assert.Equal((b, 6UL), (((Effect.Send)handed).To, ((ForwardIncrement)((Effect.Send)handed).Message).Ticket));
+        var forwarded = Assert.Single(effects.List, static e => e is Effect.Send { Message: ForwardIncrement { Ticket: not 0 } });
+        Assert.Equal((b, 6UL), (((Effect.Send)forwarded).To, ((ForwardIncrement)((Effect.Send)forwarded).Message).Ticket));
         forwarder.OnReply(a, new NotReady("Said before, and again."), now, effects);
         Assert.Null(forwarder.Outcome);
     }
@@ -173,10 +176,10 @@ public class IncrementTests
         new RequestId(1), new PutRequest(Visits, default, null, PutOptions.None), 2, candidates,
         now, TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1), increment: 1);
 
-    // Notes every increment that leaves with a ticket, also one that is lost then.
+    // Records every increment forwarded with a ticket, including those that are dropped.
     private void Watch(Func<NodeId, NodeId, Message, bool> passes) => _cluster.Wire = (from, to, message) =>
     {
-        if (message is ForwardIncrement { Ticket: not 0 } handed) _handed.Add((to, handed));
+        if (message is ForwardIncrement { Ticket: not 0 } forwarded) _forwarded.Add((to, forwarded));
         return passes(from, to, message);
     };
 }

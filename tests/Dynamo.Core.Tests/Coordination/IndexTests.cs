@@ -3,14 +3,14 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>Keys found by index fields: all that a get would show with a term, no other, in order.</summary>
+/// <summary>Secondary index queries return, in order, exactly the keys for which a get would show the term.</summary>
 public class IndexTests
 {
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
     [InlineData(7)]
-    public void Keys_are_found_by_texts_and_numbers_in_order(int nodes)
+    public void String_and_integer_queries_return_keys_in_order(int nodes)
     {
         var cluster = new VirtualCluster(nodes);
         for (var i = 0; i < 40; i++) Put(cluster, $"k{i:00}", Plain.WithIndex("age_int", (i - 20) * 100).WithIndex("colour_bin", i % 2 == 0 ? "blue" : "red", "any"));
@@ -29,11 +29,11 @@ public class IndexTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Sets_and_values_are_found_by_their_names_in_one_order_and_each_name_once(int seed)
+    public void Key_range_queries_return_sets_and_values_in_one_order_without_duplicates(int seed)
     {
         var (cluster, random) = (new VirtualCluster(4), new Random(seed));
         var members = DataPath.Root(DataKind.Set);
-        var there = new SortedSet<string>(StringComparer.Ordinal);
+        var live = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var name in Enumerable.Range(0, 300).Select(_ => Name()).Distinct().ToList())
         {
             // A set, an emptied one, a value, or a value beside either.
@@ -48,11 +48,11 @@ public class IndexTests
             }
 
             if (kind >= 2) Put(cluster, name, Plain);
-            if (kind != 1) there.Add(name);
+            if (kind != 1) live.Add(name);
         }
 
         cluster.Run(TimeSpan.FromSeconds(1));
-        Assert.Equal(there, Find(cluster, "$bucket", "_"));
+        Assert.Equal(live, Find(cluster, "$bucket", "_"));
         for (var i = 0; i < 20; i++)
         {
             var (from, to) = (Name(), Name());
@@ -64,17 +64,17 @@ public class IndexTests
                 if (!(isLast = page.Last)) range = range with { After = page.Places[^1] };
             }
 
-            Assert.Equal(there.Where(name => string.CompareOrdinal(name, from) >= 0 && string.CompareOrdinal(name, to) <= 0), found);
+            Assert.Equal(live.Where(name => string.CompareOrdinal(name, from) >= 0 && string.CompareOrdinal(name, to) <= 0), found);
         }
 
         // A bound may be longer than any name.
-        Assert.Equal(there.Where(static name => name[0] > 'b'), Find(cluster, "$key", "b" + new string('z', 5000), "z"));
+        Assert.Equal(live.Where(static name => name[0] > 'b'), Find(cluster, "$key", "b" + new string('z', 5000), "z"));
 
         string Name() => new(random.GetItems<char>("abcd", 1 + random.Next(5)));
     }
 
     [Fact]
-    public void One_term_is_found_in_a_record_exactly_when_it_is_among_all_of_its_terms()
+    public void A_single_term_lookup_agrees_with_the_full_term_list_of_a_record()
     {
         var random = new Random(45);
         string[] written = ["7", "07", "+7", " 7", "-7", "\u22127", "0", "-0", "70", "x", "", "é", "a,b", "%37", "7,", "-", "99999999999999999999"];
@@ -104,7 +104,7 @@ public class IndexTests
     }
 
     [Fact]
-    public void What_was_replaced_deleted_or_has_expired_is_not_found_and_siblings_are_each()
+    public void Queries_match_every_sibling_but_no_replaced_deleted_or_expired_value()
     {
         var cluster = new VirtualCluster(5);
         var context = VirtualCluster.ContextOf(Put(cluster, "a", Red));
@@ -129,9 +129,9 @@ public class IndexTests
     {
         var cluster = new VirtualCluster(nodes);
         for (var i = 0; i < 60; i++) Put(cluster, $"k{i:00}", Red);
-        var away = cluster.Nodes[1];
-        // It hears of no write, and nobody keeps hints for it.
-        cluster.Wire = (_, to, message) => to != away || message is not ReplicaPut;
+        var down = cluster.Nodes[1];
+        // The node misses all writes and receives no hints.
+        cluster.Wire = (_, to, message) => to != down || message is not ReplicaPut;
         for (var i = 0; i < 60; i += 2)
             Put(cluster, $"k{i:00}", Blue, context: VirtualCluster.ContextOf(cluster.Get(cluster.Nodes[0], Key.Of("b", $"k{i:00}"))));
         foreach (var node in cluster.Nodes)
@@ -141,9 +141,9 @@ public class IndexTests
         }
     }
 
-    // Else nobody could tell where the next page begins.
+    // An empty page would carry no position from which to continue.
     [Fact]
-    public void A_page_of_which_all_turns_out_to_be_old_is_not_the_end_of_it()
+    public void A_page_of_only_stale_entries_does_not_end_the_query()
     {
         var cluster = new VirtualCluster(3);
         var old = Plain.WithIndex("text_bin", new string('a', 8000));
@@ -156,24 +156,24 @@ public class IndexTests
     }
 
     [Fact]
-    public void While_a_node_is_away_and_when_it_is_just_back_nothing_is_missing()
+    public void Results_are_complete_while_a_node_is_down_and_just_after_it_returns()
     {
         var cluster = new VirtualCluster(5);
-        var away = cluster.Nodes[1];
-        cluster.Kill(away);
+        var down = cluster.Nodes[1];
+        cluster.Kill(down);
         for (var i = 0; i < 60; i++) Put(cluster, $"k{i:00}", Red);
         Assert.Equal(60, Find(cluster, "colour_bin", "red").Length);
         cluster.Run(TimeSpan.FromSeconds(30));
         Assert.Equal(60, Find(cluster, "colour_bin", "red").Length);
-        cluster.Wire = (_, to, message) => to != away || message is not ReplicaPut { Reason: PutReason.Handoff };
-        cluster.Start(away);
+        cluster.Wire = (_, to, message) => to != down || message is not ReplicaPut { Reason: PutReason.Handoff };
+        cluster.Start(down);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.True(cluster.HintsLeft() > 0);
         foreach (var node in cluster.Nodes) Assert.Equal(60, Find(cluster, "colour_bin", "red", at: node).Length);
     }
 
     [Fact]
-    public void Pages_go_on_where_the_last_one_ended_at_any_node()
+    public void Paging_can_continue_on_any_node()
     {
         var cluster = new VirtualCluster(4);
         for (var i = 0; i < 100; i++) Put(cluster, $"k{i:00}", Plain.WithIndex("age_int", $"{i / 10}"));
@@ -195,7 +195,7 @@ public class IndexTests
     [InlineData("^b", 1)]
     [InlineData("e", 2)]
     [InlineData("[[:digit:]]", 0)]
-    public void A_regular_expression_chooses_among_terms(string pattern, int hits)
+    public void A_regular_expression_filters_terms(string pattern, int hits)
     {
         var cluster = new VirtualCluster(3);
         Put(cluster, "a", Red);
@@ -205,12 +205,12 @@ public class IndexTests
     }
 
     [Fact]
-    public void A_regular_expression_that_would_keep_the_nodes_busy_is_given_up()
+    public void An_expensive_regular_expression_is_aborted()
     {
         var cluster = new VirtualCluster(3);
         Put(cluster, "a", Plain.WithIndex("colour_bin", new string('a', 7000)));
-        var given = cluster.Execute(cluster.Nodes[0], new FindRequest(RangeOf("colour_bin", "a", "b"), 10) { Pattern = "a{5000}b" });
-        Assert.Contains("too long", Assert.IsType<BadRequest>(given).Sentence, StringComparison.Ordinal);
+        var outcome = cluster.Execute(cluster.Nodes[0], new FindRequest(RangeOf("colour_bin", "a", "b"), 10) { Pattern = "a{5000}b" });
+        Assert.Contains("too long", Assert.IsType<BadRequest>(outcome).Sentence, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -218,11 +218,11 @@ public class IndexTests
     [InlineData("colour_bin", "(?=a)b", "any time")]
     [InlineData("age_int", "1", "Numbers match no")]
     [InlineData("age", "", "names no index field")]
-    public void What_cannot_be_asked_is_refused_with_a_sentence(string field, string pattern, string sentence)
+    public void An_invalid_query_is_rejected_with_a_message(string field, string pattern, string message)
     {
         var cluster = new VirtualCluster(3);
-        var refused = cluster.Execute(cluster.Nodes[0], new FindRequest(new IndexRange("b", field, default, default), 10) { Pattern = pattern });
-        Assert.Contains(sentence, Assert.IsType<BadRequest>(refused).Sentence, StringComparison.Ordinal);
+        var rejected = cluster.Execute(cluster.Nodes[0], new FindRequest(new IndexRange("b", field, default, default), 10) { Pattern = pattern });
+        Assert.Contains(message, Assert.IsType<BadRequest>(rejected).Sentence, StringComparison.Ordinal);
     }
 
     private static Value Plain => new() { Body = "v"u8.ToArray() };

@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>Listings of keys and buckets: complete, or ended by a failure; each name once; no faster than they are read.</summary>
+/// <summary>Key and bucket listings are complete or fail, have no duplicates, and apply backpressure.</summary>
 public class ListingTests
 {
     private static readonly NodeSettings SmallPages = NodeSettings.Standard with { ListPageKeys = 10 };
@@ -27,28 +27,28 @@ public class ListingTests
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public void While_a_node_is_away_and_when_it_is_just_back_nothing_is_missing(int nodes)
+    public void Listings_are_complete_while_a_node_is_down_and_just_after_it_returns(int nodes)
     {
         var cluster = new VirtualCluster(nodes, settings: SmallPages);
-        var away = cluster.Nodes[1];
-        cluster.Kill(away);
+        var down = cluster.Nodes[1];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(30));
         var written = Write(cluster, "a", 200);
         Assert.Equal(written, List(cluster, "a"));
-        // Hints wait, and go nowhere yet.
-        cluster.Wire = (_, to, message) => to != away || message is not ReplicaPut { Reason: PutReason.Handoff };
-        cluster.Start(away);
+        // Block hinted handoff.
+        cluster.Wire = (_, to, message) => to != down || message is not ReplicaPut { Reason: PutReason.Handoff };
+        cluster.Start(down);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.True(cluster.HintsLeft() > 0);
         foreach (var node in cluster.Nodes) Assert.Equal(written, List(cluster, "a", node));
-        // Now the one goes that keeps them, and nobody can tell that the other lacks something.
+        // Kill the node that holds the hints, so that no node reports that the returned one is behind.
         cluster.Kill(cluster.Nodes[0]);
         cluster.Run(TimeSpan.FromSeconds(30));
         foreach (var node in cluster.Nodes.Skip(1)) Assert.Equal(written, List(cluster, "a", node));
     }
 
     [Fact]
-    public void Keys_of_which_a_node_that_is_away_has_the_only_copy_are_not_passed_over()
+    public void A_listing_fails_when_the_only_replica_of_some_keys_is_down()
     {
         var cluster = new VirtualCluster(3, settings: SmallPages);
         cluster.SetProperties(cluster.Nodes[0], "one", OneCopy);
@@ -62,17 +62,17 @@ public class ListingTests
     }
 
     [Fact]
-    public void What_is_on_its_way_to_the_only_owner_is_waited_for()
+    public void A_listing_waits_for_hints_pending_for_the_only_owner()
     {
         var cluster = new VirtualCluster(3, settings: SmallPages);
         cluster.SetProperties(cluster.Nodes[0], "one", OneCopy);
         cluster.Run(TimeSpan.FromSeconds(5));
-        var away = cluster.Nodes[2];
-        cluster.Kill(away);
+        var down = cluster.Nodes[2];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(30));
         var written = Write(cluster, "one", 60);
-        cluster.Wire = (_, to, message) => to != away || message is not ReplicaPut { Reason: PutReason.Handoff };
-        cluster.Start(away);
+        cluster.Wire = (_, to, message) => to != down || message is not ReplicaPut { Reason: PutReason.Handoff };
+        cluster.Start(down);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.Contains("on its way", Assert.IsType<NotReady>(
             cluster.Execute(cluster.Nodes[0], new ListRequest("one", TimeSpan.FromSeconds(3)))).Reason, StringComparison.Ordinal);
@@ -85,7 +85,7 @@ public class ListingTests
     }
 
     [Fact]
-    public void A_node_that_hangs_is_replaced_by_other_owners_at_once_and_where_it_had_got_to()
+    public void Other_owners_resume_where_an_unresponsive_node_stopped()
     {
         var cluster = new VirtualCluster(5, settings: SmallPages);
         var written = Write(cluster, "a", 600);
@@ -102,7 +102,7 @@ public class ListingTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void Messages_that_are_lost_or_come_twice_change_nothing(int nVal)
+    public void Lost_and_duplicated_messages_do_not_change_the_result(int nVal)
     {
         var cluster = new VirtualCluster(3, settings: SmallPages);
         cluster.SetProperties(cluster.Nodes[0], "a", BucketProperties.Standard with { NVal = nVal });
@@ -130,20 +130,20 @@ public class ListingTests
     }
 
     [Fact]
-    public void Pages_come_as_they_are_read_and_a_listing_that_nobody_reads_ends()
+    public void Pages_are_fetched_on_demand_and_an_abandoned_listing_times_out()
     {
         var cluster = new VirtualCluster(3, settings: SmallPages);
         var written = Write(cluster, "a", 500);
-        var (node, asked) = (cluster.Nodes[0], 0);
+        var (node, pageRequests) = (cluster.Nodes[0], 0);
         cluster.Wire = (_, _, message) =>
         {
-            asked += message is ListPage ? 1 : 0;
+            pageRequests += message is ListPage ? 1 : 0;
             return true;
         };
         var (id, pages) = cluster.BeginToRead(node, new ListRequest("a"));
         cluster.Run(TimeSpan.FromSeconds(30));
         Assert.Single(pages);
-        Assert.InRange(asked, 1, 12);
+        Assert.InRange(pageRequests, 1, 12);
         while (pages[^1] is Listing { Last: false })
         {
             var had = pages.Count;
@@ -160,7 +160,7 @@ public class ListingTests
     }
 
     [Fact]
-    public void Nodes_of_an_older_version_answer_the_question_about_hints_with_an_empty_page()
+    public void Older_nodes_respond_to_a_hint_survey_with_an_empty_page()
     {
         var store = new Dynamo.Storage.MemoryEngine();
         var survey = HintSurvey.Ask(new RequestId(7));

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>Whom a node asks first where members are not equally far.</summary>
+/// <summary>The order in which owners are tried when their round-trip times differ.</summary>
 public class NearOwnerTests
 {
     private static readonly TimeSpan Far = TimeSpan.FromMilliseconds(96);
@@ -19,7 +19,7 @@ public class NearOwnerTests
         Assert.Equal([owners[1], owners[0], owners[2]], View(owners[0], owners[2]).TargetsOf(partition, 3).Coordinators().ToArray());
         Assert.Equal([.. owners], View([.. owners]).TargetsOf(partition, 3).Coordinators().ToArray());
         Assert.Equal(Far * 4, View(owners[0]).TargetsOf(partition, 3).MorePatience);
-        // Who the owners are does not depend on where somebody stands.
+        // Distance does not change the set of owners.
         Assert.Equal(owners.ToArray(), View(owners[0], owners[2]).TargetsOf(partition, 3).Primaries.ToArray());
 
         ClusterView View(params NodeId[] far) => new(self, ring, static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty)

@@ -2,81 +2,83 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>A request is one version, whoever stands still meanwhile: what a client has replaced or deleted stays away.</summary>
+/// <summary>
+/// A request creates one version even if an owner pauses, so replaced or deleted values never reappear.
+/// </summary>
 public class OneVersionTests
 {
     private static readonly Key Cart = Key.Of("carts", "alice");
     private static readonly Key Elements = Key.OfData(TypedBucket.Default, "carts", "alice");
     private static readonly DataPath Set = DataPath.Root(DataKind.Set);
 
-    // Which of the owners stands still, and for how many seconds.
+    // The index of the paused owner, and the pause in seconds.
     public static TheoryData<int, double> Cases => new() { { 0, 0.6 }, { 0, 4 }, { 0, 40 }, { 1, 1 }, { 2, 1 } };
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void A_value_that_was_deleted_stays_away(int owner, double seconds)
+    public void A_deleted_value_does_not_reappear(int owner, double seconds)
     {
         var world = new World(owner);
-        Assert.IsType<Stored>(world.Cluster.Put(world.Asked, Cart, "old"));
-        var read = world.Cluster.Get(world.Asked, Cart);
+        Assert.IsType<Stored>(world.Cluster.Put(world.Receiver, Cart, "old"));
+        var read = world.Cluster.Get(world.Receiver, Cart);
         Assert.Equal(["old"], VirtualCluster.Texts(read));
-        Assert.IsType<Stored>(world.Cluster.Delete(world.Asked, Cart, VirtualCluster.ContextOf(read)));
+        Assert.IsType<Stored>(world.Cluster.Delete(world.Receiver, Cart, VirtualCluster.ContextOf(read)));
 
-        world.GoOn(TimeSpan.FromSeconds(seconds));
-        world.ShowsEverywhere();
+        world.Resume(TimeSpan.FromSeconds(seconds));
+        world.AssertOnAllNodes();
     }
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void A_value_that_was_replaced_stays_away(int owner, double seconds)
+    public void A_replaced_value_does_not_reappear(int owner, double seconds)
     {
         var world = new World(owner);
-        Assert.IsType<Stored>(world.Cluster.Put(world.Asked, Cart, "old"));
+        Assert.IsType<Stored>(world.Cluster.Put(world.Receiver, Cart, "old"));
         var read = world.Cluster.Get(world.Other, Cart);
         Assert.IsType<Stored>(world.Cluster.Put(world.Other, Cart, "new", VirtualCluster.ContextOf(read)));
 
-        world.GoOn(TimeSpan.FromSeconds(seconds));
-        world.ShowsEverywhere("new");
+        world.Resume(TimeSpan.FromSeconds(seconds));
+        world.AssertOnAllNodes("new");
     }
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Where_the_last_write_wins_it_does(int owner, double seconds)
+    public void The_later_write_wins_in_a_last_write_wins_bucket(int owner, double seconds)
     {
         var world = new World(owner);
-        world.Cluster.SetProperties(world.Asked, Cart.Bucket, new BucketProperties { LastWriteWins = true });
-        Assert.IsType<Stored>(world.Cluster.Put(world.Asked, Cart, "old"));
+        world.Cluster.SetProperties(world.Receiver, Cart.Bucket, new BucketProperties { LastWriteWins = true });
+        Assert.IsType<Stored>(world.Cluster.Put(world.Receiver, Cart, "old"));
         world.Cluster.Run(TimeSpan.FromSeconds(4));
         Assert.IsType<Stored>(world.Cluster.Put(world.Other, Cart, "new"));
 
-        world.GoOn(TimeSpan.FromSeconds(seconds));
-        world.ShowsEverywhere("new");
+        world.Resume(TimeSpan.FromSeconds(seconds));
+        world.AssertOnAllNodes("new");
     }
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void An_element_that_was_removed_stays_away(int owner, double seconds)
+    public void A_removed_element_does_not_reappear(int owner, double seconds)
     {
         var world = new World(owner);
-        Assert.IsType<Stored>(world.Cluster.Execute(world.Asked, new DataUpdate(DataKind.Set).Add(Set, "milk"u8).ToRequest(Elements)));
+        Assert.IsType<Stored>(world.Cluster.Execute(world.Receiver, new DataUpdate(DataKind.Set).Add(Set, "milk"u8).ToRequest(Elements)));
         var read = Assert.IsType<Found>(world.Cluster.Get(world.Other, Elements));
         Assert.IsType<Stored>(
             world.Cluster.Execute(world.Other, new DataUpdate(DataKind.Set).Remove(Set, "milk"u8).ToRequest(Elements, read.Context)));
 
-        world.GoOn(TimeSpan.FromSeconds(seconds));
+        world.Resume(TimeSpan.FromSeconds(seconds));
         foreach (var node in world.Cluster.Nodes)
             Assert.IsType<NotFound>(world.Cluster.Get(node, Elements.At(Set.Of("milk"u8, out _)), new GetOptions { R = QuorumSize.All }));
     }
 
     [Fact]
-    public void The_clock_of_a_key_that_all_nodes_write_grows_with_its_owners_alone()
+    public void The_clock_grows_with_the_number_of_owners_not_coordinators()
     {
         var cluster = new VirtualCluster(7);
         for (var round = 0; round < 20; round++)
         {
             foreach (var node in cluster.Nodes)
             {
-                // Between two writes of the key its partition has others.
+                // Other keys of the partition are written in between.
                 cluster.Put(node, Key.Of("carts", $"beside{round}"), "x");
                 cluster.Put(node, Cart, $"{round} {node}", VirtualCluster.ContextOf(cluster.Get(node, Cart)));
             }
@@ -86,33 +88,33 @@ public class OneVersionTests
     }
 
     [Fact]
-    public void A_version_that_was_named_and_never_came_is_claimed_by_nobody()
+    public void No_write_claims_a_dot_that_was_issued_but_never_used()
     {
-        var world = new World(stands: 0);
-        // The owner names it so late that another one was asked meanwhile; that version is written.
-        var answer = world.Cluster.Put(world.Asked, Cart, "a");
-        world.GoOn(TimeSpan.FromSeconds(1));
+        var world = new World(pausedOwner: 0);
+        // The owner issues its dot so late that the put has already used a dot from another owner.
+        var response = world.Cluster.Put(world.Receiver, Cart, "a");
+        world.Resume(TimeSpan.FromSeconds(1));
         for (var i = 0; i < 3; i++)
         {
-            var sibling = Assert.IsType<Stored>(world.Cluster.Put(world.Owner, Cart, $"b{i}", VirtualCluster.ContextOf(answer)));
+            var sibling = Assert.IsType<Stored>(world.Cluster.Put(world.Owner, Cart, $"b{i}", VirtualCluster.ContextOf(response)));
             Assert.False(sibling.Context.IsEmpty);
         }
 
-        world.ShowsEverywhere("b0", "b1", "b2");
+        world.AssertOnAllNodes("b0", "b1", "b2");
     }
 
-    // Five nodes, of which an owner of the cart stands still: what it is sent it reads when it goes on.
+    // Five nodes. One owner of the cart is paused and receives its messages when it resumes.
     private sealed class World
     {
         private readonly List<(NodeId From, NodeId To, Message Message)> _held = [];
 
-        public World(int stands)
+        public World(int pausedOwner)
         {
             Cluster = new VirtualCluster(5);
             var owners = Cluster.Owners(Cart);
-            Owner = owners[stands];
+            Owner = owners[pausedOwner];
             var others = Cluster.Nodes.Where(node => !owners.Contains(node)).ToList();
-            (Asked, Other) = (others[0], others[1]);
+            (Receiver, Other) = (others[0], others[1]);
             Cluster.Wire = (from, to, message) =>
             {
                 if (from != Owner && to != Owner) return true;
@@ -125,11 +127,11 @@ public class OneVersionTests
 
         public NodeId Owner { get; }
 
-        public NodeId Asked { get; }
+        public NodeId Receiver { get; }
 
         public NodeId Other { get; }
 
-        public void GoOn(TimeSpan after)
+        public void Resume(TimeSpan after)
         {
             Cluster.Run(after);
             Cluster.Wire = static (_, _, _) => true;
@@ -137,7 +139,7 @@ public class OneVersionTests
             Cluster.Run(TimeSpan.FromMinutes(2));
         }
 
-        public void ShowsEverywhere(params string[] texts)
+        public void AssertOnAllNodes(params string[] texts)
         {
             foreach (var node in Cluster.Nodes)
                 Assert.Equal(texts, VirtualCluster.Texts(Cluster.Get(node, Cart, new GetOptions { R = QuorumSize.All })));

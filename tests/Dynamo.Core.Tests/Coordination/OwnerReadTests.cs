@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>What an owner tells a client that coordinates its get itself, and when it tells nothing. Section 6.4.</summary>
+/// <summary>An owner's responses to a client that coordinates its own reads. Section 6.4.</summary>
 public class OwnerReadTests
 {
     private const int Everything = int.MaxValue;
@@ -19,7 +19,7 @@ public class OwnerReadTests
     }
 
     [Fact]
-    public void Owners_of_the_same_versions_say_the_same_hash_and_show_what_a_get_answers()
+    public void Owners_with_the_same_versions_return_the_same_hash_and_the_result_of_a_get()
     {
         Assert.Equal(new OwnerRead(new ReadQuorum(3, 2, 0, true, false), 0, NotFound.Nothing), Read(_owner));
         _cluster.Put(_outside, Cart, "milk");
@@ -29,7 +29,7 @@ public class OwnerReadTests
         Assert.Single(reads.Select(static r => r.Versions).Distinct());
         Assert.All(reads, static r => Assert.Equal(["bread", "milk"], VirtualCluster.Texts(r.Shown!)));
 
-        // The context is one that nodes take, and covers what was shown.
+        // Nodes accept the context, and it covers the returned values.
         Assert.IsType<Stored>(_cluster.Put(_outside, Cart, "both", VirtualCluster.ContextOf(reads[1].Shown!)));
         Assert.Equal(["both"], VirtualCluster.Texts(_cluster.Get(_outside, Cart)));
     }
@@ -47,7 +47,7 @@ public class OwnerReadTests
     }
 
     [Fact]
-    public void Values_larger_than_asked_for_are_named_and_not_shown()
+    public void Values_over_the_requested_size_are_returned_as_a_hash_only()
     {
         _cluster.Put(_outside, Cart, "milk");
         Assert.NotNull(Assert.IsType<OwnerRead>(Read(_owner, showUpTo: 4)).Shown);
@@ -57,7 +57,7 @@ public class OwnerReadTests
     }
 
     [Fact]
-    public void A_bucket_that_resolves_by_time_shows_the_latest_alone()
+    public void A_last_write_wins_bucket_returns_only_the_latest_value()
     {
         _cluster.Put(_outside, Cart, "early");
         _cluster.Put(_outside, Cart, "late");
@@ -69,7 +69,7 @@ public class OwnerReadTests
     }
 
     [Fact]
-    public void The_counts_are_the_buckets_unless_the_client_has_its_own()
+    public void Quorums_come_from_the_bucket_unless_the_client_overrides_them()
     {
         _cluster.SetProperties(_outside, "carts", new BucketProperties { NVal = 2, NotFoundOk = false });
         _cluster.Run(TimeSpan.FromSeconds(10));
@@ -77,19 +77,19 @@ public class OwnerReadTests
         var own = new GetOptions { R = QuorumSize.One, PR = QuorumSize.All, NotFoundOk = true, BasicQuorum = true };
         Assert.Equal(new ReadQuorum(2, 1, 2, true, true), Assert.IsType<OwnerRead>(Read(_owner, options: own)).Quorum);
         Assert.IsType<BadRequest>(Read(_owner, options: new GetOptions { R = QuorumSize.Of(3) }));
-        // The third owner by the client's belief is none by the bucket's properties.
+        // The client assumes a third owner, but the bucket has only two.
         Assert.IsType<Unavailable>(Read(_cluster.Owners(Cart)[2]));
     }
 
     [Fact]
-    public void Who_is_no_owner_or_works_by_another_ring_refuses()
+    public void A_read_on_a_non_owner_or_with_another_ring_version_is_rejected()
     {
         Assert.IsType<Unavailable>(Read(_outside));
         Assert.IsType<NotReady>(Read(_owner, ringVersion: 1));
     }
 
     [Fact]
-    public void While_a_ring_is_coming_nobody_answers_and_afterwards_only_by_the_new_one()
+    public void Reads_are_rejected_during_a_ring_change_and_then_require_the_new_version()
     {
         var origin = new ChangeOrigin(_owner, "test", default);
         _cluster.Add(new NodeId("n06"));
@@ -103,7 +103,7 @@ public class OwnerReadTests
     }
 
     [Fact]
-    public void A_damaged_row_and_a_silent_replica_are_no_answer()
+    public void A_corrupt_row_or_an_unresponsive_replica_fails_the_read()
     {
         var view = new ClusterView(
             _owner, _cluster.Ring, static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty);

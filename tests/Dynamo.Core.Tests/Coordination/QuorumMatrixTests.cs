@@ -4,8 +4,8 @@ using Xunit.Abstractions;
 namespace Dynamo.Core.Tests.Coordination;
 
 /// <summary>
-/// Every combination of the quorum settings at N = 3 against every set of replicas away, compared with a few lines of
-/// arithmetic that know nothing of the machines. Sections 4.5 and 4.6 of the paper.
+/// Every combination of quorum settings at N = 3 and failed replicas, compared with an independent arithmetic model.
+/// Sections 4.5 and 4.6 of the paper.
 /// </summary>
 public class QuorumMatrixTests(ITestOutputHelper output)
 {
@@ -17,14 +17,14 @@ public class QuorumMatrixTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void Puts_with_known_absences(int nodes)
+    public void Puts_with_nodes_known_to_be_down(int nodes)
     {
         var seen = new SortedDictionary<string, int>();
-        foreach (var (cluster, away, at) in Absences(nodes))
+        foreach (var (cluster, down, at) in Outages(nodes))
         {
             var owners = cluster.Owners(Existing);
-            var primaries = owners.Count(o => !away.Contains(o));
-            var targets = Math.Min(3, nodes - away.Count);
+            var primaries = owners.Count(o => !down.Contains(o));
+            var targets = Math.Min(3, nodes - down.Count);
             foreach (var (w, pw, dw) in Counts(1, 0, 0))
             {
                 var key = Key.Of("b", "existing");
@@ -47,10 +47,10 @@ public class QuorumMatrixTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void Gets_with_known_absences(int nodes)
+    public void Gets_with_nodes_known_to_be_down(int nodes)
     {
         var seen = new SortedDictionary<string, int>();
-        foreach (var (cluster, away, at) in Absences(nodes))
+        foreach (var (cluster, down, at) in Outages(nodes))
         {
             foreach (var key in new[] { Existing, Absent })
             foreach (var (r, pr, bits) in Counts(1, 0, 0))
@@ -61,11 +61,11 @@ public class QuorumMatrixTests(ITestOutputHelper output)
                 {
                     R = QuorumSize.Of(r), PR = QuorumSize.Of(pr), NotFoundOk = notFoundOk, BasicQuorum = basic,
                 });
-                var primaries = cluster.Owners(key).Count(o => !away.Contains(o));
-                var fallbacks = Math.Min(3, nodes - away.Count) - primaries;
+                var primaries = cluster.Owners(key).Count(o => !down.Contains(o));
+                var fallbacks = Math.Min(3, nodes - down.Count) - primaries;
                 var expected = ExpectedGet(key == Existing, r, pr, notFoundOk, primaries, fallbacks);
                 var actual = Describe(outcome);
-                // A get that cannot succeed any more says so before the last answer is in, so it may have counted fewer.
+                // A get fails as soon as its quorum is impossible, so it may have counted fewer responses.
                 if (expected.EndsWith("/early", StringComparison.Ordinal))
                 {
                     Assert.StartsWith($"Unavailable R {r}/", actual, StringComparison.Ordinal);
@@ -86,19 +86,19 @@ public class QuorumMatrixTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void Silent_replicas_are_replaced_within_the_request(int nodes)
+    public void Unresponsive_replicas_are_replaced_within_the_request(int nodes)
     {
         var seen = new SortedDictionary<string, int>();
-        foreach (var silent in Subsets(nodes))
+        foreach (var unresponsive in Subsets(nodes))
         {
-            // Nobody has noticed yet: the nodes fall silent at the very moment of the request.
+            // The nodes fail just as the request starts, before the failure detector notices.
             var cluster = Fresh(nodes);
             var owners = cluster.Owners(Existing);
-            var at = owners.FirstOrDefault(o => !silent.Contains(o));
-            if (at.IsNone) at = cluster.Nodes.First(n => !silent.Contains(n));
-            foreach (var node in silent) cluster.Kill(node);
-            var alive = nodes - silent.Count;
-            var primaries = owners.Count(o => !silent.Contains(o));
+            var at = owners.FirstOrDefault(o => !unresponsive.Contains(o));
+            if (at.IsNone) at = cluster.Nodes.First(n => !unresponsive.Contains(n));
+            foreach (var node in unresponsive) cluster.Kill(node);
+            var alive = nodes - unresponsive.Count;
+            var primaries = owners.Count(o => !unresponsive.Contains(o));
             foreach (var (w, pw) in new[] { (1, 0), (2, 0), (3, 0), (1, 1), (2, 2), (3, 3) })
             {
                 var probe = cluster.Begin(at, new PutRequest(
@@ -106,7 +106,7 @@ public class QuorumMatrixTests(ITestOutputHelper output)
                 cluster.RunUntil(() => probe.Count > 0, TimeSpan.FromSeconds(3));
                 var expected = primaries >= pw && alive >= w ? "Stored" : "failure";
                 var actual = probe.Single() is Stored ? "Stored" : "failure";
-                Assert.Equal((expected, string.Join(",", silent), w, pw), (actual, string.Join(",", silent), w, pw));
+                Assert.Equal((expected, string.Join(",", unresponsive), w, pw), (actual, string.Join(",", unresponsive), w, pw));
                 seen[expected] = seen.GetValueOrDefault(expected) + 1;
                 Resolve(cluster, at, Existing);
             }
@@ -120,7 +120,7 @@ public class QuorumMatrixTests(ITestOutputHelper output)
     [InlineData("r", 0)]
     [InlineData("r", 4)]
     [InlineData("pr", 4)]
-    public void Counts_that_no_bucket_can_have_are_refused_for_gets(string name, int count)
+    public void Gets_reject_out_of_range_quorums(string name, int count)
     {
         var cluster = new VirtualCluster(3);
         var size = QuorumSize.Of(count);
@@ -133,7 +133,7 @@ public class QuorumMatrixTests(ITestOutputHelper output)
     [InlineData("w", 9)]
     [InlineData("pw", 4)]
     [InlineData("dw", 4)]
-    public void Counts_that_no_bucket_can_have_are_refused_for_puts(string name, int count)
+    public void Puts_reject_out_of_range_quorums(string name, int count)
     {
         var cluster = new VirtualCluster(3);
         var size = QuorumSize.Of(count);
@@ -165,7 +165,7 @@ public class QuorumMatrixTests(ITestOutputHelper output)
         }
     }
 
-    // The model. Fallbacks hold nothing here, so they only ever add "nothing" to the count.
+    // The model. Fallbacks hold no data here, so they always respond with "not found".
     private static string ExpectedGet(bool exists, int r, int pr, bool notFoundOk, int primaries, int fallbacks)
     {
         if (pr > primaries) return $"Unavailable PR {pr}/{primaries}";
@@ -187,15 +187,15 @@ public class QuorumMatrixTests(ITestOutputHelper output)
         return cluster;
     }
 
-    // Every set of owners away, together with every number of fallbacks away; the asking node is one that is not.
-    private static IEnumerable<(VirtualCluster Cluster, IReadOnlyList<NodeId> Away, NodeId At)> Absences(int nodes)
+    // Every subset of nodes is down in turn. The request goes to a node that is up.
+    private static IEnumerable<(VirtualCluster Cluster, IReadOnlyList<NodeId> Away, NodeId At)> Outages(int nodes)
     {
-        foreach (var away in Subsets(nodes))
+        foreach (var down in Subsets(nodes))
         {
             var cluster = Fresh(nodes);
-            foreach (var node in away) cluster.Kill(node);
+            foreach (var node in down) cluster.Kill(node);
             cluster.Run(TimeSpan.FromSeconds(6));
-            yield return (cluster, away, cluster.Nodes.First(n => !away.Contains(n)));
+            yield return (cluster, down, cluster.Nodes.First(n => !down.Contains(n)));
         }
     }
 

@@ -15,7 +15,7 @@ public class QuorumSizeTests
     [InlineData("0", 3, 0)]
     [InlineData("2", 3, 2)]
     [InlineData("255", 3, 255)]
-    public void Words_and_numbers_resolve(string text, int n, int expected)
+    public void Keywords_and_numbers_resolve(string text, int n, int expected)
     {
         Assert.True(QuorumSize.TryParse(text, out var size));
         Assert.Equal(expected, size.Resolve(n));
@@ -29,14 +29,14 @@ public class QuorumSizeTests
     [InlineData(" 1")]
     [InlineData("two")]
     [InlineData("1.0")]
-    public void Other_texts_are_none(string? text)
+    public void Other_strings_do_not_parse(string? text)
     {
         Assert.False(QuorumSize.TryParse(text, out var size));
         Assert.True(size.IsDefault);
     }
 
     [Fact]
-    public void Every_size_prints_what_it_is_read_from()
+    public void Every_size_round_trips_through_its_string()
     {
         QuorumSize[] sizes =
             [QuorumSize.Default, QuorumSize.Quorum, QuorumSize.All, .. Enumerable.Range(0, 256).Select(QuorumSize.Of)];
@@ -60,7 +60,7 @@ public class QuorumSizeTests
         Assert.Throws<ArgumentOutOfRangeException>(() => QuorumSize.Of(number));
 
     [Fact]
-    public void Words_have_no_number_and_default_gives_way()
+    public void Keywords_have_no_number_and_default_yields_to_the_alternative()
     {
         Assert.Equal(3, QuorumSize.Of(3).Number);
         Assert.Null(QuorumSize.All.Number);

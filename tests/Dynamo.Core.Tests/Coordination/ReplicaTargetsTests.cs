@@ -7,56 +7,56 @@ public class ReplicaTargetsTests
     private const int Partitions = 64;
 
     [Fact]
-    public void A_view_gives_every_request_the_same_choice_and_fallbacks_of_its_own()
+    public void Cached_targets_match_fresh_ones_and_each_request_has_its_own_fallback_cursor()
     {
-        var view = View(out var away);
-        Assert.True(Founded.Length - away.Length > 3);
+        var view = View(out var down);
+        Assert.True(Members.Length - down.Length > 3);
         for (var round = 0; round < 2; round++)
         {
             for (var p = 0; p < Partitions; p++)
             {
-                // The slot of a partition is taken by one n after the other.
+                // Different values of n evict each other from the partition's cache slot.
                 foreach (var n in (int[])[3, 1, 3, 2])
                 {
                     var partition = new PartitionId(p);
-                    var (given, anew) = (view.TargetsOf(partition, n), ReplicaTargets.Choose(view, partition, n));
-                    Assert.Equal(anew.Primaries.AsEnumerable(), given.Primaries);
-                    Assert.Equal(anew.Targets.AsEnumerable(), given.Targets);
-                    Assert.Equal(anew.Uncovered.AsEnumerable(), given.Uncovered);
-                    Assert.Equal(anew.ReachablePrimaries, given.ReachablePrimaries);
-                    for (var k = 0; k < Founded.Length; k++) Assert.Equal(anew.NextFallback(), given.NextFallback());
-                    Assert.True(given.NextFallback().IsNone);
+                    var (cached, fresh) = (view.TargetsOf(partition, n), ReplicaTargets.Choose(view, partition, n));
+                    Assert.Equal(fresh.Primaries.AsEnumerable(), cached.Primaries);
+                    Assert.Equal(fresh.Targets.AsEnumerable(), cached.Targets);
+                    Assert.Equal(fresh.Uncovered.AsEnumerable(), cached.Uncovered);
+                    Assert.Equal(fresh.ReachablePrimaries, cached.ReachablePrimaries);
+                    for (var k = 0; k < Members.Length; k++) Assert.Equal(fresh.NextFallback(), cached.NextFallback());
+                    Assert.True(cached.NextFallback().IsNone);
                 }
             }
         }
     }
 
     [Fact]
-    public void Who_may_coordinate_is_told_the_same_in_both_ways()
+    public void The_membership_checks_agree_with_the_coordinator_and_target_lists()
     {
         var view = View(out _);
-        var yes = 0;
+        var coordinators = 0;
         for (var p = 0; p < Partitions; p++)
         {
             var targets = view.TargetsOf(new PartitionId(p), 3);
-            foreach (var node in Founded)
+            foreach (var node in Members)
             {
                 Assert.Equal(targets.Coordinators().Contains(node), targets.IsCoordinator(node));
                 Assert.Equal(targets.Targets.Any(target => target.Node == node), targets.Includes(node));
-                if (targets.IsCoordinator(node)) yes++;
+                if (targets.IsCoordinator(node)) coordinators++;
             }
         }
 
-        Assert.InRange(yes, 1, (Partitions * Founded.Length) - 1);
+        Assert.InRange(coordinators, 1, (Partitions * Members.Length) - 1);
     }
 
-    private static readonly NodeId[] Founded = [.. Enumerable.Range(1, 7).Select(static i => new NodeId($"n{i}"))];
+    private static readonly NodeId[] Members = [.. Enumerable.Range(1, 7).Select(static i => new NodeId($"n{i}"))];
 
-    private static ClusterView View(out NodeId[] away)
+    private static ClusterView View(out NodeId[] down)
     {
-        Assert.True(Founding.TryCreate("dynamo", Partitions, 3, Founded.Select(static node => new RingMember(node)), out var founding, out _));
-        var silent = away = [Founded[1], Founded[4]];
+        Assert.True(Founding.TryCreate("dynamo", Partitions, 3, Members.Select(static node => new RingMember(node)), out var founding, out _));
+        var unreachable = down = [Members[1], Members[4]];
         return new ClusterView(
-            Founded[0], founding.ToRing(), node => !silent.Contains(node), ImmutableSortedDictionary<string, PropertyEntry>.Empty);
+            Members[0], founding.ToRing(), node => !unreachable.Contains(node), ImmutableSortedDictionary<string, PropertyEntry>.Empty);
     }
 }

@@ -53,7 +53,7 @@ public class SiblingTests
     }
 
     [Fact]
-    public void A_stale_context_revives_nothing_it_did_not_know()
+    public void A_stale_context_does_not_resurrect_deleted_values()
     {
         _cluster.Put(_cluster.Nodes[0], Cart, "one");
         var stale = VirtualCluster.ContextOf(_cluster.Get(_cluster.Nodes[1], Cart));
@@ -83,7 +83,7 @@ public class SiblingTests
     }
 
     [Fact]
-    public void A_client_that_goes_on_from_its_own_context_leaves_the_others_value_standing()
+    public void Reusing_a_put_context_preserves_the_value_of_another_client()
     {
         var first = _cluster.Put(_cluster.Nodes[0], Cart, "mine 1");
         _cluster.Put(_cluster.Nodes[1], Cart, "theirs");
@@ -105,7 +105,7 @@ public class SiblingTests
     }
 
     [Fact]
-    public void The_hundred_and_first_sibling_is_refused_and_resolving_them_is_not()
+    public void A_put_over_the_sibling_limit_is_rejected_unless_it_resolves_the_siblings()
     {
         var settings = NodeSettings.Standard with { SiblingsMax = 5 };
         var cluster = new VirtualCluster(nodes: 3, settings: settings);

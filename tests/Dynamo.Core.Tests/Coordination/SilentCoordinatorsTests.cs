@@ -2,7 +2,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>A put whose owners all stay silent when they are asked to name its version: the node that was asked does. Section 4.6.</summary>
+/// <summary>If no owner responds to a dot request, the receiving node issues the dot itself. Section 4.6.</summary>
 public class SilentCoordinatorsTests
 {
     private static readonly Key Key = Key.Of("b", "k");
@@ -11,7 +11,7 @@ public class SilentCoordinatorsTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(7)]
-    public void Owners_that_were_too_slow_to_answer_are_written_to_when_too_few_others_are_left(int nodes)
+    public void Owners_that_missed_the_dot_request_still_receive_the_write_when_fallbacks_run_out(int nodes)
     {
         var cluster = new VirtualCluster(nodes);
         var owners = cluster.Owners(Key);
@@ -31,7 +31,7 @@ public class SilentCoordinatorsTests
     }
 
     [Fact]
-    public void The_primaries_that_were_asked_for_are_written_to_although_none_of_them_has_answered()
+    public void PW_is_met_although_no_owner_responded_to_the_dot_request()
     {
         var cluster = new VirtualCluster(7);
         var client = cluster.Nodes.First(node => !cluster.Owners(Key).Contains(node));
@@ -40,7 +40,7 @@ public class SilentCoordinatorsTests
     }
 
     [Fact]
-    public void Owners_that_stay_silent_to_the_end_are_waited_for_and_the_put_may_take_effect()
+    public void A_put_times_out_with_an_unknown_outcome_when_no_owner_ever_responds()
     {
         var cluster = new VirtualCluster(4);
         var client = cluster.Nodes.First(node => !cluster.Owners(Key).Contains(node));

@@ -2,11 +2,11 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>A node that stops tells its clients the truth about what it had begun.</summary>
+/// <summary>A stopping node reports accurate outcomes for its in-flight requests.</summary>
 public class StopTests
 {
     [Fact]
-    public void A_write_that_was_begun_may_still_take_effect_and_a_read_may_not()
+    public void An_interrupted_write_may_still_take_effect_and_an_interrupted_read_is_not_ready()
     {
         var cluster = new VirtualCluster(nodes: 3);
         var node = cluster.Nodes[0];
@@ -17,10 +17,10 @@ public class StopTests
         Assert.Empty(put);
         var effects = new Effects();
         cluster.Machine(node).Stop(cluster.Now, effects);
-        var answers = effects.List.OfType<Effect.Reply>().Select(static r => r.Outcome).ToList();
-        Assert.Equal(2, answers.Count);
-        Assert.True(Assert.IsType<Unavailable>(answers[0]).MayTakeEffect);
-        Assert.IsType<NotReady>(answers[1]);
+        var outcomes = effects.List.OfType<Effect.Reply>().Select(static r => r.Outcome).ToList();
+        Assert.Equal(2, outcomes.Count);
+        Assert.True(Assert.IsType<Unavailable>(outcomes[0]).MayTakeEffect);
+        Assert.IsType<NotReady>(outcomes[1]);
         Assert.Empty(get);
         Assert.Equal(0, cluster.Machine(node).RequestsInFlight);
     }

@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>An owner whose store began empty knows that "there is nothing" is no word of its, until it has compared with the others.</summary>
+/// <summary>An owner that started with an empty store does not report keys as missing until it has refilled.</summary>
 public class UnfilledOwnerTests
 {
     private static readonly GetOptions One = new() { R = QuorumSize.One };
@@ -12,7 +12,7 @@ public class UnfilledOwnerTests
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public void A_list_lacks_nothing_while_a_node_fills_that_has_lost_its_disk(int nodes)
+    public void Listings_are_complete_while_a_wiped_node_refills(int nodes)
     {
         var cluster = new VirtualCluster(nodes);
         var written = Write(cluster, 200);
@@ -25,7 +25,7 @@ public class UnfilledOwnerTests
     }
 
     [Fact]
-    public void Nor_while_and_after_a_node_is_restored_from_a_backup()
+    public void Listings_are_complete_during_and_after_a_restore_from_backup()
     {
         var cluster = new VirtualCluster(3);
         Write(cluster, 120);
@@ -40,7 +40,7 @@ public class UnfilledOwnerTests
     }
 
     [Fact]
-    public void A_list_under_way_ends_with_a_failure_when_the_disk_is_lost_that_it_is_read_from()
+    public void A_running_listing_fails_or_stays_complete_when_its_source_is_wiped()
     {
         var cluster = new VirtualCluster(3, settings: NodeSettings.Standard with { ListPageKeys = 5 });
         var written = Write(cluster, 200);
@@ -64,20 +64,20 @@ public class UnfilledOwnerTests
     }
 
     [Fact]
-    public void One_replica_is_not_enough_to_find_nothing_when_it_has_lost_its_disk()
+    public void A_refilling_replica_alone_cannot_report_not_found()
     {
         var cluster = new VirtualCluster(5);
         Write(cluster, 100);
         var set = Set(cluster, "shoes", "hats");
         var lost = cluster.Nodes[1];
-        // Nothing comes to it by itself.
+        // Block anti-entropy and read repair.
         cluster.Wire = static (_, _, message) => message is not (TreeGetReply or ReplicaPut);
         foreach (var restart in (bool[])[false, true])
         {
             cluster.Kill(lost, wipe: !restart);
             cluster.Start(lost);
             cluster.Run(TimeSpan.FromMilliseconds(100));
-            // What it has read from others since, it has.
+            // Check this first: the reads below fetch the key from other nodes.
             if (!restart) Assert.IsNotType<OwnerRead>(cluster.Execute(lost, new OwnerReadRequest(Some, 0, 1000, One)));
             for (var i = 0; i < 100; i++) Assert.IsType<Found>(cluster.Get(lost, Key.Of("a", $"k{i}"), One));
             Assert.Equal(2, DataValue.Of(Assert.IsType<Found>(cluster.Get(lost, set, One)).Siblings)!.Elements.Length);
@@ -87,7 +87,7 @@ public class UnfilledOwnerTests
     }
 
     [Fact]
-    public void A_new_cluster_waits_for_nothing()
+    public void A_new_cluster_does_not_wait_for_a_refill()
     {
         var cluster = new VirtualCluster(3);
         foreach (var node in cluster.Nodes) cluster.Kill(node, wipe: true);
@@ -104,7 +104,7 @@ public class UnfilledOwnerTests
     }
 
     [Fact]
-    public void Whose_peers_have_gone_for_good_serves_and_says_what_that_is_worth()
+    public void A_refilling_node_without_peers_serves_requests_and_flags_incomplete_results()
     {
         var cluster = new VirtualCluster(3);
         Write(cluster, 10);
@@ -126,7 +126,7 @@ public class UnfilledOwnerTests
     }
 
     [Fact]
-    public void Two_that_have_lost_their_disks_do_not_take_each_others_nothing_for_the_truth()
+    public void Two_wiped_nodes_do_not_treat_each_other_as_authoritative()
     {
         var cluster = new VirtualCluster(3);
         var written = Write(cluster, 50);

@@ -3,7 +3,7 @@ using System.Text;
 namespace Dynamo.Core.Tests.DataTypes;
 
 /// <summary>
-/// What an update of a large data type writes and sends: its own rows, however many others there are.
+/// An update of a large CRDT writes and sends only the rows that it changes.
 /// </summary>
 public class CostOfAnUpdateTests
 {
@@ -24,7 +24,7 @@ public class CostOfAnUpdateTests
     }
 
     [Fact]
-    public void So_does_a_remove_with_a_word_that_the_set_is_there_and_it_reads_only_the_element()
+    public void A_remove_reads_only_its_element_and_sends_that_row_and_the_set_marker()
     {
         var cluster = new VirtualCluster(3);
         Fill(cluster);
@@ -42,15 +42,15 @@ public class CostOfAnUpdateTests
         cluster.Run(TimeSpan.FromSeconds(1));
     }
 
-    // What goes from node to node because of the update.
+    // Returns the messages that the update causes between nodes.
     private static List<Message> SentBy(VirtualCluster cluster, DataUpdate update)
     {
         var sent = new List<Message>();
         cluster.Wire = (from, to, message) =>
         {
-            var isOfIt = message is ReplicaPut or ReplicaPutReply or ReplicaGet or ReplicaGetReply or ReplicaDigest
+            var isReplication = message is ReplicaPut or ReplicaPutReply or ReplicaGet or ReplicaGetReply or ReplicaDigest
                 or ReplicaDigestReply;
-            if (from != to && isOfIt) sent.Add(message);
+            if (from != to && isReplication) sent.Add(message);
             return true;
         };
         Assert.IsType<Stored>(cluster.Execute(First, update.ToRequest(Key)));

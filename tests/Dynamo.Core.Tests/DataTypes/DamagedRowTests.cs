@@ -3,7 +3,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests.DataTypes;
 
-/// <summary>A field whose row fails its checksum is not known to be away.</summary>
+/// <summary>A field whose row fails its checksum is treated as unknown, not as absent.</summary>
 public class DamagedRowTests
 {
     private static readonly NodeId Self = new("a"), Other = new("b");
@@ -14,23 +14,23 @@ public class DamagedRowTests
     private static readonly Key Milk = Cart.At(Map.Field(DataKind.Register, "milk"u8)), Tea = Cart.At(Map.Field(DataKind.Register, "tea"u8));
 
     [Fact]
-    public void A_replica_says_what_else_it_holds_and_that_there_may_be_more()
+    public void A_replica_returns_its_intact_rows_and_flags_the_result_as_incomplete()
     {
-        var answer = Assert.IsType<ReplicaGetReply>(Ask(new ReplicaGet(Id, Partition, Cart), damaged: Milk));
-        Assert.True(answer.IsUnfilled);
-        Assert.Equal(Tea.Path.ToArray(), Assert.Single(answer.Record.Rows!.Items).Path);
-        // A digest of a part would be taken for that of the whole.
-        Assert.Equal(answer, Ask(new ReplicaDigest(Id, Partition, Cart), damaged: Milk));
+        var reply = Assert.IsType<ReplicaGetReply>(Query(new ReplicaGet(Id, Partition, Cart), damaged: Milk));
+        Assert.True(reply.IsUnfilled);
+        Assert.Equal(Tea.Path.ToArray(), Assert.Single(reply.Record.Rows!.Items).Path);
+        // A digest of the intact rows would be mistaken for a digest of the whole value.
+        Assert.Equal(reply, Query(new ReplicaDigest(Id, Partition, Cart), damaged: Milk));
     }
 
     [Fact]
-    public void A_field_is_missing_only_where_its_row_is()
+    public void Only_a_read_of_the_damaged_field_is_flagged_as_incomplete()
     {
-        Assert.True(Assert.IsType<ReplicaGetReply>(Ask(new ReplicaGet(Id, Partition, Milk), damaged: Milk)).IsUnfilled);
-        Assert.False(Assert.IsType<ReplicaGetReply>(Ask(new ReplicaGet(Id, Partition, Tea), damaged: Milk)).IsUnfilled);
+        Assert.True(Assert.IsType<ReplicaGetReply>(Query(new ReplicaGet(Id, Partition, Milk), damaged: Milk)).IsUnfilled);
+        Assert.False(Assert.IsType<ReplicaGetReply>(Query(new ReplicaGet(Id, Partition, Tea), damaged: Milk)).IsUnfilled);
     }
 
-    private static Message Ask(Message question, Key damaged)
+    private static Message Query(Message request, Key damaged)
     {
         var engine = new MemoryEngine();
         foreach (var key in new[] { Milk, Tea })
@@ -43,8 +43,8 @@ public class DamagedRowTests
         var store = DispatchProxy.Create<INodeStore, DamagedStore>();
         (((DamagedStore)(object)store).Inner, ((DamagedStore)(object)store).Damaged) = (engine, damaged);
         var effects = new Effects();
-        new Replica(Self, Partition, store, NodeSettings.Standard, 1).OnMessage(Other, question, default, effects);
-        Assert.Equal(question is ReplicaGet { Key: var asked } && asked.Equals(Tea), !effects.List.Any(e => e is Effect.Observe { Observation: Observation.CorruptRecord }));
+        new Replica(Self, Partition, store, NodeSettings.Standard, 1).OnMessage(Other, request, default, effects);
+        Assert.Equal(request is ReplicaGet { Key: var requested } && requested.Equals(Tea), !effects.List.Any(e => e is Effect.Observe { Observation: Observation.CorruptRecord }));
         return Assert.Single(effects.List.OfType<Effect.Send>()).Message;
     }
 }
@@ -60,7 +60,7 @@ public class DamagedStore : DispatchProxy
     {
         if (args is [.., TakeRow take])
             args[^1] = new TakeRow((name, record) => take(name, name.SequenceEqual(Damaged.Name) ? default : record));
-        var answer = targetMethod!.Invoke(Inner, args);
-        return answer is StoreRead && Damaged.Equals(args![1]) ? new StoreRead(StoreReadStatus.Corrupt) : answer;
+        var reply = targetMethod!.Invoke(Inner, args);
+        return reply is StoreRead && Damaged.Equals(args![1]) ? new StoreRead(StoreReadStatus.Corrupt) : reply;
     }
 }

@@ -1,6 +1,6 @@
 namespace Dynamo.Core.Tests.DataTypes;
 
-/// <summary>What an update removes is named once, however many nodes hand it on.</summary>
+/// <summary>The versions that an update removes are resolved once, however often it is forwarded.</summary>
 public class DataRemovesTests
 {
     private static readonly DataPath Home = DataPath.Root(DataKind.Map).Field(DataKind.Map, "home"u8);
@@ -8,18 +8,18 @@ public class DataRemovesTests
     private static readonly DataPath City = Home.Field(DataKind.Register, "city"u8);
 
     [Fact]
-    public void An_update_that_is_handed_on_still_removes_what_it_puts_there_anew()
+    public void A_forwarded_update_still_removes_the_fields_that_it_recreates()
     {
         var update = new DataUpdate(DataKind.Map).Remove(Home).Increment(Visits, 3).Assign(City, "Oslo"u8);
-        var closed = DataRemoves.Close(update, null, DataRows.Of([.. new[] { City, Visits }.Select(RowOf).Order()]));
-        var handedOn = DataRemoves.Close(DataUpdate.Read(closed.ToValue(), out _)!, null, DataRows.Empty);
+        var resolved = DataRemoves.Close(update, null, DataRows.Of([.. new[] { City, Visits }.Select(RowOf).Order()]));
+        var forwarded = DataRemoves.Close(DataUpdate.Read(resolved.ToValue(), out _)!, null, DataRows.Empty);
         foreach (var path in (DataPath[])[Visits, City])
         {
-            Assert.Equal(Seen(path), closed.Gone(path));
-            Assert.Equal(Seen(path), handedOn.Gone(path));
+            Assert.Equal(Seen(path), resolved.Gone(path));
+            Assert.Equal(Seen(path), forwarded.Gone(path));
         }
 
-        Assert.Equal(3, handedOn.Changes.Single(static change => change.Path == Visits).Delta);
+        Assert.Equal(3, forwarded.Changes.Single(static change => change.Path == Visits).Delta);
     }
 
     private static Dot DotOf(DataPath path) => new(new ReplicaId(new NodeId("n1"), 1), path == City ? 1UL : 2UL);

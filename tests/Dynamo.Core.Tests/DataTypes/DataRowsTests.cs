@@ -1,10 +1,10 @@
 namespace Dynamo.Core.Tests.DataTypes;
 
-/// <summary>Rows that travel together merge as each of them does, and survive the wire.</summary>
+/// <summary>Row sets merge row by row and round-trip through the codec.</summary>
 public class DataRowsTests
 {
     [Fact]
-    public void Merging_is_that_of_each_row_in_any_order_and_as_often_as_one_likes()
+    public void Merging_is_per_row_commutative_associative_and_idempotent()
     {
         var random = new Prng(5);
         for (var i = 0; i < 500; i++)
@@ -25,7 +25,7 @@ public class DataRowsTests
     }
 
     [Fact]
-    public void They_come_back_from_the_wire_and_damage_is_refused()
+    public void Rows_round_trip_and_corrupt_input_is_rejected()
     {
         var random = new Prng(6);
         var read = 0;
@@ -54,7 +54,7 @@ public class DataRowsTests
     }
 
     [Fact]
-    public void Updates_come_back_and_damaged_ones_never_throw()
+    public void Updates_round_trip_and_corrupt_ones_never_throw()
     {
         var random = new Prng(7);
         for (var i = 0; i < 5_000; i++)

@@ -10,22 +10,22 @@ public class HyperLogLogTests
     [InlineData(100, 0.03)]
     [InlineData(10_000, 0.03)]
     [InlineData(300_000, 0.03)]
-    public void It_counts_different_things_to_some_percent_however_often_they_come(int things, double error)
+    public void The_estimate_is_within_three_percent_and_ignores_duplicates(int distinct, double error)
     {
         var blocks = new byte[HyperLogLog.Blocks][];
         Array.Fill(blocks, []);
-        for (var i = 0; i < 2 * things; i++)
+        for (var i = 0; i < 2 * distinct; i++)
         {
-            var (block, register, height) = HyperLogLog.Of(Encoding.UTF8.GetBytes($"thing {i % Math.Max(1, things)}"));
+            var (block, register, height) = HyperLogLog.Of(Encoding.UTF8.GetBytes($"thing {i % Math.Max(1, distinct)}"));
             blocks[block] = HyperLogLog.Merge(blocks[block], [register, height]);
         }
 
         var estimate = HyperLogLog.Estimate(blocks.Select(static block => (ReadOnlyMemory<byte>)block));
-        Assert.InRange(estimate, things * (1 - error), things * (1 + error));
+        Assert.InRange(estimate, distinct * (1 - error), distinct * (1 + error));
     }
 
     [Fact]
-    public void Blocks_merge_in_any_order_in_both_of_their_forms()
+    public void Sparse_and_dense_blocks_merge_in_any_order()
     {
         var random = new Prng(3);
         for (var i = 0; i < 2_000; i++)

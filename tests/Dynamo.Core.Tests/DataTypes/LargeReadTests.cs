@@ -3,7 +3,10 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests.DataTypes;
 
-/// <summary>A replica reads a large set page by page, with other requests between them, and tells it as it was when that began.</summary>
+/// <summary>
+/// A replica reads a large set in pages, serves other requests in between, and returns a snapshot from the start of the
+/// read.
+/// </summary>
 public sealed class LargeReadTests : IDisposable
 {
     private const int Elements = 9_000;
@@ -13,7 +16,7 @@ public sealed class LargeReadTests : IDisposable
     private static readonly Key Cart = Key.OfData(TypedBucket.Default, "carts", "alice"), Plain = Key.Of("carts", "alice");
     private readonly MemoryEngine _store = new();
     private readonly Replica _replica;
-    private readonly List<Message> _told = [];
+    private readonly List<Message> _replies = [];
     private Record _all;
 
     public LargeReadTests()
@@ -21,7 +24,7 @@ public sealed class LargeReadTests : IDisposable
         _replica = new Replica(Self, Partition, _store, NodeSettings.Standard, 1);
         _all = Rows(Enumerable.Range(0, Elements).Select(static i => (i, 1UL)));
         Put(_all);
-        _told.Clear();
+        _replies.Clear();
     }
 
     public void Dispose() => _store.Dispose();
@@ -29,58 +32,58 @@ public sealed class LargeReadTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Who_writes_meanwhile_is_answered_and_seen_whole_or_not_at_all(bool isDigest)
+    public void Concurrent_writes_are_acknowledged_and_do_not_affect_the_snapshot(bool isDigest)
     {
         var before = _all;
-        Ask(1, isDigest);
-        Assert.Empty(_told);
+        Request(1, isDigest);
+        Assert.Empty(_replies);
 
-        // One update of the first element, which has been read, and of others, which have not; and an element that is new.
+        // One update changes the first element, which has been read, and others, which have not, and adds a new one.
         Put(Rows([(0, 2), (Elements / 2, 2), (Elements - 1, 2), (Elements, 2)]));
-        Assert.True(Assert.IsType<ReplicaPutReply>(Assert.Single(_told)).Durable);
+        Assert.True(Assert.IsType<ReplicaPutReply>(Assert.Single(_replies)).Durable);
         Send(new ReplicaGet(new RequestId(2), Partition, Plain));
-        Assert.IsType<ReplicaGetReply>(_told[1]);
-        // Changed again: what it held at the begin counts.
+        Assert.IsType<ReplicaGetReply>(_replies[1]);
+        // After a second change, the snapshot still has the original version.
         Put(Rows([(Elements - 1, 3)]));
-        _told.Clear();
+        _replies.Clear();
 
-        GoOn();
+        Drain();
         Check(before, 1, isDigest);
-        Ask(3, isDigest);
-        GoOn();
+        Request(3, isDigest);
+        Drain();
         Check(_all, 3, isDigest);
     }
 
     [Fact]
-    public void A_digest_that_is_known_is_told_at_once_until_a_row_changes()
+    public void A_cached_digest_is_returned_immediately_until_a_row_changes()
     {
-        Ask(1, isDigest: true);
-        GoOn();
+        Request(1, isDigest: true);
+        Drain();
         Check(_all, 1, isDigest: true);
-        Ask(2, isDigest: true);
+        Request(2, isDigest: true);
         Check(_all, 2, isDigest: true);
         Put(Rows([(7, 2)]));
-        _told.Clear();
-        Ask(3, isDigest: true);
-        Assert.Empty(_told);
-        GoOn();
+        _replies.Clear();
+        Request(3, isDigest: true);
+        Assert.Empty(_replies);
+        Drain();
         Check(_all, 3, isDigest: true);
     }
 
     [Fact]
-    public void Several_are_read_one_after_the_other_and_small_ones_need_not_wait()
+    public void Large_reads_run_sequentially_and_do_not_block_small_ones()
     {
         var small = Key.OfData(TypedBucket.Default, "carts", "bob");
         Send(new ReplicaPut(new RequestId(1), Partition, small, Rows([(1, 1)]), default, PutReason.Write));
-        _told.Clear();
-        for (var i = 1UL; i <= 3; i++) Ask(i, isDigest: i == 2);
+        _replies.Clear();
+        for (var i = 1UL; i <= 3; i++) Request(i, isDigest: i == 2);
         Send(new ReplicaGet(new RequestId(9), Partition, small));
-        Assert.Equal(new RequestId(9), Assert.IsType<ReplicaGetReply>(Assert.Single(_told)).Id);
-        _told.Clear();
-        GoOn();
-        Assert.Equal(3, _told.Count);
-        Assert.Equal(RecordCodec.DigestOf(_all), Assert.IsType<ReplicaDigestReply>(_told[1]).Digest);
-        Assert.True(Assert.IsType<ReplicaGetReply>(_told[2]).Record.HasSameVersions(_all));
+        Assert.Equal(new RequestId(9), Assert.IsType<ReplicaGetReply>(Assert.Single(_replies)).Id);
+        _replies.Clear();
+        Drain();
+        Assert.Equal(3, _replies.Count);
+        Assert.Equal(RecordCodec.DigestOf(_all), Assert.IsType<ReplicaDigestReply>(_replies[1]).Digest);
+        Assert.True(Assert.IsType<ReplicaGetReply>(_replies[2]).Record.HasSameVersions(_all));
     }
 
     private static Record Rows(IEnumerable<(int Element, ulong Version)> rows) => Record.Of(DataRows.Of(
@@ -98,27 +101,27 @@ public sealed class LargeReadTests : IDisposable
         Send(new ReplicaPut(new RequestId(77), Partition, Cart, rows, default, PutReason.Write));
     }
 
-    private void Ask(ulong id, bool isDigest) =>
+    private void Request(ulong id, bool isDigest) =>
         Send(isDigest ? new ReplicaDigest(new RequestId(id), Partition, Cart) : new ReplicaGet(new RequestId(id), Partition, Cart));
 
     private void Check(Record expected, ulong id, bool isDigest)
     {
-        var told = Assert.Single(_told);
-        _told.Clear();
+        var response = Assert.Single(_replies);
+        _replies.Clear();
         if (isDigest)
         {
-            Assert.Equal(new ReplicaDigestReply(new RequestId(id), StoreReadStatus.Found, RecordCodec.DigestOf(expected)), told);
+            Assert.Equal(new ReplicaDigestReply(new RequestId(id), StoreReadStatus.Found, RecordCodec.DigestOf(expected)), response);
             return;
         }
 
-        var reply = Assert.IsType<ReplicaGetReply>(told);
+        var reply = Assert.IsType<ReplicaGetReply>(response);
         Assert.Equal(new RequestId(id), reply.Id);
         Assert.True(reply.Record.HasSameVersions(expected));
     }
 
     private void Send(Message message) => Step(effects => _replica.OnMessage(Other, message, default, effects));
 
-    private void GoOn()
+    private void Drain()
     {
         while (_replica.Deadline == default) Step(effects => _replica.OnTime(default, effects));
     }
@@ -129,7 +132,7 @@ public sealed class LargeReadTests : IDisposable
         input(effects);
         foreach (var effect in effects.List)
         {
-            if (effect is Effect.Send send) _told.Add(send.Message);
+            if (effect is Effect.Send send) _replies.Add(send.Message);
             if (effect is Effect.Write write)
                 _store.Enqueue(write.Changes, result => Step(then => _replica.OnWritten(write.Id, result, then)));
         }

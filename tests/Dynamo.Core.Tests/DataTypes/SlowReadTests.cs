@@ -1,7 +1,7 @@
 namespace Dynamo.Core.Tests.DataTypes;
 
 /// <summary>
-/// A node that holds nothing itself hears late, or never, what there is: that is not taken for nothing.
+/// Late or missing replica responses are not mistaken for an empty value.
 /// </summary>
 public class SlowReadTests
 {
@@ -18,24 +18,23 @@ public class SlowReadTests
     }
 
     [Fact]
-    public void A_remove_asks_once_more_and_waits_for_whoever_tells()
+    public void A_remove_retries_its_read_and_waits_for_a_response()
     {
-        AnswerFrom(_cluster.Now + TimeSpan.FromMilliseconds(900));
+        DropRepliesUntil(_cluster.Now + TimeSpan.FromMilliseconds(900));
         Assert.IsType<Stored>(_cluster.Execute(_outside, new DataUpdate(DataKind.Set).Remove(Set).ToRequest(Key)));
         Assert.IsType<NotFound>(_cluster.Get(_outside, Key));
     }
 
     [Fact]
-    public void Where_nobody_tells_a_get_fails_and_so_does_a_remove()
+    public void Gets_and_removes_time_out_when_no_replica_responds()
     {
-        AnswerFrom(Instant.Never);
+        DropRepliesUntil(Instant.Never);
         Assert.IsType<TimedOut>(_cluster.Get(_outside, Key));
         Assert.IsType<TimedOut>(_cluster.Execute(_outside, new DataUpdate(DataKind.Set).Remove(Set).ToRequest(Key)));
-        AnswerFrom(_cluster.Now);
+        DropRepliesUntil(_cluster.Now);
         Assert.IsType<Found>(_cluster.Get(_outside, Key));
     }
 
-    // What is told of the stores before is lost.
-    private void AnswerFrom(Instant ready) => _cluster.Wire = (_, _, message) =>
+    private void DropRepliesUntil(Instant ready) => _cluster.Wire = (_, _, message) =>
         message is not (ReplicaGetReply or ReplicaDigestReply) || _cluster.Now >= ready;
 }

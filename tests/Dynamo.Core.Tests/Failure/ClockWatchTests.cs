@@ -2,7 +2,10 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Failure;
 
-/// <summary>A node whose clock is wrong takes no requests and lets go of nothing; where nobody can tell whose is, they say that they differ.</summary>
+/// <summary>
+/// A node with a skewed clock rejects requests and purges no expired values. Without a majority, nodes only report the
+/// skew.
+/// </summary>
 public class ClockWatchTests
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1), Ttl = TimeSpan.FromMinutes(10);
@@ -11,44 +14,44 @@ public class ClockWatchTests
     [Theory]
     [InlineData(1)]
     [InlineData(-1)]
-    public void A_node_an_hour_off_is_not_ready_until_it_comes_back_with_the_right_time(int hours)
+    public void A_node_skewed_by_an_hour_is_not_ready_until_it_restarts_with_the_correct_time(int hours)
     {
         var cluster = new VirtualCluster(nodes: 3);
-        var (good, wrong) = (cluster.Nodes[0], cluster.Nodes[2]);
+        var (good, skewed) = (cluster.Nodes[0], cluster.Nodes[2]);
         var put = new PutRequest(Cart, default, new Value { Body = "milk"u8.ToArray() }, new PutOptions { Ttl = Ttl });
         Assert.IsType<Stored>(cluster.Execute(good, put));
-        Restart(cluster, wrong, Hour * hours);
+        Restart(cluster, skewed, Hour * hours);
 
-        var refused = Assert.IsType<NotReady>(cluster.Get(wrong, Cart));
-        Assert.Equal($"{wrong}'s clock is 60 min {(hours > 0 ? "ahead of" : "behind")} most members'.", refused.Sentence);
-        Assert.All(cluster.Nodes, node => Assert.Equal(refused.Sentence, cluster.Machine(node).View!.Clock.Doubt));
-        Assert.All(cluster.Nodes, node => Assert.Equal(node == wrong, cluster.Machine(node).View!.Clock.IsWrong));
+        var rejected = Assert.IsType<NotReady>(cluster.Get(skewed, Cart));
+        Assert.Equal($"{skewed}'s clock is 60 min {(hours > 0 ? "ahead of" : "behind")} most members'.", rejected.Sentence);
+        Assert.All(cluster.Nodes, node => Assert.Equal(rejected.Sentence, cluster.Machine(node).View!.Clock.Doubt));
+        Assert.All(cluster.Nodes, node => Assert.Equal(node == skewed, cluster.Machine(node).View!.Clock.IsWrong));
         Assert.True(Assert.Single(cluster.Observations, o => o is { Observation: Observation.ClockCompared { IsNews: true } } && o.Node == good)
-            .Observation is Observation.ClockCompared { IsOff: true } seen && seen.Node == wrong);
+            .Observation is Observation.ClockCompared { IsOff: true } seen && seen.Node == skewed);
 
-        // By its clock the value has been over for long, and it keeps it all the same. The others show it as long as it lives.
+        // The skewed node keeps the value even if it has expired by its clock. The others serve it until its TTL ends.
         cluster.Run(TimeSpan.FromMinutes(5));
-        Assert.NotNull(Assert.Single(cluster.Local(wrong, Cart).Siblings).Value);
+        Assert.NotNull(Assert.Single(cluster.Local(skewed, Cart).Siblings).Value);
         Assert.Equal(["milk"], VirtualCluster.Texts(cluster.Get(good, Cart, new GetOptions { R = QuorumSize.All })));
 
-        Restart(cluster, wrong, TimeSpan.Zero);
-        Assert.Equal(["milk"], VirtualCluster.Texts(cluster.Get(wrong, Cart)));
+        Restart(cluster, skewed, TimeSpan.Zero);
+        Assert.Equal(["milk"], VirtualCluster.Texts(cluster.Get(skewed, Cart)));
         Assert.All(cluster.Nodes, node => Assert.Equal(ClockVerdict.Trusted, cluster.Machine(node).View!.Clock));
         cluster.Run(TimeSpan.FromMinutes(10));
         Assert.All(cluster.Nodes, node => Assert.DoesNotContain(cluster.Local(node, Cart).Siblings, static sibling => sibling.Value is not null));
     }
 
     [Fact]
-    public void Others_let_no_wrong_clock_name_their_versions()
+    public void A_skewed_node_does_not_timestamp_writes_for_other_nodes()
     {
         var cluster = new VirtualCluster(nodes: 5);
-        var wrong = cluster.Owners(Cart)[0];
-        Restart(cluster, wrong, Hour);
-        var stranger = cluster.Nodes.Except(cluster.Owners(Cart)).First();
+        var skewed = cluster.Owners(Cart)[0];
+        Restart(cluster, skewed, Hour);
+        var nonOwner = cluster.Nodes.Except(cluster.Owners(Cart)).First();
         for (var i = 0; i < 10; i++)
         {
             var put = new PutRequest(Cart, default, new Value { Body = "milk"u8.ToArray() }, PutOptions.None);
-            Assert.IsType<Stored>(cluster.Execute(stranger, put));
+            Assert.IsType<Stored>(cluster.Execute(nonOwner, put));
         }
 
         var latest = cluster.Local(cluster.Owners(Cart)[1], Cart).Siblings.Max(static sibling => sibling.Timestamp);
@@ -56,7 +59,7 @@ public class ClockWatchTests
     }
 
     [Fact]
-    public void Of_two_nodes_that_differ_both_serve_and_say_so_and_neither_lets_go()
+    public void Two_nodes_whose_clocks_differ_both_serve_report_the_skew_and_purge_nothing()
     {
         var cluster = new VirtualCluster(nodes: 2);
         Restart(cluster, cluster.Nodes[1], Hour);
@@ -70,12 +73,11 @@ public class ClockWatchTests
         Assert.All(cluster.Nodes, node => Assert.NotNull(Assert.Single(cluster.Local(node, Key.Of("carts", "n01")).Siblings).Value));
     }
 
-    // Whatever the clocks, most of the members go on serving.
     [Fact]
     public void Clocks_never_stop_more_than_a_minority()
     {
         var random = new Prng(7);
-        var (wrong, undecided) = (0, 0);
+        var (skewed, undecided) = (0, 0);
         for (var run = 0; run < 60; run++)
         {
             var cluster = new VirtualCluster(nodes: 2 + random.Below(5), partitions: 8, seed: (ulong)run);
@@ -90,18 +92,18 @@ public class ClockWatchTests
                 var largest = cluster.Nodes.GroupBy(other => cluster.Clocks[other]).Max(static group => group.Count());
                 var clock = cluster.Machine(node).View!.Clock;
                 Assert.Equal((alike * 2 > all, alike * 2 <= all && largest * 2 > all), (clock.IsTrusted, clock.IsWrong));
-                if (clock.IsWrong) wrong++;
+                if (clock.IsWrong) skewed++;
                 else if (!clock.IsTrusted) undecided++;
             }
 
             Assert.True(cluster.Nodes.Count(node => cluster.Machine(node).View!.Clock.IsWrong) * 2 < all);
         }
 
-        Assert.True(wrong > 10 && undecided > 10, $"{wrong} {undecided}");
+        Assert.True(skewed > 10 && undecided > 10, $"{skewed} {undecided}");
     }
 
     [Fact]
-    public void Nodes_that_cannot_compare_clocks_go_on_as_ever()
+    public void Nodes_without_clock_comparison_ignore_skew()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { FormatLevel = 2 });
         Restart(cluster, cluster.Nodes[2], Hour);

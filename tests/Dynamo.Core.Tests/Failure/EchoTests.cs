@@ -11,11 +11,11 @@ public class EchoTests
     [InlineData("--+---", "")]
     [InlineData("--+----", "6")]
     [InlineData("-------+----", "3 6 11")]
-    public void A_link_is_given_up_when_the_peer_says_for_six_seconds_that_it_hears_nothing(string says, string givenUp)
+    public void A_connection_is_dropped_when_the_peer_reports_receiving_nothing_for_six_seconds(string handshakes, string droppedAt)
     {
         var at = new List<int>();
-        for (var i = 0; i < says.Length; i++)
-            if (_echo.OnGreeting(says[i] == '+', new Instant(2_000_000L * i))) at.Add(i);
-        Assert.Equal(givenUp, string.Join(' ', at));
+        for (var i = 0; i < handshakes.Length; i++)
+            if (_echo.OnGreeting(handshakes[i] == '+', new Instant(2_000_000L * i))) at.Add(i);
+        Assert.Equal(droppedAt, string.Join(' ', at));
     }
 }

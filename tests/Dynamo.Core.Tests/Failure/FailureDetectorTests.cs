@@ -1,6 +1,6 @@
 namespace Dynamo.Core.Tests.Failure;
 
-/// <summary>Local failure detection, refined by the cluster's word. Section 4.8.3.</summary>
+/// <summary>Local failure detection, refined by cluster verdicts. Section 4.8.3.</summary>
 public class FailureDetectorTests
 {
     private static readonly NodeId Self = new("a"), Peer = new("b");
@@ -10,7 +10,7 @@ public class FailureDetectorTests
     private Instant _now = new(1_000_000);
 
     [Fact]
-    public void Nobody_is_reachable_before_it_has_spoken()
+    public void A_peer_is_unreachable_until_its_first_message()
     {
         Assert.False(_detector.IsReachable(Peer));
         Tick();
@@ -20,7 +20,7 @@ public class FailureDetectorTests
     }
 
     [Fact]
-    public void A_row_of_missed_answers_is_suspicion_and_any_message_is_proof_of_life()
+    public void Consecutive_missed_pings_mark_a_peer_unreachable_and_any_message_clears_that()
     {
         _detector.OnHeard(Peer, _effects);
         var ticks = 0;
@@ -30,14 +30,14 @@ public class FailureDetectorTests
             ticks++;
         }
 
-        // The first interval had a word in it, the second begins with a ping, and then three go unanswered.
+        // The first interval had a message, the second sends a ping, and then three pings are missed.
         Assert.Equal(1 + 1 + 3, ticks);
         _detector.OnHeard(Peer, _effects);
         Assert.True(_detector.IsReachable(Peer));
     }
 
     [Fact]
-    public void The_clusters_word_alone_does_not_make_a_speaking_peer_unreachable()
+    public void A_cluster_verdict_alone_does_not_mark_a_responsive_peer_unreachable()
     {
         _detector.OnHeard(Peer, _effects);
         _detector.OnClusterVerdict(Peer, reachable: false, _effects);
@@ -51,7 +51,7 @@ public class FailureDetectorTests
     }
 
     [Fact]
-    public void The_clusters_word_speeds_up_a_verdict_for_which_there_is_own_evidence()
+    public void A_cluster_verdict_speeds_up_detection_when_local_evidence_agrees()
     {
         _detector.OnHeard(Peer, _effects);
         _detector.OnClusterVerdict(Peer, reachable: false, _effects);
@@ -65,7 +65,7 @@ public class FailureDetectorTests
     }
 
     [Fact]
-    public void Spurious_calls_and_strangers_change_nothing()
+    public void Spurious_timer_calls_and_unknown_peers_are_ignored()
     {
         _detector.OnHeard(new NodeId("stranger"), _effects);
         _detector.OnClusterVerdict(new NodeId("stranger"), true, _effects);
@@ -77,7 +77,7 @@ public class FailureDetectorTests
     }
 
     [Fact]
-    public void A_large_ring_is_pinged_in_turns_and_nobody_is_forgotten()
+    public void A_large_ring_is_pinged_in_rotation_and_no_peer_is_skipped()
     {
         var members = Enumerable.Range(0, 200).Select(i => new NodeId($"n{i:000}")).ToArray();
         var detector = new FailureDetector(members[0], members, Settings);
@@ -97,26 +97,26 @@ public class FailureDetectorTests
     [Theory]
     [InlineData(0, true)]
     [InlineData(250, false)]
-    public void A_far_peer_has_longer_to_answer(int way, bool isCalledAway)
+    public void A_distant_peer_gets_a_longer_timeout(int roundTrip, bool expectUnreachable)
     {
-        var (every, answer) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(250));
+        var (every, latency) = (TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(250));
         var detector = new FailureDetector(Self, [Self, Peer], Settings with { PingEvery = every, SuspectAfter = 2 })
         {
-            WayTo = _ => TimeSpan.FromMilliseconds(way),
+            WayTo = _ => TimeSpan.FromMilliseconds(roundTrip),
         };
         detector.OnHeard(Peer, _effects);
-        var answers = new Queue<Instant>();
-        var wasAway = false;
+        var responses = new Queue<Instant>();
+        var wasUnreachable = false;
         for (var tick = 0; tick < 50; tick++)
         {
             _effects.Clear();
             detector.OnTime(_now += every, _effects);
-            wasAway |= !detector.IsReachable(Peer);
-            foreach (var _ in _effects.List.OfType<Effect.Send>()) answers.Enqueue(_now + answer);
-            for (; answers.TryPeek(out var at) && at < _now + every; answers.Dequeue()) detector.OnHeard(Peer, _effects);
+            wasUnreachable |= !detector.IsReachable(Peer);
+            foreach (var _ in _effects.List.OfType<Effect.Send>()) responses.Enqueue(_now + latency);
+            for (; responses.TryPeek(out var at) && at < _now + every; responses.Dequeue()) detector.OnHeard(Peer, _effects);
         }
 
-        Assert.Equal(isCalledAway, wasAway);
+        Assert.Equal(expectUnreachable, wasUnreachable);
     }
 
     private void Tick()

@@ -1,6 +1,8 @@
 namespace Dynamo.Core.Tests.Handoff;
 
-/// <summary>Hints leave in portions, never faster than the limit, and slower while the owner answers slowly. Section 6.5 of the paper.</summary>
+/// <summary>
+/// Hints are sent in rate-limited batches, and more slowly while the owner's latency is high. Section 6.5 of the paper.
+/// </summary>
 public class HandoffPaceTests
 {
     private static readonly Instant Begin = new(1_700_000_000_000_000);
@@ -12,10 +14,10 @@ public class HandoffPaceTests
     [InlineData(2_000)]
     [InlineData(50_000)]
     [InlineData(1_000_000)]
-    public void In_no_second_more_leave_than_the_limit_and_a_little_and_no_fewer_for_long(int limit)
+    public void The_rate_in_each_second_stays_close_to_the_limit(int limit)
     {
         var pace = new HandoffPace(limit);
-        // The first seconds are the slow beginning, and at a low limit a judgement takes long.
+        // The first seconds are the slow start, which takes longer at a low limit.
         var sent = Drive(pace, TimeSpan.FromSeconds(15), Quick);
         for (var second = 0; second < 15; second++)
         {
@@ -26,7 +28,7 @@ public class HandoffPaceTests
     }
 
     [Fact]
-    public void They_leave_in_portions_that_share_a_sync()
+    public void Hints_are_sent_in_batches_that_share_an_fsync()
     {
         var pace = new HandoffPace(2_000);
         var sent = Drive(pace, TimeSpan.FromSeconds(4), Quick);
@@ -34,7 +36,7 @@ public class HandoffPaceTests
         var usual = sent.Where(static s => s.At >= Begin + TimeSpan.FromSeconds(3)).ToList();
         Assert.Equal(250, usual.Count, tolerance: 2);
         Assert.All(usual, static s => Assert.Equal(8, s.Count));
-        // At a slow pace what falls due in a fiftieth of a second, and at the rate all the same.
+        // At a low rate a batch covers 20 ms, and the rate is still reached.
         var slow = Drive(new HandoffPace(100), TimeSpan.FromSeconds(3), Quick);
         Assert.All(slow.Skip(1), static s => Assert.Equal(2, s.Count));
         Assert.Equal(300, slow.Sum(static s => s.Count), tolerance: 4);
@@ -50,7 +52,7 @@ public class HandoffPaceTests
     }
 
     [Fact]
-    public void After_a_pause_nothing_is_made_up_for_but_what_a_late_timer_may_be()
+    public void The_burst_after_a_pause_is_limited_to_the_timer_slack()
     {
         var pace = new HandoffPace(2_000);
         Drive(pace, TimeSpan.FromSeconds(2), Quick);
@@ -58,46 +60,46 @@ public class HandoffPaceTests
     }
 
     [Fact]
-    public void Slow_answers_slow_it_down_and_quick_ones_speed_it_up_again()
+    public void The_rate_follows_the_ack_latency()
     {
         var pace = new HandoffPace(2_000);
         var slowest = pace.PerSecond;
-        Answer(pace, 1_000, Quick);
+        Acknowledge(pace, 1_000, Quick);
         Assert.Equal(2_000, pace.PerSecond);
-        Answer(pace, 64, Slow);
+        Acknowledge(pace, 64, Slow);
         Assert.Equal(1_500, pace.PerSecond);
-        Answer(pace, 7 * 64, Slow);
+        Acknowledge(pace, 7 * 64, Slow);
         Assert.Equal(slowest, pace.PerSecond);
-        Answer(pace, 1_000, Quick);
+        Acknowledge(pace, 1_000, Quick);
         Assert.Equal(2_000, pace.PerSecond);
     }
 
     [Fact]
-    public void An_owner_that_has_become_slow_for_another_reason_is_not_spared_for_ever()
+    public void The_rate_recovers_when_latency_stays_high_for_another_reason()
     {
         var pace = new HandoffPace(2_000);
-        Answer(pace, 1_000, Quick);
-        Answer(pace, 2_000, Slow);
+        Acknowledge(pace, 1_000, Quick);
+        Acknowledge(pace, 2_000, Slow);
         Assert.Equal(2_000, pace.PerSecond);
     }
 
     [Fact]
-    public void A_delivery_that_begins_again_begins_slowly()
+    public void A_restarted_delivery_uses_slow_start()
     {
         var pace = new HandoffPace(2_000);
-        Answer(pace, 1_000, Quick);
+        Acknowledge(pace, 1_000, Quick);
         pace.Restart();
         Assert.Equal(new HandoffPace(2_000).PerSecond, pace.PerSecond);
         // A low limit is slow enough already.
         Assert.Equal(50, new HandoffPace(50).PerSecond);
     }
 
-    private static void Answer(HandoffPace pace, int times, TimeSpan took)
+    private static void Acknowledge(HandoffPace pace, int times, TimeSpan took)
     {
         for (var i = 0; i < times; i++) pace.OnAcknowledged(took);
     }
 
-    // Sends whatever may leave, whenever it may, and is answered at once.
+    // Sends as many hints as allowed, as early as allowed, and acknowledges them immediately.
     private static List<(Instant At, int Count)> Drive(
         HandoffPace pace, TimeSpan duration, TimeSpan took, TimeSpan late = default, Instant? from = null)
     {
@@ -109,7 +111,7 @@ public class HandoffPaceTests
             if (count == 0) continue;
             pace.OnSent(count, now);
             sent.Add((now, count));
-            Answer(pace, count, took);
+            Acknowledge(pace, count, took);
         }
 
         return sent;

@@ -2,7 +2,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests.Handoff;
 
-/// <summary>How hints are removed that their owner has: many at once, since each removal by itself would be a commit.</summary>
+/// <summary>Delivered hints are removed in batches, because each removal would otherwise cost a commit.</summary>
 public class HandoffSenderTests
 {
     private static readonly NodeId Owner = new("n3");
@@ -14,41 +14,41 @@ public class HandoffSenderTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(200, 10)]
-    public void Delivered_hints_are_removed_together_and_none_waits_for_long(int hints, int mostWrites)
+    public void Delivered_hints_are_removed_together_and_none_waits_for_long(int hints, int maxWrites)
     {
         var sender = SenderOf(hints);
         Instant last = default;
         for (var step = 0; _store.HintCount(Owner) > 0; step++)
         {
-            Assert.True(step < 10_000, "It comes to an end.");
-            if (Answer(sender)) last = _now;
+            Assert.True(step < 10_000, "The handoff did not finish.");
+            if (Respond(sender)) last = _now;
             if (sender.Deadline > _now && sender.Deadline != Instant.Never) _now = sender.Deadline;
             sender.OnTime(_now, _effects);
         }
 
         Assert.Equal(hints, _removed.Sum());
-        Assert.InRange(_removed.Count, 1, mostWrites);
+        Assert.InRange(_removed.Count, 1, maxWrites);
         Assert.InRange(_now - last, TimeSpan.Zero, TimeSpan.FromMilliseconds(200));
     }
 
     [Fact]
-    public void What_comes_before_the_time_is_told_does_not_put_a_removal_off()
+    public void Other_events_do_not_postpone_a_pending_removal()
     {
         var sender = SenderOf(hints: 1);
-        Assert.True(Answer(sender));
+        Assert.True(Respond(sender));
         Assert.Empty(_removed);
         for (var i = 0; i < 2; i++)
         {
             _now += TimeSpan.FromMilliseconds(150);
             sender.OnReachability(reachable: true, _now, _effects);
-            Answer(sender);
+            Respond(sender);
         }
 
         Assert.Equal([1], _removed);
     }
 
     [Fact]
-    public void Long_hints_leave_a_few_at_a_time_and_do_not_wait_to_be_removed()
+    public void Large_hints_are_sent_a_few_at_a_time_and_removed_promptly()
     {
         var dot = new Dot(new ReplicaId(Owner, 1), 1);
         var sibling = new Sibling(dot, 1, new Value { Body = new byte[1 << 20] });
@@ -56,9 +56,9 @@ public class HandoffSenderTests
         var began = _now;
         for (var step = 0; _store.HintCount(Owner) > 0; step++)
         {
-            Assert.True(step < 10_000, "It comes to an end.");
+            Assert.True(step < 10_000, "The handoff did not finish.");
             Assert.InRange(_effects.List.OfType<Effect.Send>().Count(), 0, 5);
-            Answer(sender);
+            Respond(sender);
             if (sender.Deadline > _now && sender.Deadline != Instant.Never) _now = sender.Deadline;
             sender.OnTime(_now, _effects);
         }
@@ -82,8 +82,8 @@ public class HandoffSenderTests
         return sender;
     }
 
-    // The store's answers and the owner's; whether the owner gave any.
-    private bool Answer(HandoffSender sender)
+    // Responds as the store and the owner. Returns whether the owner received a hint.
+    private bool Respond(HandoffSender sender)
     {
         var hasSent = false;
         while (_effects.List.Count > 0)

@@ -10,25 +10,25 @@ public class HandoffTests
     private static readonly GetOptions R1 = new() { R = QuorumSize.One };
 
     [Fact]
-    public void An_owner_that_was_away_has_the_write_after_its_hints_are_delivered()
+    public void An_owner_that_was_down_receives_the_write_by_hinted_handoff()
     {
         var cluster = new VirtualCluster(nodes: 5);
-        var away = cluster.Owners(Cart)[0];
-        cluster.Kill(away);
+        var down = cluster.Owners(Cart)[0];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(6));
-        var other = cluster.Nodes.First(n => n != away);
+        var other = cluster.Nodes.First(n => n != down);
         Assert.IsType<Stored>(cluster.Put(other, Cart, "milk", default, new PutOptions { W = QuorumSize.All }));
         Assert.Equal(1, cluster.HintsLeft());
-        // The hint lies on a node that is no owner: the first fallback of the preference list.
-        Assert.Equal(1, cluster.Store(cluster.Owners(Cart, 4)[3]).HintCount(away));
+        // The hint is stored on the first fallback of the preference list.
+        Assert.Equal(1, cluster.Store(cluster.Owners(Cart, 4)[3]).HintCount(down));
 
-        cluster.Start(away);
+        cluster.Start(down);
         Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromSeconds(30)));
-        Assert.Equal("milk", Text(cluster.Local(away, Cart)));
+        Assert.Equal("milk", Text(cluster.Local(down, Cart)));
     }
 
     [Fact]
-    public void An_owner_that_does_not_answer_in_time_gets_a_hint_although_it_counts_as_reachable()
+    public void A_reachable_owner_that_times_out_gets_a_hint()
     {
         var cluster = new VirtualCluster(nodes: 5);
         var owners = cluster.Owners(Cart);
@@ -40,22 +40,22 @@ public class HandoffTests
     }
 
     [Fact]
-    public void With_nobody_to_stand_in_the_coordinator_keeps_the_hint()
+    public void Without_a_fallback_the_coordinator_keeps_the_hint()
     {
         var cluster = new VirtualCluster(nodes: 3);
-        var away = cluster.Nodes[2];
-        cluster.Kill(away);
+        var down = cluster.Nodes[2];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(6));
         Assert.IsType<Stored>(cluster.Put(cluster.Nodes[0], Cart, "milk"));
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(1, cluster.HintsLeft());
-        cluster.Start(away);
+        cluster.Start(down);
         Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromSeconds(30)));
-        Assert.Equal("milk", Text(cluster.Local(away, Cart)));
+        Assert.Equal("milk", Text(cluster.Local(down, Cart)));
     }
 
     [Fact]
-    public void With_every_owner_away_fallbacks_take_the_write_and_show_it()
+    public void With_all_owners_down_fallbacks_accept_and_serve_the_write()
     {
         var cluster = new VirtualCluster(nodes: 6);
         var owners = cluster.Owners(Cart);
@@ -72,36 +72,36 @@ public class HandoffTests
     }
 
     [Fact]
-    public void Hints_leave_in_portions_and_no_more_are_under_way_than_the_window()
+    public void Hints_are_sent_in_batches_limited_by_the_window()
     {
         const int window = 8;
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { HandoffWindow = window });
-        var away = cluster.Nodes[2];
-        cluster.Kill(away);
+        var down = cluster.Nodes[2];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(6));
         for (var i = 0; i < 200; i++) cluster.Put(cluster.Nodes[0], Key.Of("carts", $"k{i}"), "milk");
         var sent = new List<(NodeId From, Instant At)>();
-        var underWay = new HashSet<RequestId>();
-        var most = 0;
+        var inFlight = new HashSet<RequestId>();
+        var maxInFlight = 0;
         cluster.Wire = (from, _, message) =>
         {
             if (message is ReplicaPut { Reason: PutReason.Handoff } put)
             {
                 sent.Add((from, cluster.Now));
-                underWay.Add(put.Id);
+                inFlight.Add(put.Id);
             }
             else if (message is ReplicaPutReply reply)
             {
-                underWay.Remove(reply.Id);
+                inFlight.Remove(reply.Id);
             }
 
-            most = Math.Max(most, underWay.Count);
+            maxInFlight = Math.Max(maxInFlight, inFlight.Count);
             return true;
         };
-        cluster.Start(away);
+        cluster.Start(down);
         Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromSeconds(30)));
         Assert.True(sent.Count >= 200, $"{sent.Count} hints were sent");
-        Assert.InRange(most, 2, window * 2);
+        Assert.InRange(maxInFlight, 2, window * 2);
         Assert.All(sent.GroupBy(static s => s), static together => Assert.InRange(together.Count(), 1, window));
     }
 
@@ -143,13 +143,13 @@ public class HandoffTests
     public void A_hint_that_grew_while_it_was_delivered_is_not_lost()
     {
         var cluster = new VirtualCluster(nodes: 5);
-        var away = cluster.Owners(Cart)[0];
-        cluster.Kill(away);
+        var down = cluster.Owners(Cart)[0];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(6));
-        var other = cluster.Nodes.First(n => n != away);
+        var other = cluster.Nodes.First(n => n != down);
         cluster.Put(other, Cart, "one");
-        // The owner returns and can be heard and handed hints, but nobody's new writes reach it.
-        cluster.Wire = (_, to, message) => !(to == away && message is ReplicaPut { Reason: PutReason.Write });
+        // The owner returns and accepts hints, but new writes do not reach it.
+        cluster.Wire = (_, to, message) => !(to == down && message is ReplicaPut { Reason: PutReason.Write });
         var grew = false;
         var before = cluster.Wire;
         cluster.Wire = (from, to, message) =>
@@ -162,33 +162,33 @@ public class HandoffTests
 
             return before(from, to, message);
         };
-        cluster.Start(away);
+        cluster.Start(down);
         Assert.True(cluster.RunUntil(
-            () => grew && cluster.HintsLeft() == 0 && cluster.Local(away, Cart).Siblings.Length == 2, TimeSpan.FromSeconds(60)));
+            () => grew && cluster.HintsLeft() == 0 && cluster.Local(down, Cart).Siblings.Length == 2, TimeSpan.FromSeconds(60)));
     }
 
     [Fact]
-    public void An_owner_whose_first_word_after_its_absence_is_gossip_of_a_bucket_has_its_hints_all_the_same()
+    public void Handoff_starts_when_the_first_message_from_a_returning_owner_is_property_gossip()
     {
         var cluster = new VirtualCluster(nodes: 3);
-        var (here, away) = (cluster.Nodes[0], cluster.Nodes[2]);
-        cluster.Partition([here, cluster.Nodes[1]], [away]);
+        var (here, down) = (cluster.Nodes[0], cluster.Nodes[2]);
+        cluster.Partition([here, cluster.Nodes[1]], [down]);
         cluster.Run(TimeSpan.FromSeconds(6));
         Assert.IsType<Stored>(cluster.Put(here, Cart, "milk"));
-        Assert.IsType<Stored>(cluster.SetProperties(away, "other", BucketProperties.Standard with { AllowMult = false }));
+        Assert.IsType<Stored>(cluster.SetProperties(down, "other", BucketProperties.Standard with { AllowMult = false }));
         Assert.True(cluster.HintsLeft() > 0);
-        // What proves that it is back also changes the properties, so that both are seen in one step.
-        cluster.Wire = (from, to, message) => from == away ? to == here && message is GossipState : to != away;
+        // The message that proves it reachable also changes the properties, so both change in one step.
+        cluster.Wire = (from, to, message) => from == down ? to == here && message is GossipState : to != down;
         cluster.Heal();
-        cluster.DeliverAsSent(here, away, new PropertyDigests(cluster.Founding.ClusterId, [.. new ulong[PropertyParts.Count]], WantsReply: false));
+        cluster.DeliverAsSent(here, down, new PropertyDigests(cluster.Founding.ClusterId, [.. new ulong[PropertyParts.Count]], WantsReply: false));
         Assert.True(cluster.RunUntil(
             () => !cluster.Machine(here).View!.PropertiesOf("other").AllowMult, TimeSpan.FromSeconds(60)));
         cluster.Wire = static (_, _, _) => true;
-        Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromSeconds(60)), "The hints stay.");
+        Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromSeconds(60)), "The hints were not delivered.");
     }
 
     [Fact]
-    public void Hints_over_the_limit_are_refused_and_do_not_count()
+    public void Hints_over_the_limit_are_rejected_and_do_not_count()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { MaxHintsPerOwner = 2 });
         cluster.Kill(cluster.Nodes[1]);
@@ -205,15 +205,15 @@ public class HandoffTests
     public void A_stale_owner_is_repaired_by_a_read()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { MaxHintsPerOwner = 0 });
-        var away = cluster.Nodes[2];
-        cluster.Kill(away);
+        var down = cluster.Nodes[2];
+        cluster.Kill(down);
         cluster.Run(TimeSpan.FromSeconds(6));
         cluster.Put(cluster.Nodes[0], Cart, "milk");
-        cluster.Start(away);
+        cluster.Start(down);
         cluster.Run(TimeSpan.FromSeconds(6));
-        Assert.True(cluster.Local(away, Cart).Clock.IsEmpty);
+        Assert.True(cluster.Local(down, Cart).Clock.IsEmpty);
         cluster.Get(cluster.Nodes[0], Cart);
-        Assert.True(cluster.RunUntil(() => !cluster.Local(away, Cart).Clock.IsEmpty, TimeSpan.FromSeconds(5)));
+        Assert.True(cluster.RunUntil(() => !cluster.Local(down, Cart).Clock.IsEmpty, TimeSpan.FromSeconds(5)));
         Assert.Contains(cluster.Observations, o => o.Observation is Observation.ReadRepaired);
     }
 

@@ -3,14 +3,14 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Handoff;
 
-/// <summary>Hints of a node that is no member any more, where the others have little room for them.</summary>
+/// <summary>Redistribution of a former member's hints when the other nodes are near their hint limit.</summary>
 public class HintRehomingTests
 {
     private const int Hints = 20;
     private static readonly NodeId Gone = new("gone");
 
     [Fact]
-    public void Whoever_has_no_room_for_a_hint_is_asked_again_soon()
+    public void A_hint_rejected_for_lack_of_space_is_retried_soon()
     {
         var founding = new VirtualCluster(3).Founding;
         var (store, effects, now) = (new MemoryEngine(), new Effects(), new Instant(1_000_000));
@@ -26,11 +26,11 @@ public class HintRehomingTests
             Assert.True(now - began < TimeSpan.FromMinutes(1), $"{store.HintCount(Gone)} hints are left.");
             now = rehoming.Deadline > now ? rehoming.Deadline : now + TimeSpan.FromMilliseconds(1);
             rehoming.OnTime(now, effects);
-            Answer();
+            Respond();
         }
 
-        // Of each page one hint is taken and the others are refused.
-        void Answer()
+        // Accepts one hint of each page and rejects the others.
+        void Respond()
         {
             var taken = default(Key);
             for (var i = 0; i < effects.List.Count; i++)

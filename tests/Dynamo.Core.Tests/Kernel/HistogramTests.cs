@@ -16,7 +16,7 @@ public class HistogramTests
     public void Bounds_must_rise() => Assert.Throws<ArgumentException>(static () => new Histogram([1, 1]));
 
     [Fact]
-    public void A_quantile_lies_in_the_bucket_that_the_sorted_values_say()
+    public void A_quantile_falls_in_the_same_bucket_as_the_exact_value()
     {
         var random = new Prng(4711);
         var inTop = 0;
@@ -43,7 +43,7 @@ public class HistogramTests
     }
 
     [Fact]
-    public void What_was_added_since_and_what_two_have_together()
+    public void Snapshots_can_be_subtracted_and_added()
     {
         var histogram = new Histogram([1, 2]);
         histogram.Record(1);

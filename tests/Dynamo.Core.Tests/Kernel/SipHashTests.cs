@@ -10,7 +10,7 @@ public sealed class SipHashTests
     [InlineData(0, 0x726fdb47dd0e0e31)]
     [InlineData(1, 0x74f839c593dc67fd)]
     [InlineData(8, 0x93f5f5799a932462)]
-    public void It_gives_what_its_authors_publish(int length, ulong expected)
+    public void The_hash_matches_the_published_vectors(int length, ulong expected)
     {
         byte[] input = [.. Enumerable.Range(0, length).Select(static i => (byte)i)];
         Assert.Equal(expected, Hash.Of(input));

@@ -3,14 +3,17 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A type is created and activated once, and known to all; its buckets have its properties where they have none of their own.</summary>
+/// <summary>
+/// A bucket type is created and activated cluster-wide, and its buckets inherit the properties that they do not
+/// override.
+/// </summary>
 public class BucketTypesTests
 {
     private static readonly NodeId First = new("n01"), Second = new("n02"), Third = new("n03");
     private static readonly Key Typed = Key.Of("kv", "b", "k"), Plain = Key.Of("b", "k");
 
     [Fact]
-    public void A_type_can_be_used_from_its_activation_on_everywhere_and_after_restarts()
+    public void An_activated_type_is_usable_on_all_nodes_and_after_restarts()
     {
         var cluster = new VirtualCluster(3);
         AssertUnknown(cluster, First);
@@ -36,7 +39,7 @@ public class BucketTypesTests
     }
 
     [Fact]
-    public void Buckets_of_one_name_and_different_types_have_nothing_to_do_with_each_other()
+    public void Buckets_with_the_same_name_and_different_types_are_independent()
     {
         var cluster = WithType("kv");
         Set(cluster, First, TypedBucket.OfType("kv2"), BucketProperties.Standard);
@@ -59,7 +62,7 @@ public class BucketTypesTests
     }
 
     [Fact]
-    public void Hints_and_exchanges_carry_them_as_all_others()
+    public void Handoff_and_anti_entropy_cover_typed_buckets()
     {
         var cluster = WithType("kv");
         cluster.Kill(Second);
@@ -76,7 +79,7 @@ public class BucketTypesTests
     }
 
     [Fact]
-    public void While_a_member_does_not_know_types_none_can_be_created()
+    public void Types_cannot_be_created_until_every_member_supports_them()
     {
         var cluster = new VirtualCluster(3, settings: NodeSettings.Standard with { FormatLevel = 0 });
         foreach (var node in (NodeId[])[First, Second])
@@ -101,7 +104,7 @@ public class BucketTypesTests
     }
 
     [Fact]
-    public void The_type_default_and_the_word_one_can_be_told_when_every_member_knows_them()
+    public void The_default_type_and_the_keyword_one_require_support_from_every_member()
     {
         var type = TypedBucket.OfType(TypedBucket.Default);
         var cluster = new VirtualCluster(3, settings: NodeSettings.Standard with { FormatLevel = 1 });
@@ -141,7 +144,7 @@ public class BucketTypesTests
     }
 
     [Fact]
-    public void What_cannot_be_says_so()
+    public void Invalid_type_operations_are_rejected_with_a_message()
     {
         var cluster = new VirtualCluster(1);
         Assert.Equal("kv is not an existing bucket type.", cluster.SetProperties(First, TypedBucket.ActivationOf("kv"), BucketProperties.Standard).Sentence);
@@ -155,9 +158,8 @@ public class BucketTypesTests
         Assert.Equal("", BucketTypes.RefuseNew("other", known));
     }
 
-    // Whoever changes a type at the moment at which it is activated elsewhere has not seen that.
     [Fact]
-    public void A_change_at_the_same_moment_takes_no_activation_back()
+    public void A_concurrent_property_change_does_not_undo_an_activation()
     {
         var cluster = new VirtualCluster(3);
         Set(cluster, First, TypedBucket.OfType("kv"), BucketProperties.Standard);
@@ -172,14 +174,14 @@ public class BucketTypesTests
     }
 
     [Fact]
-    public void A_bucket_follows_its_type_but_for_what_was_set_for_itself()
+    public void A_bucket_inherits_the_properties_that_it_does_not_override()
     {
         var cluster = WithType("kv");
         Set(cluster, First, Typed.Bucket, Of(cluster, Typed.Bucket) with { R = QuorumSize.Of(3) });
         Set(cluster, First, TypedBucket.OfType("kv"), new BucketProperties { NVal = 5, R = QuorumSize.One, AllowMult = false });
         Assert.Equal(new BucketProperties { NVal = 5, R = QuorumSize.Of(3), AllowMult = false }, Of(cluster, Typed.Bucket));
         Assert.Equal(new BucketProperties { NVal = 5, R = QuorumSize.One, AllowMult = false }, Of(cluster, TypedBucket.Name("kv", "other")));
-        // There are no three any more.
+        // The override r=3 now exceeds n_val.
         Set(cluster, First, TypedBucket.OfType("kv"), new BucketProperties { NVal = 2 });
         Assert.Equal(new BucketProperties { NVal = 2, R = QuorumSize.All }, Of(cluster, Typed.Bucket));
         Assert.IsType<Stored>(cluster.Put(First, Typed, "v"));
@@ -194,7 +196,7 @@ public class BucketTypesTests
     public void Inheritance_agrees_with_a_dictionary_for_each_property()
     {
         var random = new Prng(7);
-        // A data type is the type's alone.
+        // A bucket cannot override the data type.
         var fields = typeof(BucketProperties).GetProperties().Where(static p => p.CanWrite && p.Name != nameof(BucketProperties.DataType)).ToArray();
         var changed = new int[fields.Length];
         for (var run = 0; run < 300; run++)
@@ -206,21 +208,21 @@ public class BucketTypesTests
             Activate(cluster, First, "kv");
             for (var step = 0; step < 6; step++)
             {
-                var drawn = Any.Properties(random) with { NVal = BucketProperties.MaxNVal };
+                var generated = Any.Properties(random) with { NVal = BucketProperties.MaxNVal };
                 if (random.Chance(0.4))
                 {
-                    Set(cluster, First, TypedBucket.OfType("kv"), type = drawn);
+                    Set(cluster, First, TypedBucket.OfType("kv"), type = generated);
                 }
                 else
                 {
                     var (set, i) = (Of(cluster, Typed.Bucket) with { }, random.Below(fields.Length));
-                    if (!Equals(fields[i].GetValue(set), fields[i].GetValue(drawn)))
+                    if (!Equals(fields[i].GetValue(set), fields[i].GetValue(generated)))
                     {
-                        own[fields[i].Name] = fields[i].GetValue(drawn);
+                        own[fields[i].Name] = fields[i].GetValue(generated);
                         changed[i]++;
                     }
 
-                    fields[i].SetValue(set, fields[i].GetValue(drawn));
+                    fields[i].SetValue(set, fields[i].GetValue(generated));
                     Set(cluster, First, Typed.Bucket, set);
                 }
 

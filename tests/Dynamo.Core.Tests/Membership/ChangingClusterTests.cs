@@ -18,7 +18,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     private readonly Dictionary<Key, string> _acknowledged = [];
 
     [Fact]
-    public void Three_grow_to_five_and_shrink_to_four_and_no_get_ever_misses_what_was_acknowledged()
+    public void Gets_see_every_acknowledged_write_while_three_nodes_grow_to_five_and_shrink_to_four()
     {
         var cluster = new VirtualCluster(3, partitions: 64, settings: Settings);
         var load = new Load(cluster, _acknowledged);
@@ -42,7 +42,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_joining_node_that_is_killed_twice_goes_on_where_it_was()
+    public void A_joining_node_resumes_its_transfers_after_each_restart()
     {
         var cluster = new VirtualCluster(3, partitions: 32, settings: Settings with { SyncKeysPerSecond = 200 });
         var load = new Load(cluster, _acknowledged);
@@ -89,7 +89,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_member_that_lost_its_disk_learns_again_which_ring_it_had_come_to()
+    public void A_wiped_member_relearns_the_current_ring()
     {
         var cluster = new VirtualCluster(3, partitions: 32, settings: Settings);
         var load = new Load(cluster, _acknowledged);
@@ -113,7 +113,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Nobody_reads_by_a_ring_before_the_replicas_of_other_sizes_are_there_too()
+    public void Reads_switch_to_a_new_ring_only_after_the_replicas_of_every_n_val_are_transferred()
     {
         var cluster = new VirtualCluster(6, partitions: 32, settings: Settings with { SyncKeysPerSecond = 100 });
         cluster.SetProperties(new NodeId("n01"), "wide", new BucketProperties { NVal = 5 });
@@ -130,7 +130,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void While_a_member_is_away_the_change_waits_and_requests_do_not()
+    public void A_member_that_is_down_blocks_the_change_but_not_requests()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         var load = new Load(cluster, _acknowledged);
@@ -195,7 +195,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Who_is_no_member_commits_nothing()
+    public void A_non_member_cannot_commit()
     {
         var cluster = new VirtualCluster(3, settings: Settings);
         cluster.Add(new NodeId("n04"));
@@ -204,13 +204,13 @@ public class ChangingClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Who_is_no_member_refuses_requests_in_a_sentence()
+    public void A_non_member_rejects_requests_with_a_message()
     {
         var cluster = new VirtualCluster(3, settings: Settings);
         cluster.Add(new NodeId("n04"));
         cluster.Run(TimeSpan.FromSeconds(5));
-        var refused = Assert.IsType<NotReady>(cluster.Get(new NodeId("n04"), Key.Of("b", "k")));
-        Assert.Equal("n04 is no member of the cluster.", refused.Sentence);
+        var rejected = Assert.IsType<NotReady>(cluster.Get(new NodeId("n04"), Key.Of("b", "k")));
+        Assert.Equal("n04 is no member of the cluster.", rejected.Sentence);
     }
 
     private static Join Join(string node) => new(new RingMember(new NodeId(node)), Origin);
@@ -218,7 +218,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     private static void Change(VirtualCluster cluster, params MembershipChange[] changes) =>
         Assert.Equal("", cluster.Change(new NodeId("n01"), false, changes));
 
-    // Each owner's own store holds what was acknowledged, and nobody else holds anything.
+    // Asserts that every owner stores the acknowledged values and that no other node stores the keys.
     private void AssertComplete(VirtualCluster cluster) => AssertComplete(cluster, _acknowledged);
 
     internal static void AssertComplete(VirtualCluster cluster, Dictionary<Key, string> acknowledged)
@@ -240,7 +240,9 @@ public class ChangingClusterTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Puts with the context of a get before, gets checked against the last acknowledgement, one after the other.</summary>
+    /// <summary>
+    /// A sequential read-modify-write workload that checks each get against the last acknowledged put.
+    /// </summary>
     internal sealed class Load(VirtualCluster cluster, Dictionary<Key, string> acknowledged)
     {
         private readonly Prng _random = new(5);
@@ -259,7 +261,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
 
         public void Run(int requests)
         {
-            for (var i = 0; i < requests; i++) One();
+            for (var i = 0; i < requests; i++) ReadThenWrite();
         }
 
         public void RunUntil(Func<bool> condition)
@@ -267,7 +269,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
             for (var i = 0; !condition(); i++)
             {
                 Assert.True(i < 20_000, $"It takes too long: {string.Join("; ", cluster.Nodes.Select(Describe))}");
-                One();
+                ReadThenWrite();
                 cluster.Run(TimeSpan.FromMilliseconds(5));
             }
         }
@@ -278,7 +280,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
                 + $" reads next {cluster.Machine(node).Membership.State.ReadsNext} left {cluster.Machine(node).TransfersLeft}"
             : $"{node} down";
 
-        private void One()
+        private void ReadThenWrite()
         {
             List<NodeId> alive = [.. cluster.Nodes.Where(node => cluster.IsUp(node) && !_without.Contains(node)
                 && cluster.Machine(node).Ring.IndexOf(node) >= 0)];

@@ -3,12 +3,12 @@ using Step = Dynamo.Core.ClusterFormation.Step;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Who founds an island of Akka.Cluster, who joins one, and who leaves a smaller one.</summary>
+/// <summary>When a node forms an Akka cluster, joins one, or leaves a smaller one.</summary>
 public sealed class ClusterFormationTests
 {
     private static readonly TimeSpan Long = ClusterFormation.Patience;
 
-    // A peer is written name[!][:island]; ! says that it cannot be reached.
+    // A peer is written name[:Akka cluster][!], where ! marks it as unreachable.
     [Theory]
     [InlineData("n1", "n2 n3", false, Step.Found, "")]
     [InlineData("n2", "n1 n3", false, Step.Wait, "")]
@@ -24,7 +24,7 @@ public sealed class ClusterFormationTests
     [InlineData("n1", "n2:a! n3", true, Step.Found, "")]
     [InlineData("n1", "n2:b n3:a n4:a", false, Step.Join, "n3")]
     [InlineData("n1", "n2:b n3:a", false, Step.Join, "n3")]
-    public void A_node_without_an_island(string self, string peers, bool waitedLong, Step step, string contact)
+    public void A_node_outside_any_Akka_cluster_forms_one_joins_one_or_waits(string self, string peers, bool waitedLong, Step step, string contact)
     {
         var decided = ClusterFormation.Decide(new NodeId(self), Peers(peers), waitedLong ? Long : TimeSpan.Zero, Belonging.Member);
         Assert.Equal((step, contact.Length == 0 ? default : new NodeId(contact)), decided);
@@ -35,7 +35,7 @@ public sealed class ClusterFormationTests
     [InlineData("n1", "", Step.Wait, "")]
     [InlineData("n1", "n2 n3", Step.Wait, "")]
     [InlineData("n4", "n2! n3:a", Step.Join, "n3")]
-    public void A_node_that_waits_to_be_a_member_founds_no_island(string self, string peers, Step step, string contact)
+    public void A_non_member_never_forms_an_Akka_cluster(string self, string peers, Step step, string contact)
     {
         var decided = ClusterFormation.Decide(new NodeId(self), Peers(peers), Long, Belonging.Stranger);
         Assert.Equal((step, contact.Length == 0 ? default : new NodeId(contact)), decided);
@@ -45,7 +45,7 @@ public sealed class ClusterFormationTests
     [InlineData("n4", "n2 n3:a")]
     [InlineData("n1", "n2 n3")]
     [InlineData("n1", "")]
-    public void A_node_that_is_becoming_a_member_waits_until_it_is_one(string self, string peers) =>
+    public void A_joining_node_waits_until_it_is_a_member(string self, string peers) =>
         Assert.Equal((Step.Wait, default), ClusterFormation.Decide(new NodeId(self), Peers(peers), Long, Belonging.Newcomer));
 
     [Theory]
@@ -57,12 +57,12 @@ public sealed class ClusterFormationTests
     [InlineData("n2", "a", "n1:a n3:b n4:b n5:b", false)]
     [InlineData("n1", "a", "n2:a n3:b n4:b n5:b", true)]
     [InlineData("n2", "a", "n1:a! n3:b n4:b n5:b", true)]
-    public void A_node_in_an_island_yields_to_a_larger_one_when_it_is_its_turn(
-        string self, string island, string peers, bool yields) =>
-        Assert.Equal(yields, ClusterFormation.Yields(new NodeId(self), island, Peers(peers)));
+    public void Nodes_leave_for_a_larger_Akka_cluster_one_at_a_time(
+        string self, string akkaCluster, string peers, bool yields) =>
+        Assert.Equal(yields, ClusterFormation.Yields(new NodeId(self), akkaCluster, Peers(peers)));
 
     [Fact]
-    public void Two_islands_never_both_yield()
+    public void Two_disjoint_Akka_clusters_never_both_yield()
     {
         foreach (var mine in new[] { 1, 2, 3 })
         {

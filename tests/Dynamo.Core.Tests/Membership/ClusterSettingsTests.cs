@@ -3,13 +3,16 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A new cluster reads a plus in a key as Riak does; one that exists goes on as it did until its administrator says otherwise.</summary>
+/// <summary>
+/// A new cluster decodes a plus in a key as a space, like Riak. An existing cluster keeps its behaviour until an
+/// administrator changes it.
+/// </summary>
 public class ClusterSettingsTests
 {
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
-    public void A_new_cluster_reads_a_plus_as_a_blank_as_soon_as_its_nodes_have_met(int nodes)
+    public void A_new_cluster_decodes_a_plus_as_a_space_once_its_nodes_have_connected(int nodes)
     {
         var cluster = new VirtualCluster(nodes);
         cluster.Run(TimeSpan.FromSeconds(2));
@@ -20,7 +23,7 @@ public class ClusterSettingsTests
     }
 
     [Fact]
-    public void First_members_that_were_never_started_are_not_waited_for()
+    public void Initial_members_that_never_started_are_not_awaited()
     {
         var cluster = new VirtualCluster(nodes: 3);
         cluster.Kill(cluster.Nodes[2], wipe: true);
@@ -45,7 +48,7 @@ public class ClusterSettingsTests
         AssertAll(cluster, PlusInKeys.Literal);
     }
 
-    // They gossip, and pass over the question.
+    // Nodes of the first release gossip, but ignore the query.
     [Fact]
     public void An_empty_node_among_nodes_of_the_first_release_finds_out_that_the_cluster_exists()
     {
@@ -60,17 +63,17 @@ public class ClusterSettingsTests
     }
 
     [Fact]
-    public void Nobody_switches_before_every_member_knows_of_it()
+    public void The_setting_cannot_change_until_every_member_supports_it()
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { FormatLevel = 0 });
-        var refused = Assert.IsType<NotReady>(cluster.SetProperties(cluster.Nodes[0], ClusterSettings.Bucket, ClusterSettings.Of(PlusInKeys.Literal)));
-        Assert.Contains("every member", refused.Sentence);
+        var rejected = Assert.IsType<NotReady>(cluster.SetProperties(cluster.Nodes[0], ClusterSettings.Bucket, ClusterSettings.Of(PlusInKeys.Literal)));
+        Assert.Contains("every member", rejected.Sentence);
         Assert.IsNotType<NotReady>(cluster.SetProperties(cluster.Nodes[0], "b", new BucketProperties { NVal = 2 }));
         AssertAll(cluster, PlusInKeys.Blank);
     }
 
     [Fact]
-    public void An_administrator_switches_the_whole_cluster_for_good()
+    public void A_change_of_the_setting_is_cluster_wide_and_persistent()
     {
         var cluster = new VirtualCluster(nodes: 3);
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -90,7 +93,7 @@ public class ClusterSettingsTests
     [Fact]
     public void Nodes_of_the_first_release_can_carry_the_settings()
     {
-        // What they check of a bucket's properties and its name.
+        // These are the checks that the first release applies to bucket properties and names.
         Assert.All(Enum.GetValues<PlusInKeys>(), static plus =>
         {
             Assert.Equal("", ClusterSettings.Of(plus).Check());

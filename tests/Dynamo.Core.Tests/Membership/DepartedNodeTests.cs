@@ -4,7 +4,9 @@ using static Dynamo.Core.Tests.Membership.ChangingClusterTests;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>Who is no member any more hears of it, says so, and is acted on by nobody. Section 4.8.1.</summary>
+/// <summary>
+/// A departed node learns of its departure, rejects requests, and is ignored by the members. Section 4.8.1.
+/// </summary>
 public class DepartedNodeTests
 {
     private static readonly NodeId First = new("n01"), Second = new("n02"), Third = new("n03");
@@ -19,7 +21,7 @@ public class DepartedNodeTests
     private readonly Dictionary<Key, string> _acknowledged = [];
 
     [Fact]
-    public void A_node_that_was_removed_alive_hears_of_it_and_refuses_requests_in_a_sentence()
+    public void A_node_removed_while_running_learns_of_it_and_rejects_requests()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         var load = new Load(cluster, _acknowledged);
@@ -27,18 +29,18 @@ public class DepartedNodeTests
         Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
         load.Without(Third);
         load.RunUntil(() => cluster.IsSettled(1));
-        const string Sentence = "n03 is no member of the cluster any more: it was removed.";
-        Assert.Equal(Sentence, Assert.IsType<NotReady>(cluster.Get(Third, Key)).Sentence);
-        Assert.Equal(Sentence, Assert.IsType<NotReady>(cluster.Put(Third, Key, "late")).Sentence);
-        Assert.Equal(Sentence, cluster.SetProperties(Third, "b", BucketProperties.Standard with { NVal = 2 }).Sentence);
-        Assert.Equal(Sentence, cluster.Change(Third, false, new Leave(First, Origin)));
+        const string Rejection = "n03 is no member of the cluster any more: it was removed.";
+        Assert.Equal(Rejection, Assert.IsType<NotReady>(cluster.Get(Third, Key)).Sentence);
+        Assert.Equal(Rejection, Assert.IsType<NotReady>(cluster.Put(Third, Key, "late")).Sentence);
+        Assert.Equal(Rejection, cluster.SetProperties(Third, "b", BucketProperties.Standard with { NVal = 2 }).Sentence);
+        Assert.Equal(Rejection, cluster.Change(Third, false, new Leave(First, Origin)));
         Assert.True(cluster.Machine(Third).Membership.State.HasDeparted);
         Assert.Empty(load.Wrong);
         AssertComplete(cluster, _acknowledged);
     }
 
     [Fact]
-    public void A_node_that_was_removed_while_it_was_down_hears_of_it_when_it_is_back()
+    public void A_node_removed_while_down_learns_of_it_on_restart()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         cluster.Kill(Third);
@@ -53,11 +55,11 @@ public class DepartedNodeTests
     }
 
     [Fact]
-    public void A_leaver_that_was_away_at_the_last_step_hears_that_it_has_left()
+    public void A_leaving_node_that_missed_the_last_step_learns_that_it_has_left()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         Assert.Equal("", cluster.Change(First, false, new Leave(Third, Origin)));
-        // It says all that the others wait for, and from then on hears nothing of them.
+        // It has reported everything that the others wait for. From now on it receives nothing from them.
         Assert.True(cluster.RunUntil(() => cluster.Machine(Third).Membership.State.ReadsNext, TimeSpan.FromMinutes(5)));
         foreach (var other in (NodeId[])[First, Second, new("n04")]) cluster.Cut(other, Third);
         Assert.Equal("n03 is leaving the cluster.", cluster.Get(Third, Key).Sentence);
@@ -69,7 +71,7 @@ public class DepartedNodeTests
     }
 
     [Fact]
-    public void Who_has_been_replaced_learns_by_whom()
+    public void A_replaced_node_reports_its_replacement()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         cluster.Add(new NodeId("n05"));
@@ -82,11 +84,12 @@ public class DepartedNodeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void No_member_that_knows_of_the_removal_counts_for_a_write_of_the_removed_node(bool whileMoving)
+    public void Members_that_know_of_a_removal_reject_writes_from_the_removed_node(bool whileMoving)
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         NodeId fourth = new("n04");
-        // The removed node hears nothing, so it goes on as before, and what it says arrives; n04 may hold up the change.
+        // The removed node receives nothing, so it continues as before, but its messages arrive. n04 may block the
+        // change.
         cluster.Wire = (from, to, message) => to != Third && !(from == Third && to == fourth)
             && !(whileMoving && to == fourth && message is MembershipState or MembershipDigest);
         Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
@@ -99,12 +102,12 @@ public class DepartedNodeTests
     }
 
     [Fact]
-    public void A_removed_node_that_knows_of_it_is_not_counted_by_a_member_that_does_not_yet()
+    public void A_node_that_knows_of_its_removal_rejects_writes_from_a_stale_member()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         var key = Enumerable.Range(0, 100).Select(static i => Key.Of("b", $"k{i}")).First(k => cluster.Owners(k).Contains(Third));
         NodeId fourth = new("n04");
-        // n04 hears of no membership, so it still writes to the removed node, which knows.
+        // n04 receives no membership gossip, so it still writes to the removed node.
         cluster.Wire = (_, to, message) => to != fourth || message is not (MembershipState or MembershipDigest);
         Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
         Assert.True(cluster.RunUntil(() => cluster.Machine(Third).Membership.State.HasDeparted, TimeSpan.FromSeconds(30)));

@@ -3,7 +3,7 @@ using static Dynamo.Core.MembershipChange;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A new format begins when every member knows it, and never before.</summary>
+/// <summary>A protocol level becomes active when every member supports it, and never earlier.</summary>
 public class FormatLevelTests
 {
     private static readonly NodeId First = new("n01"), Second = new("n02"), Third = new("n03"), Fourth = new("n04");
@@ -11,11 +11,11 @@ public class FormatLevelTests
     private static readonly NodeSettings Old = NodeSettings.Standard with { FormatLevel = 0 };
 
     [Fact]
-    public void Nodes_of_one_version_begin_at_once() =>
+    public void Nodes_of_the_same_version_activate_the_level_immediately() =>
         Assert.All(Levels(new VirtualCluster(3)), static level => Assert.Equal(FormatLevel.Newest, level));
 
     [Fact]
-    public void A_cluster_that_is_upgraded_node_by_node_begins_after_the_last()
+    public void A_rolling_upgrade_activates_the_level_after_the_last_node()
     {
         var cluster = new VirtualCluster(3, settings: Old);
         foreach (var node in cluster.Nodes)
@@ -48,14 +48,14 @@ public class FormatLevelTests
     }
 
     [Fact]
-    public void What_has_begun_is_remembered_while_others_are_away()
+    public void The_active_level_is_remembered_while_other_members_are_down()
     {
         var cluster = new VirtualCluster(3);
         cluster.Kill(Second);
         cluster.Kill(Third);
         Restart(cluster, First);
         Assert.Equal(FormatLevel.Newest, Rings(cluster, First).FormatLevel);
-        // Who has lost its disk hears it from the one that is there.
+        // A wiped node learns it from the remaining member.
         cluster.Kill(Second, wipe: true);
         cluster.Start(Second);
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -63,7 +63,7 @@ public class FormatLevelTests
     }
 
     [Fact]
-    public void A_member_that_is_away_holds_it_up_until_it_is_removed()
+    public void A_member_that_is_down_blocks_activation_until_it_is_removed()
     {
         var cluster = new VirtualCluster(4, settings: Old);
         cluster.Kill(Fourth);
@@ -75,7 +75,7 @@ public class FormatLevelTests
     }
 
     [Fact]
-    public void An_old_node_is_not_let_in_and_a_new_one_is()
+    public void An_old_node_cannot_join_until_it_is_upgraded()
     {
         var cluster = new VirtualCluster(3, partitions: 32);
         cluster.FormatLevels[Fourth] = 0;
@@ -93,23 +93,23 @@ public class FormatLevelTests
     }
 
     [Fact]
-    public void A_node_that_does_not_know_what_its_cluster_uses_says_so()
+    public void A_node_that_does_not_support_the_active_level_rejects_requests()
     {
         var cluster = new VirtualCluster(3);
-        // As two versions from now on: a level that this program does not know has begun.
+        // Simulates a future release that has activated an unknown level.
         cluster.Deliver(Second, First, new FormatLevel(7, 7, false, 0).ToMessage());
-        var answer = Assert.IsType<NotReady>(cluster.Put(First, Key.Of("b", "k"), "v"));
-        Assert.Contains("older version", answer.Reason, StringComparison.Ordinal);
+        var response = Assert.IsType<NotReady>(cluster.Put(First, Key.Of("b", "k"), "v"));
+        Assert.Contains("older version", response.Reason, StringComparison.Ordinal);
         Restart(cluster, First);
         Assert.IsType<NotReady>(cluster.Put(First, Key.Of("b", "k"), "v"));
     }
 
     [Fact]
-    public void What_is_said_reads_back_and_no_cluster_takes_it_for_its_own()
+    public void The_level_message_round_trips_and_is_distinct_from_a_membership_digest()
     {
-        var said = new FormatLevel(65_535, 3, true, int.MaxValue);
-        Assert.True(FormatLevel.TryRead(said.ToMessage(), out var read));
-        Assert.Equal(said, read);
+        var sent = new FormatLevel(65_535, 3, true, int.MaxValue);
+        Assert.True(FormatLevel.TryRead(sent.ToMessage(), out var read));
+        Assert.Equal(sent, read);
         Assert.False(FormatLevel.TryRead(new MembershipDigest(new VirtualCluster(1).Founding.ClusterId, 1), out _));
     }
 
@@ -119,30 +119,30 @@ public class FormatLevelTests
         cluster.Nodes.Where(cluster.IsUp).Select(node => cluster.Machine(node).View!.FormatLevel);
 
     [Fact]
-    public void Of_a_cluster_that_is_half_upgraded_the_owners_that_can_name_versions_do()
+    public void In_a_mixed_cluster_dots_are_requested_only_from_upgraded_owners()
     {
         var cluster = new VirtualCluster(5, settings: Old);
         var key = Key.Of("b", "k");
         var owners = cluster.Owners(key);
-        var asked = cluster.Nodes.Except(owners).First();
-        foreach (var node in (NodeId[])[asked, owners[1], owners[2]]) Upgrade(cluster, node);
-        Assert.Subset(new HashSet<NodeId> { owners[1], owners[2] }, AskedToName());
+        var receiver = cluster.Nodes.Except(owners).First();
+        foreach (var node in (NodeId[])[receiver, owners[1], owners[2]]) Upgrade(cluster, node);
+        Assert.Subset(new HashSet<NodeId> { owners[1], owners[2] }, DotRequestTargets());
         cluster.FormatLevels[owners[1]] = 0;
         Restart(cluster, owners[1]);
-        Assert.Equal([owners[2]], AskedToName());
+        Assert.Equal([owners[2]], DotRequestTargets());
 
-        HashSet<NodeId> AskedToName()
+        HashSet<NodeId> DotRequestTargets()
         {
-            var names = new HashSet<NodeId>();
+            var targets = new HashSet<NodeId>();
             cluster.Wire = (_, to, message) =>
             {
                 Assert.IsNotType<ForwardPut>(message);
-                if (message is VersionAsk) names.Add(to);
+                if (message is VersionAsk) targets.Add(to);
                 return true;
             };
-            Assert.IsType<Stored>(cluster.Put(asked, key, "v"));
-            Assert.NotEmpty(names);
-            return names;
+            Assert.IsType<Stored>(cluster.Put(receiver, key, "v"));
+            Assert.NotEmpty(targets);
+            return targets;
         }
     }
 

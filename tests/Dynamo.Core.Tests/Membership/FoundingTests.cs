@@ -1,13 +1,13 @@
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>Every founding that is accepted has a ring.</summary>
+/// <summary>Every valid bootstrap configuration yields a ring.</summary>
 public class FoundingTests
 {
     [Theory]
     [InlineData(12)]
     [InlineData(13)]
     [InlineData(BucketProperties.MaxNVal)]
-    public void A_cluster_serves_whatever_N_it_spreads_for(int targetN)
+    public void A_cluster_serves_requests_with_any_target_n_val(int targetN)
     {
         var cluster = new VirtualCluster(3, partitions: 16, targetN: targetN);
         var key = Key.Of("b", "k");

@@ -6,7 +6,7 @@ namespace Dynamo.Core.Tests.Membership;
 public class GossipTests
 {
     [Fact]
-    public void Properties_set_on_both_sides_of_a_partition_end_alike_everywhere()
+    public void Properties_set_on_both_sides_of_a_partition_converge()
     {
         var cluster = new VirtualCluster(nodes: 5);
         var nodes = cluster.Nodes;
@@ -27,7 +27,7 @@ public class GossipTests
     }
 
     [Fact]
-    public void A_reset_wins_over_what_it_has_seen_and_survives_a_restart()
+    public void A_reset_supersedes_earlier_settings_and_survives_a_restart()
     {
         var cluster = new VirtualCluster(nodes: 3);
         var nodes = cluster.Nodes;
@@ -41,7 +41,7 @@ public class GossipTests
     }
 
     [Fact]
-    public void A_node_that_was_away_learns_by_gossip_alone()
+    public void A_node_that_was_down_catches_up_by_gossip_alone()
     {
         var cluster = new VirtualCluster(nodes: 3);
         var nodes = cluster.Nodes;
@@ -56,9 +56,9 @@ public class GossipTests
     public void Gossip_of_another_cluster_is_ignored()
     {
         var cluster = new VirtualCluster(nodes: 3);
-        var strange = System.Collections.Immutable.ImmutableSortedDictionary<string, PropertyEntry>.Empty
+        var foreign = System.Collections.Immutable.ImmutableSortedDictionary<string, PropertyEntry>.Empty
             .Add("b", new PropertyEntry(99, cluster.Nodes[1], new BucketProperties { NVal = 1 }));
-        cluster.Deliver(cluster.Nodes[1], cluster.Nodes[0], new GossipState("another cluster", strange, WantsReply: true));
+        cluster.Deliver(cluster.Nodes[1], cluster.Nodes[0], new GossipState("another cluster", foreign, WantsReply: true));
         Assert.Equal(3, cluster.Machine(cluster.Nodes[0]).View!.PropertiesOf("b").NVal);
     }
 
@@ -66,14 +66,14 @@ public class GossipTests
     [InlineData("", 64, 3, "name")]
     [InlineData("c", 63, 3, "power of two")]
     [InlineData("c", 64, 0, "target_n_val")]
-    public void A_founding_that_cannot_be_is_refused_in_a_sentence(string name, int q, int n, string says)
+    public void An_invalid_bootstrap_configuration_is_rejected_with_a_message(string name, int q, int n, string expected)
     {
         Assert.False(Founding.TryCreate(name, q, n, [new RingMember(new NodeId("a"))], out _, out var error));
-        Assert.Contains(says, error);
+        Assert.Contains(expected, error);
     }
 
     [Fact]
-    public void A_founding_is_the_same_whatever_the_order_of_its_members_and_survives_its_binary_form()
+    public void A_bootstrap_configuration_ignores_member_order_and_round_trips()
     {
         RingMember[] members = [new(new NodeId("b"), 2, "z"), new(new NodeId("a"))];
         Assert.True(Founding.TryCreate("c", 64, 3, members, out var one, out _));

@@ -3,10 +3,12 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A bucket for each tenant is ordinary: what a setting costs goes with what it changes, and not with what was set before.</summary>
+/// <summary>
+/// The cost of setting properties does not grow with the number of buckets, so a bucket per tenant is practical.
+/// </summary>
 public class ManyBucketsTests
 {
-    private static readonly BucketProperties LastOne = new() { AllowMult = false };
+    private static readonly BucketProperties NoSiblings = new() { AllowMult = false };
 
     [Fact]
     public void The_3000th_bucket_costs_what_the_tenth_does()
@@ -22,9 +24,9 @@ public class ManyBucketsTests
             return true;
         };
 
-        // What passes between the settings belongs to them: nodes compare what they hold each second.
+        // The cost includes the gossip between the changes: nodes compare digests every second.
         var early = CostOf(0, 50);
-        for (var i = 50; i < 2_950; i++) cluster.SetProperties(cluster.Nodes[0], $"tenant{i}", LastOne);
+        for (var i = 50; i < 2_950; i++) cluster.SetProperties(cluster.Nodes[0], $"tenant{i}", NoSiblings);
         var late = CostOf(2_950, 3_000);
         Assert.All(cluster.Nodes, node => Assert.False(cluster.Machine(node).View!.PropertiesOf("tenant2999").AllowMult));
         Assert.InRange(late.Sent, early.Sent / 2, early.Sent * 2);
@@ -35,7 +37,7 @@ public class ManyBucketsTests
             var (sentBefore, before) = (sent, GC.GetAllocatedBytesForCurrentThread());
             for (var i = from; i < to; i++)
             {
-                cluster.SetProperties(cluster.Nodes[i % 3], $"tenant{i}", LastOne);
+                cluster.SetProperties(cluster.Nodes[i % 3], $"tenant{i}", NoSiblings);
                 cluster.Run(TimeSpan.FromMilliseconds(100));
             }
 
@@ -47,7 +49,7 @@ public class ManyBucketsTests
     [InlineData(3)]
     [InlineData(2)]
     [InlineData(0)]
-    public void What_was_lost_on_the_way_is_caught_up(int levelOfOne)
+    public void Nodes_converge_after_lost_gossip(int levelOfOne)
     {
         for (var seed = 1UL; seed <= 5; seed++)
         {
@@ -71,9 +73,9 @@ public class ManyBucketsTests
             Assert.True(lost > 20);
             cluster.Wire = static (_, _, _) => true;
             cluster.Run(TimeSpan.FromSeconds(30));
-            AssertAlike(cluster);
+            AssertConverged(cluster);
 
-            // And it is in the stores.
+            // The properties are persisted too.
             foreach (var node in cluster.Nodes) cluster.Kill(node);
             var known = Entries(cluster.Nodes.Select(node => Gossip.Recall(cluster.Store(node))).First());
             Assert.All(cluster.Nodes, node => Assert.Equal(known, Entries(Gossip.Recall(cluster.Store(node)))));
@@ -81,48 +83,48 @@ public class ManyBucketsTests
     }
 
     [Fact]
-    public void A_node_that_comes_back_is_told_what_it_lacks_and_an_empty_one_everything()
+    public void A_returning_node_receives_only_the_differences_and_a_wiped_node_everything()
     {
         var cluster = new VirtualCluster(nodes: 3);
-        for (var i = 0; i < 1_200; i++) cluster.SetProperties(cluster.Nodes[0], $"tenant{i}", LastOne);
+        for (var i = 0; i < 1_200; i++) cluster.SetProperties(cluster.Nodes[0], $"tenant{i}", NoSiblings);
         cluster.Run(TimeSpan.FromSeconds(2));
         cluster.Kill(cluster.Nodes[2]);
         cluster.SetProperties(cluster.Nodes[0], "tenant7", new BucketProperties { NVal = 2 });
         cluster.Run(TimeSpan.FromSeconds(1));
-        var told = 0;
+        var entriesSent = 0;
         var longest = 0;
         cluster.Wire = (_, _, message) =>
         {
-            if (message is GossipState state) (told, longest) = (told + state.Properties.Count, Math.Max(longest, state.Properties.Count));
+            if (message is GossipState state) (entriesSent, longest) = (entriesSent + state.Properties.Count, Math.Max(longest, state.Properties.Count));
             return true;
         };
         cluster.Start(cluster.Nodes[2]);
         cluster.Run(TimeSpan.FromSeconds(10));
-        AssertAlike(cluster);
-        Assert.InRange(told, 1, 100);
+        AssertConverged(cluster);
+        Assert.InRange(entriesSent, 1, 100);
 
         cluster.Kill(cluster.Nodes[2], wipe: true);
         cluster.Start(cluster.Nodes[2]);
         cluster.Run(TimeSpan.FromSeconds(10));
-        AssertAlike(cluster);
-        // In portions, so that requests pass between them.
+        AssertConverged(cluster);
+        // The entries are sent in batches, so that requests can run in between.
         Assert.InRange(longest, 1, 600);
     }
 
     [Fact]
-    public void A_setting_that_the_disk_refused_is_written_when_it_works()
+    public void A_failed_write_of_properties_is_retried()
     {
         var cluster = new VirtualCluster(nodes: 1);
         var view = cluster.Machine(cluster.Nodes[0]).View!;
         var effects = new Effects();
         var gossip = new Gossip(view.Self, cluster.Founding, view.Properties, NodeSettings.Standard, 1) { Rings = () => view.Rings };
-        var request = gossip.Set("b", LastOne, effects);
-        var refused = Assert.Single(effects.List.OfType<Effect.Write>());
-        Assert.Equal([(request, "full")], gossip.OnWritten(refused.Id, new WriteResult("full")));
+        var request = gossip.Set("b", NoSiblings, effects);
+        var failed = Assert.Single(effects.List.OfType<Effect.Write>());
+        Assert.Equal([(request, "full")], gossip.OnWritten(failed.Id, new WriteResult("full")));
         effects.Clear();
         gossip.OnTime(cluster.Now, effects);
         var again = Assert.Single(effects.List.OfType<Effect.Write>());
-        Assert.Equal(refused.Changes.OfType<StoreChange.PutCell>().Select(static cell => cell.Name), again.Changes.OfType<StoreChange.PutCell>().Select(static cell => cell.Name));
+        Assert.Equal(failed.Changes.OfType<StoreChange.PutCell>().Select(static cell => cell.Name), again.Changes.OfType<StoreChange.PutCell>().Select(static cell => cell.Name));
         Assert.Empty(gossip.OnWritten(again.Id, WriteResult.Durable));
         effects.Clear();
         gossip.OnTime(cluster.Now + TimeSpan.FromSeconds(5), effects);
@@ -130,22 +132,22 @@ public class ManyBucketsTests
     }
 
     [Fact]
-    public void Of_two_settings_with_one_stamp_everybody_takes_the_same()
+    public void Settings_with_the_same_timestamp_converge_on_all_nodes()
     {
         var cluster = new VirtualCluster(nodes: 3);
         cluster.Run(TimeSpan.FromSeconds(2));
         var (first, second) = (new BucketProperties { NVal = 1 }, new BucketProperties { NVal = 2 });
         cluster.Partition([cluster.Nodes[0]], [cluster.Nodes[1]], [cluster.Nodes[2]]);
-        foreach (var (node, properties) in cluster.Nodes.Zip([first, second, first])) Give(node, properties);
+        foreach (var (node, properties) in cluster.Nodes.Zip([first, second, first])) Deliver(node, properties);
         cluster.Heal();
         cluster.Run(TimeSpan.FromSeconds(20));
-        AssertAlike(cluster);
+        AssertConverged(cluster);
 
-        void Give(NodeId node, BucketProperties properties) => cluster.DeliverAsSent(cluster.Nodes.First(n => n != node), node, new GossipState(
+        void Deliver(NodeId node, BucketProperties properties) => cluster.DeliverAsSent(cluster.Nodes.First(n => n != node), node, new GossipState(
             cluster.Founding.ClusterId, ImmutableSortedDictionary<string, PropertyEntry>.Empty.Add("b", new PropertyEntry(9, cluster.Nodes[0], properties)), false));
     }
 
-    private static void AssertAlike(VirtualCluster cluster)
+    private static void AssertConverged(VirtualCluster cluster)
     {
         var first = Entries(cluster.Machine(cluster.Nodes[0]).View!.Properties);
         Assert.All(cluster.Nodes, node => Assert.Equal(first, Entries(cluster.Machine(node).View!.Properties)));

@@ -4,20 +4,22 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>The binary form of commits and histories: what was written is read, the rest refused.</summary>
+/// <summary>
+/// The binary format of commits and histories: valid input round-trips and invalid input is rejected.
+/// </summary>
 public class MembershipCodecTests(ITestOutputHelper output)
 {
-    // 'text' stands for its ASCII bytes. Must one of these change, nodes of two releases no longer share a history,
-    // and stored ones no longer load: that takes a new form under a format level, not a new expectation.
-    private const string Who = "01'a' 04'root' 8080F9C0C1C48203";
+    // 'text' stands for its ASCII bytes. If these bytes change, releases can no longer share or load histories. Add a
+    // new format under a protocol level instead of changing the expectation.
+    private const string Origin = "01'a' 04'root' 8080F9C0C1C48203";
 
     private const string Golden =
         "01 07 05'node2' 00000000DEADBEEF 05"
-        + "01" + Who + "01'd' 02 04'west'"  // d joins with weight 2 in zone west
-        + "02" + Who + "01'b'"              // b leaves
-        + "03" + Who + "01'c'"              // c is removed
-        + "04" + Who + "01'e' 01'f'"        // e is replaced by f
-        + "05" + Who + "01'a' 8008";        // a gets weight 1024
+        + "01" + Origin + "01'd' 02 04'west'"  // d joins with weight 2 in zone west
+        + "02" + Origin + "01'b'"              // b leaves
+        + "03" + Origin + "01'c'"              // c is removed
+        + "04" + Origin + "01'e' 01'f'"        // e is replaced by f
+        + "05" + Origin + "01'a' 8008";        // a gets weight 1024
 
     private static readonly MembershipCommit Sample = Commit(
         7, "node2", 0xDEADBEEF,
@@ -33,7 +35,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
     public void The_bytes_of_a_replacement_that_hands_over_are_pinned()
     {
         var commit = Commit(7, "node2", 0xDEADBEEF, [Change("relieve e f")]);
-        Assert.Equal(Hex("01 07 05'node2' 00000000DEADBEEF 01 06" + Who + "01'e' 01'f'"), Convert.ToHexString(Bytes(commit)));
+        Assert.Equal(Hex("01 07 05'node2' 00000000DEADBEEF 01 06" + Origin + "01'e' 01'f'"), Convert.ToHexString(Bytes(commit)));
     }
 
     [Fact]
@@ -48,7 +50,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Whatever_is_written_is_read_again()
+    public void Commits_and_histories_round_trip()
     {
         var commits = 0;
         for (var seed = 1; seed <= 300; seed++)
@@ -75,10 +77,10 @@ public class MembershipCodecTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Cut_anywhere_it_is_refused_with_a_sentence()
+    public void Truncated_input_is_rejected_with_a_message()
     {
         var bytes = Bytes(History("a b c").Add(Sample).Then("join z"));
-        for (var length = 0; length < bytes.Length; length++) AssertRefused(bytes.AsSpan(0, length), "");
+        for (var length = 0; length < bytes.Length; length++) AssertRejected(bytes.AsSpan(0, length), "");
     }
 
     [Theory]
@@ -90,21 +92,21 @@ public class MembershipCodecTests(ITestOutputHelper output)
     [InlineData("01 01 01'c' 08 03 01 01'a' 01 00  808040", "The input ends too early.")]
     [InlineData("01 01 01'c' 08 03 01 01'a' 01 00  01 02 000000000000000000000000000000000000000000",
         "The commit has another format version.")]
-    public void A_history_is_refused(string bytes, string why) => AssertRefused(Convert.FromHexString(Hex(bytes)), why);
+    public void An_invalid_history_is_rejected(string bytes, string message) => AssertRejected(Convert.FromHexString(Hex(bytes)), message);
 
     [Theory]
-    [InlineData("00 01'a' 0000000000000000 01 02" + Who + "01'b'",
+    [InlineData("00 01'a' 0000000000000000 01 02" + Origin + "01'b'",
         "The Lamport time is 0; it must be 1 to 9223372036854775807.")]
-    [InlineData("80808080808080808001 01'a' 0000000000000000 01 02" + Who + "01'b'",
+    [InlineData("80808080808080808001 01'a' 0000000000000000 01 02" + Origin + "01'b'",
         "The Lamport time is 9223372036854775808; it must be 1 to 9223372036854775807.")]
-    [InlineData("01 00 0000000000000000 01 02" + Who + "01'b'", "The author of the commit has no proper name.")]
+    [InlineData("01 00 0000000000000000 01 02" + Origin + "01'b'", "The author of the commit has no proper name.")]
     [InlineData("01 01'a' 0000000000000000 00 0000000000000000", "A commit needs at least one change.")]
-    [InlineData("01 01'a' 0000000000000000 8108" + Who, "A count is 1025; at most 1024 is allowed here.")]
-    [InlineData("01 01'a' 0000000000000000 01 09" + Who + "01'b'", "No membership change has the kind 9.")]
-    [InlineData("01 01'a' 0000000000000000 01 00" + Who + "01'b'", "No membership change has the kind 0.")]
-    [InlineData("01 01'a' 0000000000000000 01 02" + Who + "00 00",
+    [InlineData("01 01'a' 0000000000000000 8108" + Origin, "A count is 1025; at most 1024 is allowed here.")]
+    [InlineData("01 01'a' 0000000000000000 01 09" + Origin + "01'b'", "No membership change has the kind 9.")]
+    [InlineData("01 01'a' 0000000000000000 01 00" + Origin + "01'b'", "No membership change has the kind 0.")]
+    [InlineData("01 01'a' 0000000000000000 01 02" + Origin + "00 00",
         "A node's name must have 1 to 64 letters, digits, '-', '_' or '.'.")]
-    [InlineData("01 01'a' 0000000000000000 01 02" + Who + "02'//'", "A node's name is not one.")]
+    [InlineData("01 01'a' 0000000000000000 01 02" + Origin + "02'//'", "A node's name is not one.")]
     [InlineData("01 01'a' 0000000000000000 01 02 00 04'root' 00 01'b'",
         "The node at which the change was staged has no proper name.")]
     [InlineData("01 01'a' 0000000000000000 01 02 01'a' 0107 00 01'b'",
@@ -112,27 +114,27 @@ public class MembershipCodecTests(ITestOutputHelper output)
     [InlineData("01 01'a' 0000000000000000 01 02 01'a' 02C328 00 01'b'", "A text is not valid UTF-8.")]
     [InlineData("01 01'a' 0000000000000000 01 02 01'a' 00 FFFFFFFFFFFFFFFFFF01 01'b'",
         "The time of the change is before 1970.")]
-    [InlineData("01 01'a' 0000000000000000 01 05" + Who + "01'b' 00", "The weight of b is 0; it must be 1 to 1024.")]
-    [InlineData("01 01'a' 0000000000000000 01 05" + Who + "01'b' 8108",
+    [InlineData("01 01'a' 0000000000000000 01 05" + Origin + "01'b' 00", "The weight of b is 0; it must be 1 to 1024.")]
+    [InlineData("01 01'a' 0000000000000000 01 05" + Origin + "01'b' 8108",
         "A count is 1025; at most 1024 is allowed here.")]
-    public void A_commit_is_refused(string bytes, string why) =>
-        AssertRefused(Convert.FromHexString(Hex("01 01 01'c' 08 03 01 01'a' 01 00  01 01" + bytes)), why);
+    public void An_invalid_commit_is_rejected(string bytes, string message) =>
+        AssertRejected(Convert.FromHexString(Hex("01 01 01'c' 08 03 01 01'a' 01 00  01 01" + bytes)), message);
 
     [Fact]
-    public void Commits_out_of_their_order_or_twice_are_refused()
+    public void Unordered_or_duplicate_commits_are_rejected()
     {
         var founded = Bytes(History("a b c"))[..^1];
         byte[] one = Bytes(Commit(1, "a", 0, [Change("join d")])), two = Bytes(Commit(1, "b", 0, [Change("join e")]));
         var reader = new WireReader([.. founded, 2, .. one, .. two]);
         Assert.NotNull(MembershipHistory.Read(ref reader));
-        AssertRefused([.. founded, 2, .. two, .. one], "The commits are not in their order.");
-        AssertRefused([.. founded, 2, .. one, .. one], "The commits are not in their order.");
+        AssertRejected([.. founded, 2, .. two, .. one], "The commits are not in their order.");
+        AssertRejected([.. founded, 2, .. one, .. one], "The commits are not in their order.");
     }
 
     [Fact]
-    public void Damaged_bytes_never_throw_and_what_is_read_is_sound()
+    public void Corrupt_input_never_throws_and_decodes_only_to_valid_histories()
     {
-        int read = 0, refused = 0;
+        int read = 0, rejected = 0;
         for (var seed = 1; seed <= 200; seed++)
         {
             var random = new Prng((ulong)seed);
@@ -148,7 +150,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
                 var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
                 Assert.True(allocated < 20_000 + (100 * bytes.Length), $"{bytes.Length} bytes made {allocated}");
                 Assert.Equal(damaged is null, reader.Failed);
-                if (damaged is null) refused++;
+                if (damaged is null) rejected++;
                 else read++;
                 if (damaged is null) Assert.Matches("^[A-Za-z0-9].*\\.$", reader.Error);
                 else Assert.Equal(damaged, Afresh(damaged));
@@ -157,16 +159,16 @@ public class MembershipCodecTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{refused} refused, {read} read.");
-        Assert.True(refused > 2000 && read > 200);
+        output.WriteLine($"{rejected} refused, {read} read.");
+        Assert.True(rejected > 2000 && read > 200);
     }
 
-    private static void AssertRefused(ReadOnlySpan<byte> bytes, string why)
+    private static void AssertRejected(ReadOnlySpan<byte> bytes, string message)
     {
         var reader = new WireReader(bytes);
         Assert.Null(MembershipHistory.Read(ref reader));
         Assert.Matches("^[A-Za-z0-9].*\\.$", reader.Error);
-        if (why.Length > 0) Assert.Equal(why, reader.Error);
+        if (message.Length > 0) Assert.Equal(message, reader.Error);
     }
 
     private static byte[] Bytes(MembershipCommit commit)

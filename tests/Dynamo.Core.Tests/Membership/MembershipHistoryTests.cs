@@ -6,12 +6,12 @@ namespace Dynamo.Core.Tests.Membership;
 /// <summary>One history and one ring everywhere, whatever was committed where. Section 4.8.1.</summary>
 public class MembershipHistoryTests(ITestOutputHelper output)
 {
-    private const int Soups = 150;
+    private const int Seeds = 150;
 
     private readonly SortedDictionary<string, int> _seen = new(StringComparer.Ordinal);
 
     [Fact]
-    public void A_new_cluster_has_the_ring_of_its_founding()
+    public void A_new_cluster_has_the_ring_of_its_bootstrap_configuration()
     {
         var founding = Founding("a b:2 c:1:west");
         var fold = MembershipHistory.Of(founding).Fold();
@@ -21,7 +21,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void What_makes_no_sense_where_it_stands_is_ignored_with_a_reason()
+    public void Inapplicable_changes_are_ignored_with_a_reason()
     {
         var history = History("a b").Then("join b", "leave x", "join c").Then("weight c 1").Then("leave a", "leave b")
             .Then("remove c", "replace c a").Then("leave a");
@@ -39,7 +39,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Administrators_on_both_sides_of_a_partition_are_both_heard()
+    public void Commits_from_both_sides_of_a_partition_are_kept()
     {
         var common = History("a b c").Then("join d");
         var left = common.Add(Commit(common, "a", "join e")).Then("weight a 2");
@@ -73,7 +73,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
         Assert.Same(folded, history.Fold());
         var longer = history.Then("leave a");
         for (var i = 0; i < 3; i++) Assert.Same(folded.Versions[i], longer.Fold().Versions[i]);
-        // Off the network, with a commit in between: what comes before it is taken over, from whichever side has it.
+        // A decoded history with a commit inserted: earlier rings are reused from whichever side has computed them.
         var between = Afresh(longer).Add(Commit(2, "b", 0, [Change("weight b 2")]));
         var both = between.Merge(longer);
         foreach (var merged in new[] { longer.Merge(between), both, both.Then("join f") })
@@ -94,9 +94,9 @@ public class MembershipHistoryTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Any_soup_of_commits_merges_by_the_laws_and_folds_to_one_sound_ring()
+    public void Random_histories_merge_as_a_CRDT_and_fold_to_one_valid_ring()
     {
-        for (var seed = 1; seed <= Soups; seed++)
+        for (var seed = 1; seed <= Seeds; seed++)
         {
             var random = new Prng((ulong)seed);
             var founded = Founded(random);
@@ -105,7 +105,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
             {
                 var at = random.Below(3);
                 sides[at] = sides[at].Add(Commit(random, sides[at]));
-                // Some have folded on the way, some never.
+                // Only some histories are folded along the way.
                 if (random.Chance(0.3)) sides[at].Fold();
                 if (random.Chance(0.2)) sides[at] = sides[at].Merge(sides[random.Below(3)]);
             }
@@ -124,8 +124,8 @@ public class MembershipHistoryTests(ITestOutputHelper output)
             var fold = all.Fold();
             foreach (var other in new[] { Afresh(all), c.Merge(b).Merge(a), a.Merge(b.Merge(c)) })
                 Assert.Equal(Describe(fold), Describe(other.Fold()));
-            foreach (var side in sides) Judge(seed, side.Fold());
-            Judge(seed, fold);
+            foreach (var side in sides) Verify(seed, side.Fold());
+            Verify(seed, fold);
         }
 
         foreach (var (what, count) in _seen) output.WriteLine($"{count,6} {what}");
@@ -138,7 +138,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
             Assert.True(_seen.GetValueOrDefault(needed) >= 20, $"only {_seen.GetValueOrDefault(needed)} of {needed}");
     }
 
-    private void Judge(int seed, MembershipFold fold)
+    private void Verify(int seed, MembershipFold fold)
     {
         var versions = fold.Versions;
         for (var i = 0; i < versions.Length; i++)

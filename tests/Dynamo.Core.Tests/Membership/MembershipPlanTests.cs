@@ -3,7 +3,7 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>What a plan shows is what the commit then does.</summary>
+/// <summary>A plan predicts exactly what its commit does.</summary>
 public class MembershipPlanTests(ITestOutputHelper output)
 {
     [Fact]
@@ -25,7 +25,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Random_plans_come_true()
+    public void Random_plans_match_their_commits()
     {
         int moves = 0, replicas = 0, unknown = 0, orphans = 0;
         for (var seed = 1; seed <= 80; seed++)
@@ -47,7 +47,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
             Assert.Equal(Owners(after.Current.Ring), Owners(plan.Transition.To));
             Assert.Equal(after.Current.Violations.AsEnumerable(), plan.Violations);
 
-            // Whoever follows the moves gets from the old ring to the new one.
+            // Applying the moves to the old ring yields the new one.
             var owners = Owners(before.Ring).Split(' ');
             foreach (var move in plan.OwnerMoves)
             {
@@ -87,24 +87,24 @@ public class MembershipPlanTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_commit_is_refused_in_a_sentence()
+    public void An_invalid_commit_is_rejected_with_a_message()
     {
         var history = History("a b c").Then("join d");
         var plan = Plan(history, "join e");
-        Assert.Equal("", Refusal(plan, history, 2));
-        Assert.Equal("", Refusal(plan, Afresh(history), 7));
-        Assert.Equal("The Lamport time 1 is not above 1, the highest in the history.", Refusal(plan, history, 1));
+        Assert.Equal("", CommitError(plan, history, 2));
+        Assert.Equal("", CommitError(plan, Afresh(history), 7));
+        Assert.Equal("The Lamport time 1 is not above 1, the highest in the history.", CommitError(plan, history, 1));
         Assert.Equal(
             "The membership has changed since this plan was made; look at a new plan before committing.",
-            Refusal(plan, history.Then("leave a"), 9));
-        Assert.StartsWith("The Lamport time is 9223372036854775808; ", Refusal(plan, history, 1UL << 63));
-        Assert.Equal("Nothing is staged.", Refusal(Plan(history), history, 2));
+            CommitError(plan, history.Then("leave a"), 9));
+        Assert.StartsWith("The Lamport time is 9223372036854775808; ", CommitError(plan, history, 1UL << 63));
+        Assert.Equal("Nothing is staged.", CommitError(Plan(history), history, 2));
         Assert.False(plan.TryCommit(history, 2, default, out _, out var error));
         Assert.Equal("The author of the commit has no proper name.", error);
     }
 
     [Fact]
-    public void What_was_overtaken_is_shown_and_left_out_of_the_commit()
+    public void Obsolete_changes_are_reported_and_left_out_of_the_commit()
     {
         var history = History("a b c");
         var staged = Stage(history, "join d", "join e");
@@ -116,7 +116,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
         Assert.Equal(Change("join e"), commit.Changes.Single());
         Assert.Equal(
             "None of the staged changes would have an effect any more.",
-            Refusal(MembershipPlan.Of(later, Stage(history, "join d"), static _ => null), later, 2));
+            CommitError(MembershipPlan.Of(later, Stage(history, "join d"), static _ => null), later, 2));
     }
 
     [Theory]
@@ -133,7 +133,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
         Assert.Equal(warning, Plan(History(members, 8, n), change).Warnings.Single());
 
     [Fact]
-    public void A_plan_of_an_easy_join_has_nothing_to_say()
+    public void A_simple_join_has_no_warnings()
     {
         var plan = Plan(History("a b c d e", 256), "join f");
         Assert.Empty(plan.Warnings);
@@ -153,7 +153,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
     private static MembershipPlan Plan(MembershipHistory history, params string[] changes) =>
         MembershipPlan.Of(history, Stage(history, changes), static _ => null);
 
-    private static string Refusal(MembershipPlan plan, MembershipHistory history, ulong lamport)
+    private static string CommitError(MembershipPlan plan, MembershipHistory history, ulong lamport)
     {
         var isMade = plan.TryCommit(history, lamport, Node("a"), out var commit, out var error);
         Assert.Equal(error.Length == 0, isMade);

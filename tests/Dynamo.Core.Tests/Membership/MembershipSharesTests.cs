@@ -3,7 +3,7 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>What members own after changes. Sections 4.2 and 6.2.</summary>
+/// <summary>Partition shares after membership changes. Sections 4.2 and 6.2.</summary>
 public class MembershipSharesTests(ITestOutputHelper output)
 {
     [Theory]
@@ -18,7 +18,7 @@ public class MembershipSharesTests(ITestOutputHelper output)
         history = history.Then("leave b");
         AssertFair(history);
         Assert.Equal(4, history.Fold().Members.Length);
-        // On four nodes every move may push another; nothing that lasts gives way.
+        // With four nodes one move can force another, so only the movement goal may be violated.
         Assert.All(
             history.Fold().Versions.SelectMany(version => version.Violations),
             violation => Assert.Equal(PlacementDemand.Movement, violation.Demand));
@@ -60,7 +60,7 @@ public class MembershipSharesTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_replacement_takes_exactly_what_the_other_had()
+    public void A_replacement_takes_exactly_the_partitions_of_the_replaced_node()
     {
         int replaced = 0, violated = 0;
         for (var seed = 1; seed <= 150; seed++)
@@ -77,7 +77,7 @@ public class MembershipSharesTests(ITestOutputHelper output)
                 Owners(before.Ring).Split(' ').Select(owner => owner == old.Node.Name ? name : owner),
                 Owners(after.Ring).Split(' '));
             Assert.Equal(old with { Node = Node(name) }, after.Ring.Members.Single(m => m.Node == Node(name)));
-            // What gave way before gives way still, in the shares of the new name; nothing moves for it.
+            // Existing violations remain, under the new name, and no partition moves.
             Assert.DoesNotContain(after.Violations, v => v.Demand == PlacementDemand.Movement);
             Assert.Equal(
                 before.Violations.Where(v => v.Demand != PlacementDemand.Movement)
@@ -92,7 +92,7 @@ public class MembershipSharesTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_replacement_beside_other_changes_takes_the_place_before_they_are_placed()
+    public void A_replacement_is_applied_before_the_other_changes_of_its_commit_are_placed()
     {
         var history = History("a b c d e", 256);
         var before = history.Fold().Current.Ring;
@@ -100,7 +100,7 @@ public class MembershipSharesTests(ITestOutputHelper output)
         AssertFair(history.Then("replace b x", "join f"));
         var moved = Enumerable.Range(0, 256).Select(p => new PartitionId(p))
             .Count(p => after.OwnerOf(p) != (before.OwnerOf(p) == Node("b") ? Node("x") : before.OwnerOf(p)));
-        // The share of f and a few more; were b's partitions placed anew, 51 others would move too.
+        // The share of f and a few more. If b's partitions were placed again, 51 others would move too.
         Assert.InRange(moved, 42, 46);
     }
 

@@ -5,7 +5,7 @@ namespace Dynamo.Core.Tests.Membership;
 public class NValSetTests
 {
     [Fact]
-    public void It_names_the_standard_n_val_and_those_of_buckets()
+    public void The_set_contains_the_default_n_val_and_those_of_all_buckets()
     {
         var properties = ImmutableSortedDictionary<string, PropertyEntry>.Empty
             .Add("wide", new PropertyEntry(1, new NodeId("n01"), new BucketProperties { NVal = 16 }))

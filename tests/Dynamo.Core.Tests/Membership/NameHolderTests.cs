@@ -2,20 +2,20 @@ using Verdict = Dynamo.Core.NameHolder.Verdict;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Which of several processes a name stands for. Section 7 of the specification.</summary>
+/// <summary>Arbitration between processes that claim the same node name. Section 7 of the specification.</summary>
 public sealed class NameHolderTests
 {
     private readonly NameHolder _holder = new(TimeSpan.FromSeconds(2));
 
     [Fact]
-    public void The_first_to_speak_holds_the_name()
+    public void The_first_claimant_holds_the_name()
     {
         Assert.Equal(Verdict.Newer, Judge(identity: 1, incarnation: 5, second: 0));
         Assert.Equal(Verdict.Known, Judge(identity: 1, incarnation: 5, second: 1));
     }
 
     [Fact]
-    public void A_restart_over_the_same_folder_takes_over_at_once_and_its_predecessor_is_heard_no_more()
+    public void A_restart_on_the_same_directory_supersedes_its_predecessor_immediately()
     {
         Judge(identity: 1, incarnation: 5, second: 0);
         Assert.Equal(Verdict.Newer, Judge(identity: 1, incarnation: 6, second: 0));
@@ -25,13 +25,13 @@ public sealed class NameHolderTests
     }
 
     [Fact]
-    public void Another_folder_waits_until_the_holder_is_silent()
+    public void A_process_with_another_directory_waits_until_the_holder_is_unresponsive()
     {
         Judge(identity: 1, incarnation: 5, second: 0);
         Assert.Equal(Verdict.Taken, Judge(identity: 2, incarnation: 9, second: 1));
         Judge(identity: 1, incarnation: 5, second: 1);
         Assert.Equal(Verdict.Taken, Judge(identity: 2, incarnation: 9, second: 2));
-        // An empty folder starts its own count, which may be lower.
+        // An empty directory starts its own incarnation count, which may be lower.
         Assert.Equal(Verdict.Contested, Judge(identity: 2, incarnation: 3, second: 3));
         Assert.Equal(Verdict.Contested, Judge(identity: 2, incarnation: 3, second: 3.3));
         Assert.Equal(Verdict.Newer, Judge(identity: 2, incarnation: 3, second: 3.4));
@@ -39,14 +39,14 @@ public sealed class NameHolderTests
     }
 
     [Fact]
-    public void Who_stood_still_itself_does_not_give_the_name_away()
+    public void A_pause_of_the_observing_node_does_not_transfer_the_name()
     {
         Judge(identity: 1, incarnation: 5, second: 0);
-        // Ten seconds later both have words waiting, the other's before the holder's.
+        // Ten seconds later messages from both are queued, the challenger's first.
         Assert.Equal(Verdict.Contested, Judge(identity: 2, incarnation: 9, second: 10));
         Assert.Equal(Verdict.Known, Judge(identity: 1, incarnation: 5, second: 10.1));
         Assert.Equal(Verdict.Taken, Judge(identity: 2, incarnation: 9, second: 11));
-        // A later silence is contested anew.
+        // A later timeout starts a new contest.
         Assert.Equal(Verdict.Contested, Judge(identity: 2, incarnation: 9, second: 13));
         Assert.Equal(Verdict.Newer, Judge(identity: 2, incarnation: 9, second: 13.5));
     }

@@ -3,7 +3,7 @@ using static Dynamo.Core.MembershipChange;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A commit that dies with its author, who had told only the node that it lets in. Section 4.8.1.</summary>
+/// <summary>The committing node fails after gossiping a join only to the joining node. Section 4.8.1.</summary>
 public class OrphanedCommitTests
 {
     private const int Keys = 40;
@@ -19,11 +19,11 @@ public class OrphanedCommitTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void What_the_joiner_holds_by_it_counts_for_nothing_and_is_dropped_before_it_joins_again(bool isStartedAgain)
+    public void Data_received_under_a_lost_commit_is_ignored_and_dropped_before_the_node_joins_again(bool isStartedAgain)
     {
         var cluster = new VirtualCluster(5, partitions: 32, settings: Settings);
         cluster.Add(Joiner);
-        // Between the two of them and all others nothing is said of the membership.
+        // Membership gossip between these two nodes and the rest is dropped.
         cluster.Wire = static (from, to, message) =>
             message is not (MembershipState or MembershipDigest) || IsOneOfTheTwo(from) == IsOneOfTheTwo(to);
         Assert.Equal("", cluster.Change(Author, false, Join()));
@@ -65,7 +65,7 @@ public class OrphanedCommitTests
     }
 
     [Fact]
-    public void Who_has_not_heard_that_it_joins_keeps_nothing_and_holds_up_no_put()
+    public void A_node_unaware_of_its_join_stores_nothing_and_blocks_no_put()
     {
         var cluster = new VirtualCluster(5, partitions: 32, settings: Settings);
         cluster.Add(Joiner);

@@ -3,7 +3,7 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>What a plan says about bytes and about nodes that answer, in a cluster that runs.</summary>
+/// <summary>A plan's size estimates and reachability warnings in a running cluster.</summary>
 public class PlannedSizeTests
 {
     private static readonly NodeSettings Settings = NodeSettings.Standard with
@@ -14,7 +14,7 @@ public class PlannedSizeTests
     private readonly VirtualCluster _cluster = new(5, partitions: 64, settings: Settings);
 
     [Fact]
-    public void What_a_join_will_copy_is_told_nearly_as_it_then_is()
+    public void The_estimated_transfer_size_of_a_join_is_within_ten_percent()
     {
         Assert.Equal(new PartitionSize(0, 0), Planned("n01", Change("join n06")).ToMove);
         for (var i = 0; i < 2000; i++) _cluster.Put(Node("n01"), Key.Of("b", $"key{i}"), new string('x', 20 + (i % 50)));
@@ -35,7 +35,7 @@ public class PlannedSizeTests
     }
 
     [Fact]
-    public void A_node_that_holds_nothing_estimates_nothing()
+    public void A_node_without_data_gives_no_estimate()
     {
         _cluster.Add(Node("n06"));
         _cluster.Run(TimeSpan.FromSeconds(5));
@@ -43,7 +43,7 @@ public class PlannedSizeTests
     }
 
     [Fact]
-    public void Who_is_to_be_removed_as_dead_and_answers_is_warned_of()
+    public void Removing_a_reachable_node_produces_a_warning()
     {
         const string warning = "n03 is to be removed as dead, but answers: what only it holds is lost; let it leave instead.";
         Assert.Contains(warning, Planned("n01", Change("remove n03")).Warnings);

@@ -3,7 +3,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>What follows from all buckets' properties is the same, however they came to be.</summary>
+/// <summary>The state derived from bucket properties does not depend on the order of updates.</summary>
 public class PropertyTableTests
 {
     private static readonly NodeId Self = new("n1");
@@ -14,7 +14,7 @@ public class PropertyTableTests
         ImmutableSortedDictionary.Create<string, PropertyEntry>(StringComparer.Ordinal);
 
     [Fact]
-    public void A_table_changed_step_by_step_is_that_of_its_entries()
+    public void An_incrementally_updated_table_equals_one_built_from_its_entries()
     {
         var random = new Prng(1);
         var (known, unknown) = (0, 0);
@@ -57,7 +57,7 @@ public class PropertyTableTests
     private static (int, bool) TreeOf(PropertyTable table, string bucket) => (table.PropertiesOf(bucket).NVal, table.PropertiesOf(bucket).Replicate);
 
     [Fact]
-    public void Trees_are_built_anew_only_where_a_bucket_with_another_n_val_has_keys()
+    public void Trees_are_rebuilt_only_where_a_bucket_whose_n_val_changed_has_keys()
     {
         var store = new MemoryEngine();
         Assert.True(Founding.TryCreate("c", 8, 3, [new RingMember(Self)], out var founding, out _));
@@ -67,16 +67,16 @@ public class PropertyTableTests
         var trees = new ReplicaTrees(partition, store, NodeSettings.Standard, static (_, _, _) => { });
         var table = PropertyTable.Of(None);
         trees.OnView(View());
-        Assert.Equal(TreeStatus.Building, Ask());
+        Assert.Equal(TreeStatus.Building, QueryStatus());
         Build();
 
         Set("empty");
-        Assert.Equal(TreeStatus.Ready, Ask());
+        Assert.Equal(TreeStatus.Ready, QueryStatus());
         Set("full");
-        Assert.Equal(TreeStatus.Building, Ask());
+        Assert.Equal(TreeStatus.Building, QueryStatus());
         Build();
         Set(TypedBucket.OfType(TypedBucket.Default));
-        Assert.Equal(TreeStatus.Building, Ask());
+        Assert.Equal(TreeStatus.Building, QueryStatus());
 
         ClusterView View() => new(Self, ring, static _ => true, table, null);
 
@@ -89,10 +89,10 @@ public class PropertyTableTests
         void Build()
         {
             for (var i = 0; i < 10 && trees.IsBuilding; i++) trees.OnTime(now = trees.Deadline, new Effects());
-            Assert.Equal(TreeStatus.Ready, Ask());
+            Assert.Equal(TreeStatus.Ready, QueryStatus());
         }
 
-        TreeStatus Ask()
+        TreeStatus QueryStatus()
         {
             var effects = new Effects();
             trees.OnMessage(Self, new TreeGet(new RequestId(1), partition, 3, 0, [0]), now, effects);

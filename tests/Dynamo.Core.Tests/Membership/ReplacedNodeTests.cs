@@ -4,7 +4,9 @@ using static Dynamo.Core.Tests.Membership.ChangingClusterTests;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A member that answers hands over to the node that takes its place; one that is dead does not, and the commit says which.</summary>
+/// <summary>
+/// A reachable member transfers its data to its replacement and a dead one does not. The commit records which applies.
+/// </summary>
 public class ReplacedNodeTests
 {
     private static readonly NodeId First = new("n01"), Third = new("n03"), Spare = new("n05");
@@ -22,9 +24,9 @@ public class ReplacedNodeTests
     private readonly Dictionary<Key, string> _acknowledged = [];
 
     [Fact]
-    public void What_a_member_has_acknowledged_alone_outlives_its_replacement()
+    public void Writes_acknowledged_by_only_one_member_survive_its_replacement()
     {
-        var cluster = AfterWritesOfOneAlone();
+        var cluster = AfterIsolatedWrites();
         Assert.Equal("", cluster.Change(First, false, new Replace(Third, Spare, Origin)));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(10)));
         Assert.Equal("n03 is no member of the cluster any more: n05 has taken its place.", cluster.Get(Third, Key.Of("b", "k")).Sentence);
@@ -34,44 +36,44 @@ public class ReplacedNodeTests
     }
 
     [Fact]
-    public void The_plan_says_whether_the_member_hands_over_or_counts_as_dead()
+    public void The_plan_reports_whether_the_member_hands_over_or_counts_as_dead()
     {
         const string HandsOver = "n03 hands over to n05, which takes its place", IsDead = "n03 counts as dead and is replaced by n05";
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         cluster.Add(Spare);
         var machine = cluster.Machine(First);
         Assert.Equal("", machine.Stage(new Replace(Third, Spare, Origin), force: false));
-        Assert.Equal((HandsOver, HandsOver), Told());
+        Assert.Equal((HandsOver, HandsOver), Descriptions());
         Assert.Empty(machine.Plan().Warnings);
-        // Its silence may be a short one, and what it alone holds would be gone for good.
+        // The outage may be brief, and data that only this member holds would be lost permanently.
         cluster.Kill(Third);
         cluster.Run(TimeSpan.FromSeconds(5));
-        Assert.Equal((HandsOver, HandsOver), Told());
+        Assert.Equal((HandsOver, HandsOver), Descriptions());
         Assert.Equal(
             "n03 is to hand over, but does not answer: the change waits until it does, or is removed.",
             Assert.Single(machine.Plan().Warnings));
         machine.Staged.Clear();
         Assert.Equal("", machine.Stage(new Replace(Third, Spare, Origin), force: false));
-        Assert.Equal((IsDead, IsDead), Told());
+        Assert.Equal((IsDead, IsDead), Descriptions());
         Assert.DoesNotContain(machine.Plan().ReplicaMoves, static move => move.From == Third);
         cluster.Start(Third);
         cluster.Run(TimeSpan.FromSeconds(5));
-        Assert.Equal((HandsOver, HandsOver), Told());
+        Assert.Equal((HandsOver, HandsOver), Descriptions());
         machine.Staged.Clear();
         Assert.Equal("", machine.Stage(new Replace(Third, Spare, Origin), force: true));
-        Assert.Equal((IsDead, IsDead), Told());
+        Assert.Equal((IsDead, IsDead), Descriptions());
         Assert.Equal(
             "n03 is to be replaced as dead, but answers: what only it holds is lost; ask for it again without force.",
             Assert.Single(machine.Plan().Warnings));
 
-        (string Staged, string Planned) Told() =>
+        (string Staged, string Planned) Descriptions() =>
             (machine.Membership.StagedBy(machine.View).Single().ToString(), machine.Plan().Changes.Single().ToString());
     }
 
     [Fact]
-    public void One_that_dies_while_it_hands_over_is_removed()
+    public void A_member_that_dies_during_the_handover_can_be_removed()
     {
-        var cluster = AfterWritesOfOneAlone();
+        var cluster = AfterIsolatedWrites();
         Assert.Equal("", cluster.Change(First, false, new Replace(Third, Spare, Origin)));
         Assert.True(cluster.RunUntil(() => cluster.Machine(First).Membership.State.Next is not null, TimeSpan.FromSeconds(10)));
         cluster.Kill(Third, wipe: true);
@@ -83,7 +85,7 @@ public class ReplacedNodeTests
     }
 
     [Fact]
-    public void While_one_member_runs_an_older_version_nobody_that_answers_is_replaced_but_by_force()
+    public void In_a_mixed_version_cluster_replacing_a_reachable_member_requires_force()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings with { FormatLevel = 2 });
         cluster.Add(Spare);
@@ -98,8 +100,8 @@ public class ReplacedNodeTests
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(5)));
     }
 
-    // n03 has taken writes while it reached nobody, and is reached again.
-    private VirtualCluster AfterWritesOfOneAlone()
+    // n03 accepted writes while isolated and is reachable again.
+    private VirtualCluster AfterIsolatedWrites()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         cluster.Add(Spare);

@@ -3,7 +3,7 @@ using static Dynamo.Core.MembershipChange;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A node that comes back under its old name, with its old store, brings nothing of it back. Sections 4.7 and 4.8.</summary>
+/// <summary>A node that rejoins with its old name and store resurrects no data. Sections 4.7 and 4.8.</summary>
 public class ReturningNodeTests
 {
     private const int Keys = 40;
@@ -16,8 +16,8 @@ public class ReturningNodeTests
         ReapEvery = TimeSpan.FromSeconds(1), ReapAfter = TimeSpan.Zero, FenceEvery = TimeSpan.FromMilliseconds(10),
     };
 
-    /// <summary>How a node goes, and what becomes of its process until it joins again.</summary>
-    public enum Way
+    /// <summary>The kind of departure, and the state of the process until it rejoins.</summary>
+    public enum Departure
     {
         /// <summary>It leaves, and its process runs on.</summary>
         LeavesAndRunsOn,
@@ -40,62 +40,62 @@ public class ReturningNodeTests
     }
 
     [Theory]
-    [InlineData(Way.LeavesAndRunsOn)]
-    [InlineData(Way.LeavesAndStops)]
-    [InlineData(Way.DiesAndIsBackBefore)]
-    [InlineData(Way.DiesAndIsBackLater)]
-    [InlineData(Way.IsRemovedAlive)]
-    [InlineData(Way.HandsOver)]
-    [InlineData(Way.IsReplacedAlive)]
-    public void What_was_deleted_and_reaped_while_a_node_was_no_member_stays_deleted_when_it_joins_again(Way way)
+    [InlineData(Departure.LeavesAndRunsOn)]
+    [InlineData(Departure.LeavesAndStops)]
+    [InlineData(Departure.DiesAndIsBackBefore)]
+    [InlineData(Departure.DiesAndIsBackLater)]
+    [InlineData(Departure.IsRemovedAlive)]
+    [InlineData(Departure.HandsOver)]
+    [InlineData(Departure.IsReplacedAlive)]
+    public void Keys_reaped_while_a_node_was_not_a_member_stay_deleted_when_it_rejoins(Departure departure)
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         Fill(cluster);
         Assert.True(Holds(cluster, Third) > 10);
         NodeId spare = new("n05");
-        switch (way)
+        switch (departure)
         {
-            case Way.LeavesAndRunsOn or Way.LeavesAndStops:
+            case Departure.LeavesAndRunsOn or Departure.LeavesAndStops:
                 Change(cluster, new Leave(Third, Origin));
                 Settle(cluster, 1);
-                if (way == Way.LeavesAndStops) cluster.Stop(Third);
+                if (departure == Departure.LeavesAndStops) cluster.Stop(Third);
                 break;
-            case Way.DiesAndIsBackBefore or Way.DiesAndIsBackLater:
+            case Departure.DiesAndIsBackBefore or Departure.DiesAndIsBackLater:
                 cluster.Kill(Third);
                 cluster.Run(TimeSpan.FromSeconds(5));
                 Change(cluster, new Remove(Third, Origin));
                 Settle(cluster, 1);
                 break;
-            case Way.IsRemovedAlive:
+            case Departure.IsRemovedAlive:
                 Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
                 Settle(cluster, 1);
                 break;
-            case Way.HandsOver or Way.IsReplacedAlive:
+            case Departure.HandsOver or Departure.IsReplacedAlive:
                 cluster.Add(spare);
-                Assert.Equal("", cluster.Change(First, way == Way.IsReplacedAlive, new Replace(Third, spare, Origin)));
+                Assert.Equal("", cluster.Change(First, departure == Departure.IsReplacedAlive, new Replace(Third, spare, Origin)));
                 Settle(cluster, 1);
                 break;
         }
 
         DeleteAndReap(cluster);
-        // Who leaves in order hands over and keeps nothing; all others hold what could come back.
-        if (way is Way.LeavesAndRunsOn or Way.LeavesAndStops or Way.HandsOver) Assert.Equal(0, Holds(cluster, Third));
+        // After a graceful departure the node keeps nothing. Otherwise it still holds the deleted values.
+        if (departure is Departure.LeavesAndRunsOn or Departure.LeavesAndStops or Departure.HandsOver) Assert.Equal(0, Holds(cluster, Third));
         else Assert.True(Holds(cluster, Third) > 10, "Nothing is there that could come back.");
-        if (way == Way.DiesAndIsBackBefore)
+        if (departure == Departure.DiesAndIsBackBefore)
         {
             cluster.Start(Third);
             cluster.Run(TimeSpan.FromSeconds(60));
             AssertNothingIsBack(cluster);
         }
 
-        Change(cluster, way is Way.HandsOver or Way.IsReplacedAlive ? new Replace(spare, Third, Origin) : new Join(new RingMember(Third), Origin));
+        Change(cluster, departure is Departure.HandsOver or Departure.IsReplacedAlive ? new Replace(spare, Third, Origin) : new Join(new RingMember(Third), Origin));
         if (!cluster.IsUp(Third)) cluster.Start(Third);
         Settle(cluster, 2);
         cluster.Run(TimeSpan.FromMinutes(2));
         Assert.Equal(0, Holds(cluster, Third));
         AssertNothingIsBack(cluster);
 
-        // It is as good a member as any other, and a restart drops nothing any more.
+        // It is now a regular member, and a restart drops no data.
         Fill(cluster);
         var held = Holds(cluster, Third);
         Assert.True(held > 10);
@@ -107,7 +107,7 @@ public class ReturningNodeTests
     }
 
     [Fact]
-    public void Who_is_taken_in_again_while_it_leaves_hands_over_first()
+    public void A_node_that_rejoins_while_leaving_transfers_its_data_first()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings with { SyncKeysPerSecond = 20 });
         Fill(cluster);
@@ -121,7 +121,7 @@ public class ReturningNodeTests
     }
 
     [Fact]
-    public void No_member_takes_a_record_of_a_node_that_has_not_dropped_its_old_ones_yet()
+    public void Members_reject_records_from_a_node_that_has_not_dropped_its_old_data()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         Fill(cluster);
@@ -130,7 +130,7 @@ public class ReturningNodeTests
         Change(cluster, new Remove(Third, Origin));
         Settle(cluster, 1);
         DeleteAndReap(cluster);
-        // It hears all that is said but how the membership stands, so it believes that it never was away.
+        // It receives everything except membership gossip, so it is unaware that it was removed.
         cluster.Wire = static (_, to, message) => to != Third || message is not (MembershipState or MembershipDigest);
         Change(cluster, new Join(new RingMember(Third), Origin));
         cluster.Start(Third);

@@ -4,20 +4,22 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A long history is placed by nobody twice: not at a start, and not where it arrives with the ring it has come to.</summary>
+/// <summary>
+/// Ring snapshots avoid recomputing the placements of a long history, on startup and when the history is received.
+/// </summary>
 public class RingOwnersTests(ITestOutputHelper output)
 {
-    // Nodes that say nothing but what these tests are about.
+    // Protocol level 0 avoids unrelated messages.
     private static readonly NodeSettings Settings = NodeSettings.Standard with { FormatLevel = 0 };
 
     private const int Changes = 40;
 
     [Fact]
-    public void A_start_places_only_what_comes_after_the_ring_that_was_settled()
+    public void Startup_computes_only_the_rings_after_the_settled_one()
     {
         var history = Long();
-        var node = Member(history, settled: Changes - 1, out var cell);
-        var again = new Core.Membership(Node("a"), history.Founding, cell, new MemoryEngine(), Settings, 1);
+        var node = Member(history, settled: Changes - 1, out var metadata);
+        var again = new Core.Membership(Node("a"), history.Founding, metadata, new MemoryEngine(), Settings, 1);
         Assert.Equal((node.State.Settled, node.State.Next), (again.State.Settled, again.State.Next));
         Assert.Equal((Changes - 1, Changes), (again.State.Settled.Number, again.State.Next!.Number));
         Assert.Equal(Owners(Afresh(history).Fold().Current.Ring), Owners(again.State.Next.Ring));
@@ -26,12 +28,12 @@ public class RingOwnersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_newcomer_that_is_told_a_long_history_places_none_of_it()
+    public void A_new_node_that_receives_a_long_history_computes_no_placement()
     {
         var history = Long();
         var member = Member(history, settled: Changes, out _);
         var newcomer = new Core.Membership(Node("z"), history.Founding, null, new MemoryEngine(), Settings, 1);
-        foreach (var said in Exchange(newcomer, member)) newcomer.OnMessage(Node("a"), said, new Effects());
+        foreach (var message in Exchange(newcomer, member)) newcomer.OnMessage(Node("a"), message, new Effects());
         Assert.Equal(Changes, newcomer.State.Settled.Number);
         Assert.Null(newcomer.State.Next);
         Assert.Equal(Owners(Afresh(history).Fold().Current.Ring), Owners(newcomer.State.Ring));
@@ -39,19 +41,19 @@ public class RingOwnersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Without_the_ring_or_with_a_damaged_one_the_newcomer_comes_to_the_same()
+    public void A_missing_or_corrupt_snapshot_yields_the_same_ring()
     {
         var history = Long();
-        var member = Member(history, settled: Changes, out var cell);
-        foreach (var said in Exchange(new Core.Membership(Node("z"), history.Founding, null, new MemoryEngine(), Settings, 1), member))
+        var member = Member(history, settled: Changes, out var metadata);
+        foreach (var message in Exchange(new Core.Membership(Node("z"), history.Founding, null, new MemoryEngine(), Settings, 1), member))
         {
             var newcomer = new Core.Membership(Node("z"), history.Founding, null, new MemoryEngine(), Settings, 1);
-            newcomer.OnMessage(Node("a"), said with { Settled = null }, new Effects());
+            newcomer.OnMessage(Node("a"), message with { Settled = null }, new Effects());
             Assert.Equal(Owners(Afresh(history).Fold().Current.Ring), Owners(newcomer.State.Ring));
         }
 
-        // The checksum is the last of the cell.
-        var damaged = cell.ToArray();
+        // The checksum is at the end of the metadata entry.
+        var damaged = metadata.ToArray();
         damaged[^12] ^= 1;
         var restarted = new Core.Membership(Node("a"), history.Founding, damaged, new MemoryEngine(), Settings, 1);
         Assert.Equal((member.State.Settled, member.State.Next), (restarted.State.Settled, restarted.State.Next));
@@ -60,21 +62,21 @@ public class RingOwnersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_ring_is_told_to_whoever_may_lack_it_and_to_nobody_else()
+    public void The_snapshot_is_sent_only_to_nodes_that_may_lack_it()
     {
         var history = Long();
         var member = Member(history, settled: Changes, out _);
         var effects = new Effects();
         member.OnMessage(Node("b"), State(history, Changes) with { WantsReply = true }, effects);
-        Assert.Null(Said(effects).Single().Settled);
+        Assert.Null(SentStates(effects).Single().Settled);
         effects.Clear();
         member.OnMessage(Node("z"), new MembershipState(MembershipHistory.Of(history.Founding), [], WantsReply: true), effects);
-        Assert.NotNull(Said(effects).Single().Settled);
+        Assert.NotNull(SentStates(effects).Single().Settled);
         effects.Clear();
         member.OnMessage(Node("b"), new MembershipDigest(history.Founding.ClusterId, 1), effects);
-        Assert.NotNull(Said(effects).Single().Settled);
+        Assert.NotNull(SentStates(effects).Single().Settled);
 
-        // A newcomer that nobody has heard yet gets it with the commit that lets it in; the members have it.
+        // A new node that has not made contact receives it with its join commit. The members already have it.
         effects.Clear();
         Assert.Equal("", member.Stage(Change("join z"), null, force: false));
         Assert.Equal("", member.Commit(member.Plan(null), effects));
@@ -89,7 +91,7 @@ public class RingOwnersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void What_could_not_be_kept_is_written_again_when_it_is_time_for_gossip_and_not_before()
+    public void A_failed_write_is_retried_at_the_next_gossip_interval()
     {
         var member = Member(Long(), settled: Changes, out _);
         var effects = new Effects();
@@ -115,7 +117,7 @@ public class RingOwnersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Rings_that_follow_an_adopted_one_are_those_that_everybody_places()
+    public void Rings_computed_from_an_adopted_snapshot_match_those_computed_from_scratch()
     {
         int adopted = 0, followed = 0, violated = 0;
         for (var seed = 1; seed <= 60; seed++)
@@ -126,7 +128,7 @@ public class RingOwnersTests(ITestOutputHelper output)
             var placed = history.Fold().Versions;
             var at = random.Below(placed.Length);
             var received = Afresh(history);
-            Assert.True(Travelled(RingOwners.Of(placed[at])).AdoptInto(received));
+            Assert.True(RoundTrip(RingOwners.Of(placed[at])).AdoptInto(received));
             var versions = received.Fold().Versions;
             Assert.Equal(Enumerable.Range(0, placed.Length).Select(i => i == at), versions.Select(v => v.IsPlaced));
             Assert.Equal(placed.Select(v => Owners(v.Ring)).Skip(at), versions.Skip(at).Select(v => Owners(v.Ring)));
@@ -142,7 +144,7 @@ public class RingOwnersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void What_does_not_belong_is_not_adopted_and_damage_is_refused_in_a_sentence()
+    public void Foreign_snapshots_are_not_adopted_and_corrupt_ones_are_rejected()
     {
         var history = Long();
         var snapshot = RingOwners.Of(history.Fold().Current);
@@ -151,7 +153,7 @@ public class RingOwnersTests(ITestOutputHelper output)
         Assert.True(snapshot.AdoptInto(history));
         var writer = new WireWriter();
         snapshot.Write(writer);
-        var refused = 0;
+        var rejected = 0;
         for (var i = 0; i < writer.Length; i++)
         {
             var bytes = writer.ToArray();
@@ -159,10 +161,10 @@ public class RingOwnersTests(ITestOutputHelper output)
             var reader = new WireReader(bytes);
             Assert.Null(RingOwners.Read(ref reader));
             Assert.Matches("^[A-Z].*\\.$", reader.Error);
-            refused++;
+            rejected++;
         }
 
-        Assert.Equal(writer.Length, refused);
+        Assert.Equal(writer.Length, rejected);
     }
 
     // Three members whose weights change again and again: no two rings are alike.
@@ -186,20 +188,20 @@ public class RingOwnersTests(ITestOutputHelper output)
             WantsReply: false);
     }
 
-    // The node a, which has heard that the others have come to a ring; and what it keeps.
-    private static Core.Membership Member(MembershipHistory history, int settled, out ReadOnlyMemory<byte> cell)
+    // Returns node a after it has learned that the others settled on a ring, and its persisted state.
+    private static Core.Membership Member(MembershipHistory history, int settled, out ReadOnlyMemory<byte> metadata)
     {
         var effects = new Effects();
         var member = new Core.Membership(Node("a"), history.Founding, null, new MemoryEngine(), Settings, 1);
         member.OnMessage(Node("b"), State(history, settled), effects);
         Assert.Equal(settled, member.State.Settled.Number);
         var write = effects.List.OfType<Effect.Write>().Last();
-        cell = ((StoreChange.PutCell)write.Changes.Single()).Bytes;
+        metadata = ((StoreChange.PutCell)write.Changes.Single()).Bytes;
         member.OnWritten(write.Id, WriteResult.Durable, new Effects());
         return member;
     }
 
-    // What a member says to a newcomer whose digest it hears, and to its answer, as it arrives off the network.
+    // Returns a member's responses to a new node's digest, passed through the codec.
     private static IEnumerable<MembershipState> Exchange(Core.Membership newcomer, Core.Membership member)
     {
         var effects = new Effects();
@@ -207,16 +209,16 @@ public class RingOwnersTests(ITestOutputHelper output)
         var digest = effects.List.OfType<Effect.Send>().Select(s => s.Message).OfType<MembershipDigest>().Single();
         effects.Clear();
         member.OnMessage(Node("z"), digest, effects);
-        return Said(effects).Select(state => state with
+        return SentStates(effects).Select(state => state with
         {
-            History = Afresh(state.History), Settled = state.Settled is { } ring ? Travelled(ring) : null,
+            History = Afresh(state.History), Settled = state.Settled is { } ring ? RoundTrip(ring) : null,
         });
     }
 
-    private static List<MembershipState> Said(Effects effects) =>
+    private static List<MembershipState> SentStates(Effects effects) =>
         [.. effects.List.OfType<Effect.Send>().Select(s => s.Message).OfType<MembershipState>()];
 
-    private static RingOwners Travelled(RingOwners snapshot)
+    private static RingOwners RoundTrip(RingOwners snapshot)
     {
         var writer = new WireWriter();
         snapshot.Write(writer);

@@ -3,7 +3,7 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>Who gets and who loses which replica, against a list of all pairs.</summary>
+/// <summary>Replica gains and losses, checked against a list of all (node, partition) pairs.</summary>
 public class RingTransitionTests(ITestOutputHelper output)
 {
     [Fact]
@@ -51,7 +51,7 @@ public class RingTransitionTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_ring_changes_nothing_against_itself_and_strangers_gain_nothing()
+    public void An_identical_ring_changes_nothing_and_unknown_nodes_gain_nothing()
     {
         var ring = History("a b c d").Fold().Current.Ring;
         var transition = new RingTransition(ring, ring, 3);

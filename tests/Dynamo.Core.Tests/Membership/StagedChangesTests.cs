@@ -2,7 +2,7 @@ using static Dynamo.Testing.AnyMembership;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>What may be staged, and in which sentence the rest is refused.</summary>
+/// <summary>Validation of staged changes and its error messages.</summary>
 public class StagedChangesTests
 {
     [Theory]
@@ -14,7 +14,7 @@ public class StagedChangesTests
     [InlineData("a b c", "", "weight c 1024")]
     [InlineData("a", "join b", "leave a")]
     [InlineData("a b c", "replace c d; weight a 2", "leave b")]
-    public void What_can_be_is_staged(string members, string staged, string change) =>
+    public void Valid_changes_are_staged(string members, string staged, string change) =>
         Assert.Equal("", Stage(members, staged, change));
 
     [Theory]
@@ -44,11 +44,11 @@ public class StagedChangesTests
     [InlineData("a", "", "remove a", "a is the last member, so it cannot be removed.")]
     [InlineData("a b", "leave b", "leave a", "a is the last member, so it cannot leave.")]
     [InlineData("a b c d e f g h", "", "join i", "8 partitions are not enough for one member more, i.")]
-    public void What_cannot_be_is_refused(string members, string staged, string change, string why) =>
-        Assert.Equal(why, Stage(members, staged, change));
+    public void Invalid_changes_are_rejected(string members, string staged, string change, string message) =>
+        Assert.Equal(message, Stage(members, staged, change));
 
     [Fact]
-    public void Texts_that_are_too_long_are_refused()
+    public void Overlong_strings_are_rejected()
     {
         var join = new MembershipChange.Join(new RingMember(Node("d"), 1, new string('é', 129)), Origin);
         Assert.False(new StagedChanges().TryStage(join, History("a"), false, false, out var error));
@@ -76,7 +76,7 @@ public class StagedChangesTests
     }
 
     [Fact]
-    public void Who_is_leaving_is_removed_when_it_dies_on_the_way_and_once_only()
+    public void A_node_that_dies_while_leaving_can_be_removed_once()
     {
         var staged = new StagedChanges();
         var history = History("a b c").Then("leave c");
@@ -102,7 +102,7 @@ public class StagedChangesTests
     }
 
     [Fact]
-    public void Nothing_refused_stays_and_clearing_forgets()
+    public void Rejected_changes_are_not_staged_and_Clear_removes_the_rest()
     {
         var staged = new StagedChanges();
         var history = History("a b c");
@@ -119,7 +119,7 @@ public class StagedChangesTests
         var history = History(members, q: 8);
         var changes = new StagedChanges();
         foreach (var earlier in staged.Split("; ", StringSplitOptions.RemoveEmptyEntries))
-            Assert.True(changes.TryStage(Change(earlier), history, false, false, out var wrong), wrong);
+            Assert.True(changes.TryStage(Change(earlier), history, false, false, out var stagingError), stagingError);
         var isStaged = changes.TryStage(Change(change), history, false, false, out var error);
         Assert.Equal(error.Length == 0, isStaged);
         return error;

@@ -4,7 +4,7 @@ using static Dynamo.Core.Tests.Membership.ChangingClusterTests;
 
 namespace Dynamo.Core.Tests.Membership;
 
-/// <summary>A change that waits for a node that will never come has a way out: the node is removed. Section 4.8.1.</summary>
+/// <summary>A change that is blocked by a dead node is unblocked by removing the node. Section 4.8.1.</summary>
 public class StuckChangeTests
 {
     private static readonly NodeId First = new("n01"), Third = new("n03"), Fourth = new("n04");
@@ -18,7 +18,7 @@ public class StuckChangeTests
     private readonly Dictionary<Key, string> _acknowledged = [];
 
     [Fact]
-    public void A_joiner_that_nobody_ever_starts_is_removed_and_later_changes_go_on()
+    public void A_joining_node_that_never_starts_is_removed_and_later_changes_proceed()
     {
         var cluster = new VirtualCluster(3, partitions: 32, settings: Settings);
         var load = new Load(cluster, _acknowledged);
@@ -60,7 +60,7 @@ public class StuckChangeTests
     }
 
     [Fact]
-    public void A_leaver_that_dies_while_it_hands_over_is_removed_and_its_copies_come_from_the_others()
+    public void A_leaving_node_that_dies_is_removed_and_its_data_comes_from_other_replicas()
     {
         var cluster = new VirtualCluster(5, partitions: 32, settings: Settings with { SyncKeysPerSecond = 200 });
         var load = new Load(cluster, _acknowledged);
@@ -78,7 +78,7 @@ public class StuckChangeTests
     }
 
     [Fact]
-    public void A_leaver_whose_leaving_has_come_to_its_end_is_not_removed_any_more()
+    public void A_node_that_has_finished_leaving_cannot_be_removed()
     {
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         Change(cluster, new Leave(Third, Origin));
@@ -90,7 +90,7 @@ public class StuckChangeTests
     }
 
     [Fact]
-    public void A_leaver_and_a_joiner_that_both_die_do_not_wait_for_each_other()
+    public void A_dead_leaving_node_and_a_dead_joining_node_do_not_block_each_other()
     {
         var cluster = new VirtualCluster(5, partitions: 32, settings: Settings);
         var load = new Load(cluster, _acknowledged);

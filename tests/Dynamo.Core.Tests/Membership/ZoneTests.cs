@@ -32,7 +32,7 @@ public class ZoneTests(ITestOutputHelper output)
             }
 
             Assert.All(history.Fold().Steps, step => Assert.Empty(step.Ignored));
-            foreach (var version in history.Fold().Versions) Judge(seed, version, isEven);
+            foreach (var version in history.Fold().Versions) Verify(seed, version, isEven);
         }
 
         foreach (var (what, count) in _seen) output.WriteLine($"{count,6} {what}");
@@ -41,7 +41,7 @@ public class ZoneTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_zone_that_is_cut_takes_quorum_from_no_key_before_or_after_the_ring_has_changed()
+    public void Losing_a_zone_leaves_every_key_a_quorum_before_and_after_ring_changes()
     {
         var settings = NodeSettings.Standard with { SyncKeysPerSecond = 100_000, SyncPause = TimeSpan.FromMilliseconds(1) };
         var cluster = new VirtualCluster(6, partitions: 64, settings: settings, zones: 3);
@@ -60,7 +60,7 @@ public class ZoneTests(ITestOutputHelper output)
         CutEachZone(cluster);
     }
 
-    private void Judge(int seed, RingVersion version, bool isEven)
+    private void Verify(int seed, RingVersion version, bool isEven)
     {
         Count(isEven ? "even rings" : "uneven rings");
         var zones = version.Ring.Members.ToDictionary(m => m.Node, m => m.Zone);
@@ -74,7 +74,7 @@ public class ZoneTests(ITestOutputHelper output)
 
         Assert.DoesNotContain(version.Violations, violation => violation.Demand == PlacementDemand.DistinctZones);
         if (!isEven) return;
-        // Where zones are equal, nothing stands between a node and its share.
+        // With equal zones, every node gets its fair share.
         foreach (var share in Placement.Shares(version.Ring.Members, version.Ring.PartitionCount))
             Assert.InRange(version.Ring.Share(share.Node), share.Floor, share.Ceiling);
     }

@@ -1,21 +1,21 @@
 namespace Dynamo.Core.Tests;
 
 /// <summary>
-/// What was cut comes out whole, and nothing that a sender does makes more than the bounds stay in memory.
+/// Chunked messages are reassembled, and no sender can make the assembler exceed its memory limits.
 /// </summary>
 public sealed class ChunkAssemblerTests
 {
-    private const int Most = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private const int MaxBytes = 1 << 20;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly Instant Now = new(1_000_000);
-    private readonly ChunkAssembler<int> _assembler = new(Most, 2 * Most, Patience);
+    private readonly ChunkAssembler<int> _assembler = new(MaxBytes, 2 * MaxBytes, Timeout);
 
     [Theory]
     [InlineData(1)]
     [InlineData(Chunks.MaxBytes)]
     [InlineData(Chunks.MaxBytes * 3 + 7)]
-    [InlineData(Most)]
-    public void What_was_split_comes_out_whole(int length)
+    [InlineData(MaxBytes)]
+    public void A_split_message_is_reassembled(int length)
     {
         var whole = Bytes(length);
         byte[]? put = null;
@@ -60,7 +60,7 @@ public sealed class ChunkAssemblerTests
     }
 
     [Fact]
-    public void A_new_transfer_ends_the_one_that_its_sender_had_begun()
+    public void A_new_transfer_aborts_the_previous_one_from_the_same_sender()
     {
         Add(1, Chunks.Split(1, Bytes(200_000), 0).First(), out _);
         byte[]? whole = null;
@@ -69,18 +69,18 @@ public sealed class ChunkAssemblerTests
     }
 
     [Fact]
-    public void Bounds_hold_and_waiting_has_an_end()
+    public void Size_limits_are_enforced_and_incomplete_transfers_expire()
     {
-        Assert.NotEqual("", Add(1, Chunks.Split(1, Bytes(Most + 1), 0).First(), out _));
+        Assert.NotEqual("", Add(1, Chunks.Split(1, Bytes(MaxBytes + 1), 0).First(), out _));
         for (var sender = 0; sender < 100; sender++)
-            foreach (var chunk in Chunks.Split(1, Bytes(Most), 0).SkipLast(1)) Add(sender, chunk, out _);
-        Assert.InRange(_assembler.Bytes, Most, 2 * Most);
-        _assembler.Expire(Now + Patience);
+            foreach (var chunk in Chunks.Split(1, Bytes(MaxBytes), 0).SkipLast(1)) Add(sender, chunk, out _);
+        Assert.InRange(_assembler.Bytes, MaxBytes, 2 * MaxBytes);
+        _assembler.Expire(Now + Timeout);
         Assert.Equal(0, _assembler.Bytes);
     }
 
     [Fact]
-    public void Garbage_is_refused_with_a_sentence()
+    public void Garbage_is_rejected_with_a_message()
     {
         var prng = new Prng(1);
         for (var i = 0; i < 2_000; i++)
@@ -88,12 +88,12 @@ public sealed class ChunkAssemblerTests
             var garbage = new byte[prng.Below(40)];
             for (var at = 0; at < garbage.Length; at++) garbage[at] = (byte)prng.Below(256);
             Add(prng.Below(3), garbage, out _);
-            Assert.InRange(_assembler.Bytes, 0, 2 * Most);
+            Assert.InRange(_assembler.Bytes, 0, 2 * MaxBytes);
         }
 
         Assert.NotEqual("", Add(1, [], out _));
         Assert.NotEqual("", Add(1, [255, 255, 255], out _));
-        // Right so far, but without a byte of content: it would never end.
+        // A valid header without content, so the transfer would never finish.
         Assert.NotEqual("", Add(1, [1, 5, 0], out _));
     }
 

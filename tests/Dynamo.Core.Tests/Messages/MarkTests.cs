@@ -1,6 +1,8 @@
 namespace Dynamo.Core.Tests;
 
-/// <summary>Marks on numbers: who does not know of them reads the number, see <see cref="WireWriter.Number(ulong, bool)"/>.</summary>
+/// <summary>
+/// A reader that is unaware of marks still decodes the number. See <see cref="WireWriter.Number(ulong, bool)"/>.
+/// </summary>
 public class MarkTests
 {
     [Theory]

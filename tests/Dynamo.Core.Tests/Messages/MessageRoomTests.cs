@@ -5,7 +5,7 @@ namespace Dynamo.Core.Tests;
 public class MessageRoomTests
 {
     [Fact]
-    public void Every_message_has_a_room()
+    public void Every_message_has_a_destination()
     {
         var cases = typeof(Message).Assembly.GetTypes().Where(static t => t.IsSubclassOf(typeof(Message))).ToList();
         Assert.True(cases.Count >= 15, $"only {cases.Count} messages were found");
@@ -13,7 +13,7 @@ public class MessageRoomTests
     }
 
     [Fact]
-    public void An_answer_finds_its_way_to_who_asked()
+    public void A_response_is_routed_to_its_requester()
     {
         var reply = new ReplicaPutReply(new RequestId(7), true, WriteRefusal.None, default);
         Assert.Equal(MessageRoom.Coordinator, reply.RoomOf(out _));

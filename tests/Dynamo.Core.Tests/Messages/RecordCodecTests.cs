@@ -7,7 +7,7 @@ public class RecordCodecTests(ITestOutputHelper output)
     private static readonly ReplicaId A = new(new NodeId("a"), 1);
 
     [Fact]
-    public void Records_come_back_as_they_were()
+    public void Records_round_trip()
     {
         var random = new Prng(5);
         int tombstones = 0, manyNodes = 0, empty = 0;
@@ -27,7 +27,7 @@ public class RecordCodecTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_record_that_came_as_bytes_goes_on_as_them_and_is_read_when_needed()
+    public void A_received_record_keeps_its_bytes_and_is_decoded_lazily()
     {
         var random = new Prng(6);
         int several = 0, empty = 0;
@@ -89,18 +89,18 @@ public class RecordCodecTests(ITestOutputHelper output)
     [InlineData(0UL, 0UL)] // Counters begin at 1.
     [InlineData(5UL, ulong.MaxValue)] // first + length wraps around.
     [InlineData(ulong.MaxValue, 1UL)]
-    public void A_range_that_is_none_is_refused(ulong first, ulong more)
+    public void An_invalid_range_is_rejected(ulong first, ulong more)
     {
         var writer = new WireWriter();
         Vector(writer, (A, first, more));
-        AssertRefused(writer, "A version vector's ranges are out of order or overlap.");
+        AssertRejected(writer, "A version vector's ranges are out of order or overlap.");
     }
 
     [Fact]
-    public void Ranges_that_touch_overlap_or_are_out_of_order_are_refused()
+    public void Adjacent_overlapping_or_unordered_ranges_are_rejected()
     {
         var b = new ReplicaId(new NodeId("b"), 1);
-        (ReplicaId, ulong, ulong)[][] wrong =
+        (ReplicaId, ulong, ulong)[][] invalid =
         [
             [(A, 1, 1), (A, 3, 0)],
             [(A, 1, 5), (A, 3, 0)],
@@ -108,11 +108,11 @@ public class RecordCodecTests(ITestOutputHelper output)
             [(b, 1, 0), (A, 1, 0)],
             [(A, 1, 0), (A, 1, 0)],
         ];
-        foreach (var ranges in wrong)
+        foreach (var ranges in invalid)
         {
             var writer = new WireWriter();
             Vector(writer, ranges);
-            AssertRefused(writer, "A version vector's ranges are out of order or overlap.");
+            AssertRejected(writer, "A version vector's ranges are out of order or overlap.");
         }
     }
 
@@ -129,17 +129,17 @@ public class RecordCodecTests(ITestOutputHelper output)
     [Theory]
     [InlineData(4UL)] // Not covered by the clock 1..3.
     [InlineData(0UL)]
-    public void A_sibling_that_the_clock_does_not_cover_is_refused(ulong counter)
+    public void A_sibling_that_the_clock_does_not_cover_is_rejected(ulong counter)
     {
         var writer = new WireWriter();
         Vector(writer, (A, 1, 2));
         writer.Count(1);
         Tombstone(writer, counter);
-        AssertRecordRefused(writer);
+        AssertRecordRejected(writer);
     }
 
     [Fact]
-    public void Siblings_out_of_order_or_twice_are_refused()
+    public void Unordered_or_duplicate_siblings_are_rejected()
     {
         foreach (var (first, second) in new[] { (2UL, 1UL), (2UL, 2UL) })
         {
@@ -148,7 +148,7 @@ public class RecordCodecTests(ITestOutputHelper output)
             writer.Count(2);
             Tombstone(writer, first);
             Tombstone(writer, second);
-            AssertRecordRefused(writer);
+            AssertRecordRejected(writer);
         }
     }
 
@@ -158,7 +158,7 @@ public class RecordCodecTests(ITestOutputHelper output)
         var writer = new WireWriter();
         writer.Count(RecordCodec.MaxRanges);
         writer.Raw(new byte[100]);
-        AssertRefused(writer, "The input ends too early.");
+        AssertRejected(writer, "The input ends too early.");
     }
 
     private static void Vector(WireWriter to, params (ReplicaId Replica, ulong First, ulong More)[] ranges)
@@ -183,14 +183,14 @@ public class RecordCodecTests(ITestOutputHelper output)
         to.Bool(false);
     }
 
-    private static void AssertRefused(WireWriter vector, string sentence)
+    private static void AssertRejected(WireWriter vector, string message)
     {
         var reader = new WireReader(vector.Written);
         Assert.True(RecordCodec.ReadVector(ref reader).IsEmpty);
-        Assert.Equal(sentence, reader.Error);
+        Assert.Equal(message, reader.Error);
     }
 
-    private static void AssertRecordRefused(WireWriter record)
+    private static void AssertRecordRejected(WireWriter record)
     {
         var reader = new WireReader(record.Written);
         Assert.Equal(Record.Empty, RecordCodec.ReadRecord(ref reader));

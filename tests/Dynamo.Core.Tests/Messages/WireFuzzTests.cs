@@ -2,12 +2,14 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Bytes that nobody vouches for never throw, cost in proportion, and are refused with a sentence.</summary>
+/// <summary>
+/// Decoding untrusted bytes never throws, allocates in proportion to the input, and fails with an error message.
+/// </summary>
 public class WireFuzzTests(ITestOutputHelper output)
 {
     private const int Random = 30_000, Frames = 40_000, Records = 15_000, Contexts = 15_000;
 
-    private int _read, _refused;
+    private int _read, _rejected;
 
     [Fact]
     public void Random_bytes_and_damaged_frames_records_and_contexts_never_throw()
@@ -24,7 +26,7 @@ public class WireFuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_message_cut_anywhere_is_refused_with_a_sentence()
+    public void A_truncated_message_is_rejected_with_an_error()
     {
         var random = new Prng(11);
         var cuts = 0;
@@ -36,7 +38,7 @@ public class WireFuzzTests(ITestOutputHelper output)
                 {
                     var reader = new WireReader(bytes.AsSpan(0, length));
                     Assert.Null(WireCodec.Read(ref reader));
-                    AssertSentence(reader.Error);
+                    AssertErrorMessage(reader.Error);
                 }
             }
 
@@ -44,7 +46,7 @@ public class WireFuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_frame_and_a_context_cut_anywhere_are_refused_with_a_sentence()
+    public void Truncated_frames_and_contexts_are_rejected_with_an_error()
     {
         var random = new Prng(12);
         var frame = WireCases.Frame([.. WireCases.Messages.Select(make => make(random))]);
@@ -52,7 +54,7 @@ public class WireFuzzTests(ITestOutputHelper output)
         {
             Assert.False(WireCodec.TryReadFrame(frame.AsSpan(0, length), out _, out var messages, out var error));
             Assert.Empty(messages);
-            AssertSentence(error);
+            AssertErrorMessage(error);
         }
 
         var codec = new ContextCodec("key"u8);
@@ -61,7 +63,7 @@ public class WireFuzzTests(ITestOutputHelper output)
         for (var length = 0; length < token.Length; length++)
         {
             Assert.False(codec.TryDecode(key, token.AsSpan(0, length), out _, out var error));
-            AssertSentence(error);
+            AssertErrorMessage(error);
         }
     }
 
@@ -92,10 +94,10 @@ public class WireFuzzTests(ITestOutputHelper output)
     [InlineData("02 016F 01 0B 00 01 0161 02 016F 01 03 07 04 03 03 03 01 00 01 00 00",
         "r is 4; it must be 1 to 3, the bucket's n_val, or one of quorum, all, one, default.")]
     [InlineData("02 016F 01 02 01 01 8120", "A count is 4097; at most 4096 is allowed here.")]
-    public void Nonsense_is_refused_with_the_sentence_that_fits(string hex, string sentence)
+    public void Malformed_frames_are_rejected_with_the_matching_error(string hex, string message)
     {
         Assert.False(WireCodec.TryReadFrame(Convert.FromHexString(hex.Replace(" ", "")), out _, out _, out var error));
-        Assert.Equal(sentence, error);
+        Assert.Equal(message, error);
     }
 
     private void RandomBytes()
@@ -167,7 +169,7 @@ public class WireFuzzTests(ITestOutputHelper output)
         }
     }
 
-    // What was understood can be written again and means the same: no half-made message gets through.
+    // A frame that decodes must also round-trip, so that no partially decoded message gets through.
     private void ReadFrame(byte[] bytes)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
@@ -189,21 +191,21 @@ public class WireFuzzTests(ITestOutputHelper output)
         if (read) _read++;
         else
         {
-            _refused++;
-            if (error is not null) AssertSentence(error);
+            _rejected++;
+            if (error is not null) AssertErrorMessage(error);
         }
     }
 
     private void Report(string what, int expected, bool mustRead)
     {
-        output.WriteLine($"{expected} {what}: {_refused} refused, {_read} read.");
-        Assert.Equal(expected, _refused + _read);
-        Assert.True(_refused > expected / 10, "Hardly anything was refused: the inputs are too tame.");
-        Assert.True(!mustRead || _read > expected / 100, "Hardly anything was read: the inputs are too wild.");
-        _refused = _read = 0;
+        output.WriteLine($"{expected} {what}: {_rejected} refused, {_read} read.");
+        Assert.Equal(expected, _rejected + _read);
+        Assert.True(_rejected > expected / 10, "Too few inputs were rejected: the mutations are too weak.");
+        Assert.True(!mustRead || _read > expected / 100, "Too few inputs were decoded: the mutations are too strong.");
+        _rejected = _read = 0;
     }
 
-    private static void AssertSentence(string? error)
+    private static void AssertErrorMessage(string? error)
     {
         Assert.NotNull(error);
         Assert.Matches("^[A-Za-z0-9].*\\.$", error);

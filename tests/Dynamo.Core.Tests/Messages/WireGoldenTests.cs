@@ -4,9 +4,9 @@ using System.Text;
 namespace Dynamo.Core.Tests;
 
 /// <summary>
-/// Pins the bytes of format version 2, written by hand from the descriptions in WireCodec and RecordCodec. When one
-/// of these must change, nodes of two releases no longer understand each other, and stored records no longer load:
-/// that takes a new form under a format level, not a new expectation.
+/// Pins the bytes of format version 2, written from the descriptions in WireCodec and RecordCodec. If they change,
+/// releases can no longer communicate or load stored records. Add a new format under a protocol level instead of
+/// changing the expectation.
 /// </summary>
 public class WireGoldenTests
 {
@@ -53,7 +53,7 @@ public class WireGoldenTests
     }
 
     [Fact]
-    public void Values_that_expire_and_one_that_was_let_go_of()
+    public void Expiring_and_expired_values()
     {
         Assert.True(Core.Record.TryCreate(
             VersionVector.Of(new DotRange(Replica, 17, 31)),
@@ -120,7 +120,7 @@ public class WireGoldenTests
     }
 
     [Fact]
-    public void What_an_owner_holds()
+    public void Owner_read_request_and_response()
     {
         var writer = new WireWriter();
         WireCodec.WriteRequest(writer, new OwnerReadRequest(Key, 300, 1024, new GetOptions { R = QuorumSize.One }));
@@ -131,7 +131,7 @@ public class WireGoldenTests
     }
 
     [Fact]
-    public void A_step_through_a_listing()
+    public void Read_listing_request()
     {
         var writer = new WireWriter();
         WireCodec.WriteRequest(writer, new ReadListing(0xDEADBEEF, ListingStep.GoOn, "carts"));
@@ -139,9 +139,9 @@ public class WireGoldenTests
     }
 
     [Fact]
-    public void An_owner_shows_nothing_but_what_a_get_finds()
+    public void A_nested_owner_read_is_rejected()
     {
-        // An owner's part inside an owner's part, which could go on without end.
+        // Nesting would allow unbounded recursion.
         const string Part = "0C0302000100" + "00000000DEADBEEF";
         var reader = new WireReader(Convert.FromHexString(Part + "01" + Part + "00"));
         Assert.Null(WireCodec.ReadOutcome(ref reader));

@@ -39,7 +39,7 @@ public class WirePrimitiveTests
     [InlineData("FFFFFFFFFFFFFFFFFF02")]
     [InlineData("80808080808080808080")]
     [InlineData("FFFFFFFFFFFFFFFFFFFF01")]
-    public void A_number_of_more_than_64_bits_is_refused(string hex)
+    public void A_number_of_more_than_64_bits_is_rejected(string hex)
     {
         var reader = new WireReader(Convert.FromHexString(hex));
         Assert.Equal(0UL, reader.Number());
@@ -47,7 +47,7 @@ public class WirePrimitiveTests
     }
 
     [Fact]
-    public void Text_of_every_length_and_width_comes_back()
+    public void Strings_of_every_length_and_character_width_round_trip()
     {
         foreach (var letter in new[] { "a", "é", "€", "\U0001F600" })
             for (var count = 0; count < 200; count++)
@@ -63,7 +63,7 @@ public class WirePrimitiveTests
     }
 
     [Fact]
-    public void A_failed_reader_gives_nothing_more_and_keeps_its_first_sentence()
+    public void A_failed_reader_returns_defaults_and_keeps_its_first_error()
     {
         var reader = new WireReader([7, 1, 2, 3]);
         Assert.False(reader.Bool());
@@ -79,7 +79,7 @@ public class WirePrimitiveTests
     }
 
     [Fact]
-    public void A_node_that_comes_again_is_the_same_string()
+    public void Node_names_are_interned()
     {
         var writer = new WireWriter();
         writer.Text("node-of-this-test");
@@ -89,9 +89,9 @@ public class WirePrimitiveTests
     }
 
     [Fact]
-    public void Names_that_share_a_slot_or_are_too_long_to_remember_are_still_read_right()
+    public void Names_that_collide_in_the_cache_or_are_too_long_for_it_decode_correctly()
     {
-        // More names than there are slots, twice, so that each is met when another lies in its place.
+        // More names than slots, twice, so that each finds its slot occupied by another.
         for (var round = 0; round < 2; round++)
             for (var i = 0; i < 3000; i++)
             {

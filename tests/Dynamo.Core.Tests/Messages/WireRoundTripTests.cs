@@ -7,7 +7,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     private const int Rounds = 200;
 
     [Fact]
-    public void Every_message_comes_back_as_it_was()
+    public void Every_message_round_trips()
     {
         var random = new Prng(1);
         var bytes = 0L;
@@ -28,7 +28,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Every_request_comes_back_as_it_was()
+    public void Every_request_round_trips()
     {
         var random = new Prng(2);
         foreach (var make in WireCases.Requests)
@@ -46,7 +46,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Every_outcome_comes_back_as_it_was()
+    public void Every_outcome_round_trips()
     {
         var random = new Prng(3);
         foreach (var make in WireCases.Outcomes)
@@ -64,7 +64,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_frame_brings_its_messages_in_order()
+    public void A_frame_preserves_message_order()
     {
         var random = new Prng(4);
         Message[] messages = [.. WireCases.Messages.Select(make => make(random))];
@@ -76,7 +76,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_frame_of_messages_written_before_is_the_same_frame()
+    public void A_frame_of_preserialized_messages_has_the_same_bytes()
     {
         var random = new Prng(5);
         Message[] messages = [.. WireCases.Messages.Select(make => make(random))];
@@ -97,7 +97,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_full_value_passes()
+    public void A_value_of_the_maximum_size_round_trips()
     {
         var put = new PutRequest(
             Key.Of("b", "k"), default, new Value { Body = new byte[RecordCodec.MaxBodyBytes] }, PutOptions.None);
@@ -107,7 +107,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_long_reason_is_cut_not_refused()
+    public void A_long_reason_is_truncated_not_rejected()
     {
         var frame = WireCases.Frame(new ForwardReply(new RequestId(1), new NotReady(new string('€', 5000))));
         Assert.True(WireCodec.TryReadFrame(frame, out _, out var read, out var error), error);
@@ -115,7 +115,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Options_that_say_nothing_come_back_as_the_shared_none()
+    public void Empty_options_decode_to_the_shared_instance()
     {
         var writer = new WireWriter();
         WireCodec.WriteRequest(writer, new GetRequest(Key.Of("b", "k"), new GetOptions()));
@@ -124,7 +124,7 @@ public class WireRoundTripTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_key_off_the_wire_is_placed_by_its_bytes()
+    public void A_decoded_key_has_the_same_ring_position()
     {
         var key = Key.Of("carts", "alice");
         var reader = new WireReader(WireCases.Bytes(new ReplicaGet(new RequestId(1), new PartitionId(3), key)));

@@ -2,10 +2,12 @@ using System.Diagnostics;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Pins the cases and their numbers: whoever adds a case learns here what else there is to do.</summary>
+/// <summary>
+/// Pins the message types and their tags, so that adding a type fails until it has a tag and a sample.
+/// </summary>
 public class WireTagTests
 {
-    private static readonly Type[] NeverLeaveTheirNode = 
+    private static readonly Type[] LocalOnly = 
     [
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
@@ -15,7 +17,7 @@ public class WireTagTests
     [Fact]
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
-        AssertCases<MessageTag>(CasesOf<Message>().Except(NeverLeaveTheirNode), WireCases.Messages);
+        AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
         AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest)]), WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>(), WireCases.Outcomes);
     }
@@ -49,7 +51,7 @@ public class WireTagTests
             + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13",
             Numbers<OutcomeTag>());
 
-        // Enums whose numbers travel.
+        // Enums whose values are sent on the wire.
         Assert.Equal("Missing=0 Found=1 Corrupt=2 Failed=3", Numbers<StoreReadStatus>());
         Assert.Equal("None=0 StoreFailed=1 TooManySiblings=2 TooLarge=3 HintsFull=4 Fenced=5 Outdated=6 Departed=7 Overloaded=8 WrongClock=9", Numbers<WriteRefusal>());
         Assert.Equal("Write=0 ReadRepair=1 Handoff=2 AntiEntropy=3", Numbers<PutReason>());
@@ -61,7 +63,7 @@ public class WireTagTests
     }
 
     [Fact]
-    public void What_never_leaves_its_node_cannot_be_written()
+    public void Local_messages_cannot_be_serialized()
     {
         var key = Key.Of("b", "k");
         Message[] local =
@@ -77,7 +79,7 @@ public class WireTagTests
             new DropRows(default),
             new AbroadSeen(null),
         ];
-        Assert.Equal(NeverLeaveTheirNode, local.Select(static m => m.GetType()));
+        Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)
         {
             var thrown = Assert.Throws<ArgumentException>(() => WireCodec.Write(new WireWriter(), message));

@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Reaping;
 
-/// <summary>Tombstones go when nothing older is left anywhere, and not before.</summary>
+/// <summary>Tombstones are reaped only when no older version remains anywhere.</summary>
 public class ReaperTests
 {
     private static readonly Key Cart = Key.Of("carts", "alice");
@@ -27,7 +27,7 @@ public class ReaperTests
     }
 
     [Fact]
-    public void More_tombstones_than_a_replica_remembers_go_all_the_same()
+    public void More_tombstones_than_a_replica_can_track_are_still_reaped()
     {
         var cluster = new VirtualCluster(1, settings: Settings);
         var node = cluster.Nodes[0];
@@ -42,22 +42,22 @@ public class ReaperTests
     }
 
     [Fact]
-    public void While_any_member_is_away_nothing_is_reaped_be_it_an_owner_or_not()
+    public void Nothing_is_reaped_while_any_member_is_down()
     {
         foreach (var isOwner in (bool[])[true, false])
         {
             var cluster = Deleted(out _);
-            var away = isOwner ? cluster.Owners(Cart)[2] : cluster.Nodes.Except(cluster.Owners(Cart)).First();
-            cluster.Kill(away);
+            var down = isOwner ? cluster.Owners(Cart)[2] : cluster.Nodes.Except(cluster.Owners(Cart)).First();
+            cluster.Kill(down);
             cluster.Run(TimeSpan.FromMinutes(30));
             Assert.False(IsGone(cluster, Cart));
-            cluster.Start(away);
+            cluster.Start(down);
             Assert.True(cluster.RunUntil(() => IsGone(cluster, Cart), TimeSpan.FromMinutes(2)));
         }
     }
 
     [Fact]
-    public void A_put_that_was_late_by_minutes_is_refused_when_it_comes()
+    public void A_put_delayed_past_the_reaping_is_rejected()
     {
         var cluster = new VirtualCluster(5, settings: Settings);
         var owners = cluster.Owners(Cart);
@@ -76,7 +76,7 @@ public class ReaperTests
         cluster.DeliverAsSent(late.Value.From, owners[2], late.Value.Put);
         Assert.True(cluster.Local(owners[2], Cart).Clock.IsEmpty);
         Assert.IsType<NotFound>(cluster.Get(cluster.Nodes[0], Cart));
-        // With today's mark the same record would have come back: the fence is what keeps it out.
+        // With the current fence the same record is accepted, which shows that the fence rejected it.
         cluster.Deliver(late.Value.From, owners[2], late.Value.Put);
         Assert.False(cluster.Local(owners[2], Cart).Clock.IsEmpty);
     }
@@ -104,7 +104,7 @@ public class ReaperTests
     }
 
     [Fact]
-    public void A_hint_that_comes_while_the_reaping_goes_on_is_refused()
+    public void A_hint_that_arrives_during_reaping_is_rejected()
     {
         var cluster = Deleted(out var old);
         var owners = cluster.Owners(Cart);
@@ -153,7 +153,7 @@ public class ReaperTests
         var reader = cluster.Nodes.Except(owners).First();
         var put = cluster.Put(owners[0], Cart, "milk");
         cluster.Run(TimeSpan.FromSeconds(1));
-        // Two owners never answer this get, so that it waits out its hour with what the third has told it.
+        // Drop the responses, so that the get stays in flight for its one-hour timeout.
         cluster.Wire = (from, to, message) => !(message is ReplicaGetReply or ReplicaDigestReply && to == reader);
         var get = cluster.Begin(reader, new GetRequest(Cart, new GetOptions { R = QuorumSize.All, Timeout = TimeSpan.FromHours(1) }));
         cluster.Delete(owners[0], Cart, VirtualCluster.ContextOf(put));
@@ -188,7 +188,7 @@ public class ReaperTests
     }
 
     [Fact]
-    public void Owners_that_hold_different_tombstones_are_brought_together_first()
+    public void Owners_with_different_tombstones_are_synchronized_first()
     {
         var cluster = Deleted(out _);
         var owners = cluster.Owners(Cart);
@@ -208,7 +208,7 @@ public class ReaperTests
         cluster.Put(owners[0], Cart, "milk");
         cluster.Run(TimeSpan.FromSeconds(1));
         var record = cluster.Local(owners[0], Cart);
-        // As twelve store generations that have come to their end would leave it.
+        // Simulates twelve past store generations.
         for (var i = 0UL; i < 12; i++)
             record = record.Merge(Record.TryCreate(
                 VersionVector.Of(new DotRange(new ReplicaId(owners[1], 100 + i), 1, 3)), [], out var clock) ? clock : throw new InvalidOperationException());
@@ -223,7 +223,7 @@ public class ReaperTests
     }
 
     [Fact]
-    public void A_record_whose_sender_does_not_know_the_fence_is_sent_again_at_once()
+    public void A_write_with_a_stale_fence_is_retried_immediately()
     {
         var cluster = new VirtualCluster(5, settings: Settings);
         var owners = cluster.Owners(Cart);
@@ -241,12 +241,12 @@ public class ReaperTests
         Assert.True(cluster.Now - before < TimeSpan.FromMilliseconds(100), $"It took {(cluster.Now - before).TotalMilliseconds} virtual ms.");
     }
 
-    // What an owner has been told waits for its replica, which is busy for minutes. Reaping rests on the order of its mailbox: where questions
-    // overtake the old value, that comes back.
+    // A message waits in the mailbox of a replica that is busy for minutes. Reaping relies on mailbox order: if its
+    // requests overtake the old value, the value is resurrected.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_old_value_in_a_mailbox_is_met_before_the_questions_that_would_let_it_in(bool isInOrder)
+    public void Mailbox_order_keeps_a_queued_old_value_from_being_resurrected(bool isInOrder)
     {
         var cluster = Deleted(out var old);
         var owner = cluster.Owners(Cart)[2];
@@ -272,7 +272,7 @@ public class ReaperTests
     }
 
     [Fact]
-    public void A_replica_that_answers_after_the_round_has_ended_disturbs_nothing()
+    public void A_response_after_the_round_has_ended_is_ignored()
     {
         var founding = new VirtualCluster(3).Founding;
         var self = founding.Members[0].Node;
@@ -280,13 +280,13 @@ public class ReaperTests
         var (effects, now) = (new Effects(), new Instant(1_000_000));
         reaper.OnView(ViewOf(isReachable: true));
         reaper.OnTime(now, effects);
-        var asked = effects.List.OfType<Effect.Send>().Select(static send => send.Message).OfType<ReapCandidates>().ToList();
-        Assert.NotEmpty(asked);
-        // By the next round somebody is away, and nothing can be reaped.
+        var requests = effects.List.OfType<Effect.Send>().Select(static send => send.Message).OfType<ReapCandidates>().ToList();
+        Assert.NotEmpty(requests);
+        // A member is down by the next round, so nothing can be reaped.
         reaper.OnView(ViewOf(isReachable: false));
         reaper.OnTime(now += Settings.ReapEvery, effects);
         effects.Clear();
-        foreach (var question in asked) reaper.OnMessage(self, new ReapCandidatesReply(question.Id, question.Partition, []), now, effects);
+        foreach (var request in requests) reaper.OnMessage(self, new ReapCandidatesReply(request.Id, request.Partition, []), now, effects);
         Assert.Empty(effects.List);
 
         ClusterView ViewOf(bool isReachable) => new(self, founding.ToRing(), _ => isReachable, Gossip.Recall((ReadOnlyMemory<byte>?)null));

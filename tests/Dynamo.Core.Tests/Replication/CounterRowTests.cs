@@ -2,7 +2,9 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Which entry an increment may advance: only the last one that this store wrote, and never one that came back.</summary>
+/// <summary>
+/// An increment may advance only the entry that this store wrote last, never one received from another replica.
+/// </summary>
 public sealed class CounterRowTests : IDisposable
 {
     private static readonly NodeId Self = new("x"), A = new("a"), B = new("b");
@@ -10,7 +12,7 @@ public sealed class CounterRowTests : IDisposable
     private static readonly PartitionId Partition = new(3);
 
     private readonly MemoryEngine _store = new();
-    private readonly List<Record> _said = [];
+    private readonly List<Record> _sent = [];
     private Replica _replica;
     private ulong _runs;
 
@@ -27,7 +29,7 @@ public sealed class CounterRowTests : IDisposable
     }
 
     [Fact]
-    public void After_a_restart_that_nobody_vouches_for_another_entry_goes_on_beside_it()
+    public void An_unclean_restart_starts_a_new_entry()
     {
         Add(1);
         _replica = Start();
@@ -37,12 +39,12 @@ public sealed class CounterRowTests : IDisposable
     }
 
     [Fact]
-    public void Of_a_row_that_was_lost_and_came_back_stale_nothing_is_advanced()
+    public void A_lost_row_that_returns_stale_is_not_advanced()
     {
         var stale = Add(1);
         Add(2);
         _store.Enqueue([new StoreChange.RemoveRecord(Partition, Key)], static _ => { });
-        Give(stale);
+        Deliver(stale);
         // The entry that came back is not the last one: another replica has the larger one still.
         Assert.Equal(["+1 -0", "+4 -0"], Entries(Add(4)));
         Assert.Equal(["+1 -0", "+12 -0"], Entries(Add(8)));
@@ -50,19 +52,19 @@ public sealed class CounterRowTests : IDisposable
     }
 
     [Fact]
-    public void Nor_when_a_restart_lies_between()
+    public void A_stale_row_is_not_advanced_after_a_restart()
     {
         var stale = Add(1);
         Add(2);
         _store.Enqueue([new StoreChange.RemoveRecord(Partition, Key)], static _ => { });
         _replica = Start();
-        Give(stale);
+        Deliver(stale);
         Add(4);
         AssertEverywhere(1 + 2 + 4);
     }
 
     [Fact]
-    public void A_row_that_was_lost_for_good_begins_anew()
+    public void A_permanently_lost_row_starts_a_new_entry()
     {
         Add(1);
         _store.Enqueue([new StoreChange.RemoveRecord(Partition, Key)], static _ => { });
@@ -71,14 +73,14 @@ public sealed class CounterRowTests : IDisposable
     }
 
     [Fact]
-    public void A_new_generation_begins_one_entry_beside_the_old_one_and_goes_on_with_that()
+    public void A_new_generation_starts_one_new_entry_and_keeps_using_it()
     {
         // The row's floor is far above the counters that a new generation begins with.
         for (var i = 0; i < 10; i++) Add(0);
         _store.Enqueue([new StoreChange.RemoveRecord(Partition, Key)], static _ => { });
         var first = Add(1);
         var ahead = new Dot(first.Siblings[0].Dot.Replica, 1_000_000);
-        Give(Record.Empty.Put(VersionVector.Empty, new Sibling(ahead, 1, new Value()), DotRange.Of(ahead)));
+        Deliver(Record.Empty.Put(VersionVector.Empty, new Sibling(ahead, 1, new Value()), DotRange.Of(ahead)));
         Add(2);
         Add(4);
         var last = Add(8);
@@ -90,21 +92,21 @@ public sealed class CounterRowTests : IDisposable
     [Fact]
     public void Each_hint_row_has_an_entry_of_its_own()
     {
-        Add(1, standingInFor: A);
-        Add(2, standingInFor: A);
-        Add(4, standingInFor: B);
-        Add(8, standingInFor: A);
-        Add(16, standingInFor: B);
+        Add(1, fallbackFor: A);
+        Add(2, fallbackFor: A);
+        Add(4, fallbackFor: B);
+        Add(8, fallbackFor: A);
+        Add(16, fallbackFor: B);
         AssertEverywhere(31);
     }
 
     [Fact]
-    public void An_owner_that_stood_in_for_another_in_between_counts_right()
+    public void Alternating_between_owner_and_fallback_roles_counts_correctly()
     {
         Add(1);
-        Add(2, standingInFor: A);
+        Add(2, fallbackFor: A);
         Add(4);
-        Add(8, standingInFor: A);
+        Add(8, fallbackFor: A);
         Add(16);
         Add(32);
         AssertEverywhere(63);
@@ -113,27 +115,27 @@ public sealed class CounterRowTests : IDisposable
     [Fact]
     public void A_hint_that_was_delivered_and_came_back_is_not_advanced()
     {
-        var delivered = Add(1, standingInFor: A);
-        Add(2, standingInFor: B);
+        var delivered = Add(1, fallbackFor: A);
+        Add(2, fallbackFor: B);
         var hint = _store.ReadHint(A, Key)!;
         _store.Enqueue([new StoreChange.RemoveHint(A, Key, hint.Stamp)], static _ => { });
-        Give(delivered, standingInFor: A);
-        Add(4, standingInFor: A);
-        Give(delivered);
+        Deliver(delivered, fallbackFor: A);
+        Add(4, fallbackFor: A);
+        Deliver(delivered);
         Add(8);
         Add(16);
         AssertEverywhere(31);
     }
 
     [Fact]
-    public void Many_entries_are_no_reason_to_refuse_an_increment_but_to_be_told()
+    public void Many_entries_cause_a_warning_but_no_rejection()
     {
         _replica = Start(NodeSettings.Standard with { SiblingsMax = 2, SiblingsWarn = 2 });
         for (var i = 0; i < 5; i++)
         {
             Add(1);
             _store.Enqueue([new StoreChange.RemoveRecord(Partition, Key)], static _ => { });
-            Give(_said.Aggregate(static (x, y) => x.Merge(y)));
+            Deliver(_sent.Aggregate(static (x, y) => x.Merge(y)));
         }
 
         var effects = new Effects();
@@ -143,7 +145,7 @@ public sealed class CounterRowTests : IDisposable
     }
 
     [Fact]
-    public void What_others_put_beside_is_left_alone()
+    public void Other_siblings_are_preserved()
     {
         Add(1);
         var effects = new Effects();
@@ -152,7 +154,7 @@ public sealed class CounterRowTests : IDisposable
             new CoordinateWrite(
                 new RequestId(2), Partition, Key, VersionVector.Empty, new Value { ContentType = "text/plain" }, false, default),
             new Instant(1), effects);
-        Carry(effects);
+        CompleteWrite(effects);
         var record = Add(2);
         Assert.Equal(2, record.Siblings.Length);
         Assert.Equal("+3 -0", Assert.Single(Entries(record)));
@@ -160,19 +162,19 @@ public sealed class CounterRowTests : IDisposable
     }
 
     [Fact]
-    public void An_entry_without_room_gets_a_neighbour()
+    public void A_full_entry_overflows_into_a_new_one()
     {
         Add(long.MaxValue);
         Add(long.MaxValue);
         Add(1);
-        Assert.Equal("+18446744073709551615 -0", Assert.Single(Entries(_said[^1])));
+        Assert.Equal("+18446744073709551615 -0", Assert.Single(Entries(_sent[^1])));
         Add(1);
         Assert.Equal(2, Entries(Add(1)).Length);
         AssertEverywhere((Int128)ulong.MaxValue + 2);
     }
 
     [Fact]
-    public void Whether_the_store_had_been_given_a_write_that_failed_is_told()
+    public void A_failed_write_reports_whether_it_reached_the_store()
     {
         var effects = new Effects();
         _replica.OnMessage(Self, Write(1, default), new Instant(1), effects);
@@ -183,12 +185,12 @@ public sealed class CounterRowTests : IDisposable
         Assert.Equal((WriteRefusal.StoreFailed, true), (reply.Refusal, reply.WasHandedOver));
     }
 
-    // However the records that were sent out meet, on whatever replicas: the sum is the same.
+    // The sum must not depend on the order in which the sent records are merged.
     private void AssertEverywhere(Int128 expected)
     {
-        Assert.Equal(expected, Counter.ValueOf(_said.Aggregate(static (x, y) => x.Merge(y)).Siblings));
-        Assert.Equal(expected, Counter.ValueOf(_said.AsEnumerable().Reverse().Aggregate(static (x, y) => x.Merge(y)).Siblings));
-        Assert.Equal(expected, Counter.ValueOf(_said.OrderBy(static r => r.GetHashCode()).Aggregate(static (x, y) => x.Merge(y)).Siblings));
+        Assert.Equal(expected, Counter.ValueOf(_sent.Aggregate(static (x, y) => x.Merge(y)).Siblings));
+        Assert.Equal(expected, Counter.ValueOf(_sent.AsEnumerable().Reverse().Aggregate(static (x, y) => x.Merge(y)).Siblings));
+        Assert.Equal(expected, Counter.ValueOf(_sent.OrderBy(static r => r.GetHashCode()).Aggregate(static (x, y) => x.Merge(y)).Siblings));
     }
 
     private static string[] Entries(Record record) =>
@@ -197,36 +199,36 @@ public sealed class CounterRowTests : IDisposable
             .Where(static text => text.Length > 0).Order(StringComparer.Ordinal),
     ];
 
-    private static CoordinateWrite Write(long delta, NodeId standingInFor) => new(
-        new RequestId(1), Partition, Key, VersionVector.Empty, null, false, standingInFor, Increment: delta);
+    private static CoordinateWrite Write(long delta, NodeId fallbackFor) => new(
+        new RequestId(1), Partition, Key, VersionVector.Empty, null, false, fallbackFor, Increment: delta);
 
     private Replica Start(NodeSettings? settings = null) => new(Self, Partition, _store, settings ?? NodeSettings.Standard, ++_runs);
 
-    private Record Add(long delta, NodeId standingInFor = default, Effects? effects = null)
+    private Record Add(long delta, NodeId fallbackFor = default, Effects? effects = null)
     {
         effects ??= new Effects();
-        _replica.OnMessage(Self, Write(delta, standingInFor), new Instant(1), effects);
-        var reply = Assert.IsType<CoordinateWriteReply>(Carry(effects));
+        _replica.OnMessage(Self, Write(delta, fallbackFor), new Instant(1), effects);
+        var reply = Assert.IsType<CoordinateWriteReply>(CompleteWrite(effects));
         Assert.Equal(WriteRefusal.None, reply.Refusal);
-        _said.Add(reply.Record);
+        _sent.Add(reply.Record);
         return reply.Record;
     }
 
-    private void Give(Record record, NodeId standingInFor = default)
+    private void Deliver(Record record, NodeId fallbackFor = default)
     {
         var effects = new Effects();
         _replica.OnMessage(
-            A, new ReplicaPut(new RequestId(3), Partition, Key, record, standingInFor, PutReason.ReadRepair), new Instant(1), effects);
-        if (effects.List.OfType<Effect.Write>().Any()) Carry(effects);
+            A, new ReplicaPut(new RequestId(3), Partition, Key, record, fallbackFor, PutReason.ReadRepair), new Instant(1), effects);
+        if (effects.List.OfType<Effect.Write>().Any()) CompleteWrite(effects);
     }
 
-    private Message Carry(Effects effects)
+    private Message CompleteWrite(Effects effects)
     {
         var write = Assert.Single(effects.List.OfType<Effect.Write>());
         var result = new WriteResult("The write was never answered.");
         _store.Enqueue(write.Changes, r => result = r);
-        var answers = new Effects();
-        _replica.OnWritten(write.Id, result, answers);
-        return answers.List.OfType<Effect.Send>().Single().Message;
+        var replies = new Effects();
+        _replica.OnWritten(write.Id, result, replies);
+        return replies.List.OfType<Effect.Send>().Single().Message;
     }
 }

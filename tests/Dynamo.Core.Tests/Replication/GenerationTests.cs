@@ -9,13 +9,13 @@ public class GenerationTests
     private static readonly PutOptions W1 = new() { W = QuorumSize.One };
 
     [Fact]
-    public void A_store_closed_in_order_that_the_other_owners_vouch_for_keeps_its_generation_and_its_counter()
+    public void A_clean_restart_confirmed_by_the_other_owners_keeps_the_generation_and_counter()
     {
         var cluster = new VirtualCluster(nodes: 5);
         var node = cluster.Owners(Cart)[0];
         cluster.Put(node, Cart, "one");
         var first = Assert.Single(cluster.Local(node, Cart).Siblings).Dot;
-        // The others have looked through their rows by then.
+        // The repair makes the other owners scan their rows.
         foreach (var other in cluster.Nodes) Assert.True(cluster.Repair(other));
         cluster.Stop(node);
         cluster.Start(node);
@@ -23,7 +23,7 @@ public class GenerationTests
         cluster.Put(node, Cart, "two");
         Assert.Equal(
             [first, new Dot(first.Replica, 2)], cluster.Local(node, Cart).Siblings.Select(s => s.Dot).Order());
-        // The seal went with the first write, so the same store put through a crash begins anew.
+        // The first write removed the seal, so a crash now starts a new generation.
         cluster.Kill(node);
         cluster.Start(node);
         cluster.Run(TimeSpan.FromSeconds(1));
@@ -36,16 +36,16 @@ public class GenerationTests
     [InlineData("not looked", "has not looked through its rows yet")]
     [InlineData("away", "which may know a later lease, cannot be reached")]
     [InlineData("killed", "the store was not closed in order")]
-    public void Any_doubt_begins_a_new_generation(string why, string reason)
+    public void An_unconfirmed_lease_starts_a_new_generation(string scenario, string reason)
     {
-        var cluster = new VirtualCluster(nodes: why == "alone" ? 1 : 5);
+        var cluster = new VirtualCluster(nodes: scenario == "alone" ? 1 : 5);
         var node = cluster.Owners(Cart)[0];
         cluster.Put(node, Cart, "one");
         var first = Assert.Single(cluster.Local(node, Cart).Siblings).Dot;
-        if (why is "away" or "killed")
+        if (scenario is "away" or "killed")
             foreach (var other in cluster.Nodes) Assert.True(cluster.Repair(other));
-        if (why == "away") cluster.Kill(cluster.Owners(Cart)[2]);
-        if (why == "killed") cluster.Kill(node);
+        if (scenario == "away") cluster.Kill(cluster.Owners(Cart)[2]);
+        if (scenario == "killed") cluster.Kill(node);
         else cluster.Stop(node);
         cluster.Start(node);
         cluster.Run(TimeSpan.FromSeconds(1));
@@ -60,7 +60,7 @@ public class GenerationTests
     [Theory]
     [InlineData(false, "the store was not closed in order")]
     [InlineData(true, "the store is older than what it did")]
-    public void A_backup_that_was_put_back_neither_issues_its_dots_again_nor_claims_what_it_forgot(bool closed, string reason)
+    public void A_store_reverted_to_a_backup_neither_reissues_dots_nor_claims_lost_ones(bool closed, string reason)
     {
         var cluster = new VirtualCluster(nodes: 5);
         var node = cluster.Owners(Cart)[0];
@@ -69,7 +69,8 @@ public class GenerationTests
         if (closed) cluster.Stop(node);
         var backup = cluster.Backup(node);
         if (closed) cluster.Start(node);
-        // Without the others' having looked a generation would end here, and nothing be put to the test.
+        // Unless the other owners have scanned their rows, the generation would end here and the test would prove
+        // nothing.
         foreach (var other in cluster.Nodes) Assert.True(cluster.Repair(other));
         for (var i = 0; i < 9; i++) cluster.Put(node, Cart, $"later {i}");
         cluster.Run(TimeSpan.FromSeconds(1));
@@ -155,7 +156,7 @@ public class GenerationTests
     }
 
     [Fact]
-    public void A_write_is_later_than_all_its_client_has_read_although_the_clock_and_the_store_say_less()
+    public void A_write_is_timestamped_after_everything_its_client_read_even_if_the_clock_is_behind()
     {
         var effects = new Effects();
         var replica = new Replica(new NodeId("a"), new PartitionId(0), new Storage.MemoryEngine(), NodeSettings.Standard, 1);

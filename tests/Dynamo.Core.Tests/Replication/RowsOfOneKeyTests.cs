@@ -17,40 +17,40 @@ public sealed class RowsOfOneKeyTests : IDisposable
     public void Dispose() => _store.Dispose();
 
     [Fact]
-    public void A_fallback_that_stood_in_for_two_owners_in_turn_keeps_every_write()
+    public void A_fallback_for_two_owners_in_turn_keeps_every_write()
     {
-        var first = Write(standingInFor: A);
-        var second = Write(standingInFor: B);
-        var third = Write(standingInFor: A);
+        var first = Write(fallbackFor: A);
+        var second = Write(fallbackFor: B);
+        var third = Write(fallbackFor: A);
         AssertAllSurvive(first, second, third);
     }
 
     [Fact]
-    public void An_owner_again_does_not_claim_what_it_wrote_as_a_fallback()
+    public void An_owner_does_not_claim_dots_that_it_wrote_as_a_fallback()
     {
-        var first = Write(standingInFor: default);
-        var second = Write(standingInFor: A);
-        var third = Write(standingInFor: default);
+        var first = Write(fallbackFor: default);
+        var second = Write(fallbackFor: A);
+        var third = Write(fallbackFor: default);
         AssertAllSurvive(first, second, third);
     }
 
     [Fact]
-    public void Not_even_after_the_hint_was_delivered_and_removed()
+    public void An_owner_does_not_claim_the_dot_of_a_delivered_hint()
     {
-        var first = Write(standingInFor: default);
-        var second = Write(standingInFor: A);
+        var first = Write(fallbackFor: default);
+        var second = Write(fallbackFor: A);
         var hint = Assert.Single(_store.HintsFor(Key));
         _store.Enqueue([new StoreChange.RemoveHint(A, Key, hint.Stamp)], static _ => { });
-        var third = Write(standingInFor: default);
+        var third = Write(fallbackFor: default);
         AssertAllSurvive(first, second, third);
     }
 
     [Fact]
-    public void The_next_write_of_the_same_row_goes_on_claiming_without_a_gap()
+    public void Consecutive_writes_to_one_row_claim_a_contiguous_range()
     {
-        Write(standingInFor: A);
-        Write(standingInFor: A);
-        Assert.Single(Write(standingInFor: A).Clock.Ranges.ToArray());
+        Write(fallbackFor: A);
+        Write(fallbackFor: A);
+        Assert.Single(Write(fallbackFor: A).Clock.Ranges.ToArray());
     }
 
     // Blind writes, each acknowledged: merged in any order, all are siblings.
@@ -64,13 +64,13 @@ public sealed class RowsOfOneKeyTests : IDisposable
         Assert.Equal(forth, back);
     }
 
-    private Record Write(NodeId standingInFor)
+    private Record Write(NodeId fallbackFor)
     {
         var effects = new Effects();
         _replica.OnMessage(
             Self,
             new CoordinateWrite(
-                new RequestId(1), Partition, Key, VersionVector.Empty, new Value(), false, standingInFor),
+                new RequestId(1), Partition, Key, VersionVector.Empty, new Value(), false, fallbackFor),
             new Instant(1), effects);
         var write = Assert.Single(effects.List.OfType<Effect.Write>());
         var result = new WriteResult("The write was never answered.");

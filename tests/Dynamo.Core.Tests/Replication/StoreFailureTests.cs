@@ -3,7 +3,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Core.Tests.Replication;
 
-/// <summary>A disk that cannot be read is an answer to whoever asked, never silence and never "there is nothing".</summary>
+/// <summary>A failed disk read produces an error response, never a timeout or "not found".</summary>
 public class StoreFailureTests
 {
     private static readonly NodeId Self = new("a"), Other = new("b");
@@ -13,7 +13,7 @@ public class StoreFailureTests
     private readonly Effects _effects = new();
 
     [Fact]
-    public void Every_question_to_a_replica_is_refused()
+    public void Every_replica_request_fails_with_an_error()
     {
         var replica = new Replica(Self, Partition, Failing(nameof(INodeStore.HintsFor), nameof(INodeStore.HintCount)), NodeSettings.Standard, 1);
         replica.OnMessage(Other, new ReplicaGet(Id, Partition, Key), default, _effects);
@@ -24,21 +24,21 @@ public class StoreFailureTests
 
         replica.OnMessage(
             Other, new CoordinateWrite(Id, Partition, Key, VersionVector.Empty, new Value(), false, Other), default, _effects);
-        var refused = Single<CoordinateWriteReply>();
-        Assert.Equal((WriteRefusal.StoreFailed, "The disk is gone."), (refused.Refusal, refused.Reason));
+        var rejected = Single<CoordinateWriteReply>();
+        Assert.Equal((WriteRefusal.StoreFailed, "The disk is gone."), (rejected.Refusal, rejected.Reason));
         Assert.Equal(3, _effects.List.Count(e => e is Effect.Observe { Observation: Observation.StoreFailed }));
         Assert.DoesNotContain(_effects.List, e => e is Effect.Write);
     }
 
     [Fact]
-    public void A_listing_says_that_it_failed()
+    public void A_listing_reports_the_failure()
     {
         var reply = KeyLister.Answer(Failing(nameof(INodeStore.ScanKeys)), new ListPage(Id, [Partition], "b", null), 10);
         Assert.True(reply.Failed);
     }
 
     [Fact]
-    public void Handoff_pauses_and_goes_on_when_the_disk_is_back()
+    public void Handoff_pauses_and_resumes_when_the_disk_recovers()
     {
         var engine = new MemoryEngine();
         var hint = new Hint(Other, Partition, Key, new StoredRecord(Record.Empty, 1, 0), engine.NextHintStamp());
@@ -52,7 +52,7 @@ public class StoreFailureTests
         ((FailingStore)(object)store).Fails.Clear();
         var later = sender.Deadline;
         sender.OnTime(later, _effects);
-        // What was read leaves only once it is durable.
+        // A hint is sent only once it is durable.
         sender.OnWritten(Assert.Single(_effects.List.OfType<Effect.Write>()).Id, WriteResult.Durable, later, _effects);
         Assert.Equal(PutReason.Handoff, Single<ReplicaPut>().Reason);
     }

@@ -3,7 +3,9 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Restoring;
 
-/// <summary>A node whose disk was lost is restored from a backup: what it alone had comes back, what was deleted does not.</summary>
+/// <summary>
+/// Restoring a wiped node from a backup recovers data that only it had, without resurrecting deleted data.
+/// </summary>
 public class RestorationTests
 {
     private static readonly Key Cart = Key.Of("carts", "alice");
@@ -15,14 +17,14 @@ public class RestorationTests
     };
 
     [Fact]
-    public void What_only_this_node_had_comes_back()
+    public void Data_that_only_this_node_had_is_recovered()
     {
         var cluster = new VirtualCluster(5, settings: Settings);
         var node = cluster.Owners(Cart)[0];
         List<NodeId> others = [.. cluster.Nodes.Where(other => other != node)];
         cluster.Partition([node], others);
         Assert.IsType<Stored>(cluster.Put(node, Cart, "milk", options: new PutOptions { W = QuorumSize.One }));
-        // Until the others' time to answer is over and hints stand for them.
+        // Wait until the replica requests time out and hints are written.
         cluster.Run(TimeSpan.FromSeconds(30));
         var backup = cluster.TakeBackup(node);
         Assert.True(backup.Read(cluster.Ring.PartitionOf(Cart), Cart).Stored is not null && backup.HintOwners().Count > 0);
@@ -33,7 +35,7 @@ public class RestorationTests
     }
 
     [Fact]
-    public void What_was_overwritten_or_deleted_since_stays_so()
+    public void Later_overwrites_and_deletes_are_preserved()
     {
         var cluster = new VirtualCluster(5, settings: Settings with { ReapEvery = TimeSpan.Zero });
         var (node, other) = (cluster.Owners(Cart)[0], cluster.Owners(Cart)[1]);
@@ -52,7 +54,7 @@ public class RestorationTests
     }
 
     [Fact]
-    public void What_was_deleted_and_reaped_since_does_not_come_back_and_nothing_else_is_lost()
+    public void Reaped_keys_are_not_resurrected_and_no_other_key_is_lost()
     {
         var cluster = new VirtualCluster(5, partitions: 8, settings: Settings);
         var node = cluster.Owners(Cart)[0];
@@ -72,7 +74,7 @@ public class RestorationTests
     }
 
     [Fact]
-    public void A_value_whose_clock_was_shortened_since_does_not_come_back_beside_its_successor()
+    public void A_value_pruned_from_the_clock_does_not_return_as_a_sibling()
     {
         var cluster = new VirtualCluster(5, settings: Settings with { PruneAbove = 1 });
         var owners = cluster.Owners(Cart);
@@ -89,7 +91,7 @@ public class RestorationTests
     }
 
     [Fact]
-    public void A_removal_that_was_agreed_on_before_and_comes_after_the_restoration_is_not_carried_out()
+    public void A_removal_agreed_before_the_restore_and_delivered_after_it_is_not_applied()
     {
         var cluster = new VirtualCluster(5, settings: Settings with { SyncEvery = TimeSpan.FromDays(1) });
         var owners = cluster.Owners(Cart);
@@ -103,7 +105,7 @@ public class RestorationTests
             late.Add((from, to, message));
             return false;
         };
-        // What the first owner tells itself is no message, so the others decide.
+        // The first owner's messages to itself bypass the wire, so only the other two can be delayed.
         cluster.Delete(owners[1], Cart, VirtualCluster.ContextOf(put));
         Assert.True(cluster.RunUntil(() => late.Select(static l => l.To).Distinct().Count() == 2, Limit));
         Restore(cluster, owners[2], backup, () => cluster.Kill(owners[0], wipe: true), () => cluster.Start(owners[0]));
@@ -125,11 +127,11 @@ public class RestorationTests
         var backup = cluster.TakeBackup(owners[1]);
         cluster.Kill(owners[1], wipe: true);
         cluster.Delete(owners[0], Cart, VirtualCluster.ContextOf(put));
-        var silent = cluster.Nodes.Except(owners).First();
-        cluster.Wire = (from, _, message) => from != silent || message is not ReapedReply;
+        var unresponsive = cluster.Nodes.Except(owners).First();
+        cluster.Wire = (from, _, message) => from != unresponsive || message is not ReapedReply;
         cluster.Start(owners[1], backup);
         cluster.Run(TimeSpan.FromMinutes(20));
-        Assert.Equal(silent.Name, cluster.Machine(owners[1]).Restore!.WaitsFor);
+        Assert.Equal(unresponsive.Name, cluster.Machine(owners[1]).Restore!.WaitsFor);
         Assert.False(cluster.Local(owners[0], Cart).Clock.IsEmpty);
         cluster.Wire = static (_, _, _) => true;
         Assert.True(cluster.RunUntil(() => cluster.Local(owners[0], Cart).Clock.IsEmpty, Limit));
@@ -138,7 +140,7 @@ public class RestorationTests
     }
 
     [Fact]
-    public void Owners_that_have_lost_what_they_knew_of_removals_are_not_believed()
+    public void Wiped_owners_are_not_trusted_about_past_removals()
     {
         var cluster = new VirtualCluster(3, settings: Settings);
         var (first, node) = (cluster.Owners(Cart)[0], cluster.Owners(Cart)[1]);

@@ -22,7 +22,7 @@ public class KeyTests
         Assert.Equal(position, Key.Of("a", new string('z', length)).Position.ToString());
 
     [Fact]
-    public void Position_of_the_longest_key_and_of_bytes_that_are_no_text()
+    public void Position_of_the_longest_key_and_of_binary_keys()
     {
         Assert.Equal(
             "81b601506d43d4a0aa4447e73cd6d5bf", Key.Of(new string('x', 255), new string('y', 4096)).Position.ToString());
@@ -57,7 +57,7 @@ public class KeyTests
     }
 
     [Fact]
-    public void Half_a_surrogate_pair_is_no_key()
+    public void An_unpaired_surrogate_is_rejected()
     {
         // Encoded with a replacement, all such keys would be one.
         Assert.ThrowsAny<ArgumentException>(static () => Key.Of("b", "\uD800"));
@@ -78,7 +78,7 @@ public class KeyTests
                 Assert.Equal(order == 0, x.Equals(y));
             }
 
-        // Equal content in other objects: names of more than 64 bytes are never remembered.
+        // Equal content in distinct objects: names of more than 64 bytes are never cached.
         var name = new string('é', 40);
         var one = Key.Of("été", name);
         var other = Key.Of(new StringBuilder("été").ToString(), name);

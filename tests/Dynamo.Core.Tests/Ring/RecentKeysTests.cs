@@ -3,13 +3,13 @@ using System.Text;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Keys that come again are not hashed again, and nobody can tell but by the time it takes.</summary>
+/// <summary>The cache of recent keys avoids rehashing and has no other visible effect.</summary>
 public class RecentKeysTests
 {
     private const int Names = 40_000;
 
     [Fact]
-    public void A_key_is_kept_when_it_comes_a_second_time_and_found_from_then_on()
+    public void A_key_is_cached_on_its_second_use()
     {
         var recent = new RecentKeys();
         Assert.Null(Find(recent, "carts", "alice", out var hash));
@@ -23,7 +23,7 @@ public class RecentKeysTests
     }
 
     [Fact]
-    public void Names_of_more_than_64_bytes_are_not_kept()
+    public void Names_of_more_than_64_bytes_are_not_cached()
     {
         foreach (var (length, isKept) in new[] { (64, true), (65, false) })
         {
@@ -39,10 +39,10 @@ public class RecentKeysTests
         }
     }
 
-    // More keys than there are places, the same names in three buckets, from two threads at once. Each comes three times in a row, so that
-    // the third finds it however far the threads are apart, unless the other one took its place just then.
+    // Two threads use more keys than there are slots, with the same names in three buckets. Each key is used three
+    // times in a row, so the third use is a hit unless the other thread has just evicted it.
     [Fact]
-    public async Task Whatever_came_before_a_key_is_what_its_bytes_say()
+    public async Task Concurrent_lookups_always_return_the_requested_key()
     {
         var found = 0;
         var recent = new RecentKeys();
@@ -62,7 +62,7 @@ public class RecentKeysTests
     }
 
     [Fact]
-    public void The_position_of_a_key_that_comes_again_is_that_of_its_first_time()
+    public void A_cached_key_has_the_correct_position()
     {
         for (var round = 0; round < 3; round++)
             for (var i = 0; i < 2_000; i++)

@@ -5,7 +5,7 @@ namespace Dynamo.Core.Tests;
 
 public class RingTests(ITestOutputHelper output)
 {
-    // Owners of eight partitions, one letter each; what a list of that length from that partition is.
+    // The owners of eight partitions (one letter each), the first partition, the length, and the expected list.
     [Theory]
     [InlineData("abcabcab", 0, 3, "abc")]
     [InlineData("abcabcab", 1, 3, "bca")]
@@ -75,7 +75,7 @@ public class RingTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Members_are_sorted_and_indexed_whoever_owns_something()
+    public void Members_are_sorted_and_indexed_including_those_without_partitions()
     {
         var ring = RingOf("cabcabca", extra: "zy");
         Assert.Equal("abcyz", string.Concat(ring.Members.Select(static m => m.Node)));
@@ -98,7 +98,7 @@ public class RingTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_ring_that_cannot_be_is_a_programming_error()
+    public void An_invalid_ring_is_a_programming_error()
     {
         Assert.Throws<InvariantException>(static () => RingOf("abc"));
         Assert.Throws<InvariantException>(static () => new Ring([], []));

@@ -67,7 +67,7 @@ public class TokenTests
     }
 
     [Fact]
-    public void Nodes_are_their_names()
+    public void Node_ids_compare_by_name()
     {
         var one = new NodeId("node1");
         var other = new NodeId(new string("node1"));

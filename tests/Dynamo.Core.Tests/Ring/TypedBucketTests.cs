@@ -2,13 +2,15 @@ using System.Text;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>The names of typed buckets: one for each type and bucket, and none that any text could be taken for.</summary>
+/// <summary>
+/// Internal names of typed buckets are unique per type and bucket, and never collide with a user-supplied string.
+/// </summary>
 public class TypedBucketTests
 {
     private static readonly string[] Words = ["a", "kv", "carts", "é", "\0", "default", "\U0001F600", "a/b", "\uFFFD"];
 
     [Fact]
-    public void Type_and_bucket_come_back_from_text_and_from_bytes()
+    public void Type_and_bucket_round_trip_through_strings_and_bytes()
     {
         var names = new Dictionary<string, (string, string)>();
         foreach (var (type, bucket) in Words.SelectMany(static _ => Words, static (type, bucket) => (type, bucket)))
@@ -26,9 +28,9 @@ public class TypedBucketTests
         }
     }
 
-    // Whatever says "bucket" to a user takes text alone: all that is text is a bucket of the type default.
+    // User-facing APIs accept only valid Unicode bucket names, which always belong to the default type.
     [Fact]
-    public void No_text_is_taken_for_the_name_of_a_typed_bucket()
+    public void No_valid_string_is_mistaken_for_a_typed_bucket_name()
     {
         var forged = TypedBucket.Name("kv", "carts");
         Assert.Equal("The bucket is not valid UTF-8 text.", Key.CheckBucket(forged));
@@ -45,19 +47,19 @@ public class TypedBucketTests
     }
 
     [Fact]
-    public void Bytes_that_name_nothing_are_refused()
+    public void Malformed_names_are_rejected()
     {
-        byte[][] wrong =
+        byte[][] invalid =
         [
             [0xFF], [0xFF, 0xFF], [0xFF, 0xFF, 0x61], [0xFF, 0x61], [0xFF, 0xC3, 0xFF, 0x61], [0xFF, 0x61, 0xFF, 0xC3],
             [0xFF, 0x61, 0xFF, 0x61, 0xFF], [0xFF, 0x61, 0xFF, 0xFF, 0xFF], [0x61, 0xFF], [0xFF, .. new byte[65], 0xFF, 0x61],
         ];
-        Assert.All(wrong, static bytes => Assert.Null(TypedBucket.Read(bytes)));
-        Assert.All(wrong, static bytes => Assert.Null(KnownName.OfBucket(bytes)));
-        Assert.All(wrong, static bytes => Assert.False(Key.TryRead(bytes, "k"u8, out var key) && TypedBucket.IsTyped(key.Bucket)));
+        Assert.All(invalid, static bytes => Assert.Null(TypedBucket.Read(bytes)));
+        Assert.All(invalid, static bytes => Assert.Null(KnownName.OfBucket(bytes)));
+        Assert.All(invalid, static bytes => Assert.False(Key.TryRead(bytes, "k"u8, out var key) && TypedBucket.IsTyped(key.Bucket)));
         Assert.False(Key.TryIn(TypedBucket.OfType("kv"), "k"u8, out _));
         Assert.False(Key.TryIn(TypedBucket.ActivationOf("kv"), "k"u8, out _));
-        // A type is none of a key's buckets, and its name none of a node's or a content type's.
+        // A type's internal name is not valid as a key's bucket, a node name or a content type.
         byte[] type = [0xFF, 0x61, 0xFF];
         Assert.NotNull(KnownName.OfBucket(type));
         Assert.Null(KnownName.Of(type));
@@ -69,8 +71,8 @@ public class TypedBucketTests
     [Theory]
     [InlineData("", "b", "The type is empty; a bucket type has 1 to 64 bytes.")]
     [InlineData("kv", "", "The bucket is empty; a bucket has 1 to 255 bytes.")]
-    public void What_is_wrong_is_said(string type, string bucket, string sentence) =>
-        Assert.Equal(sentence, TypedBucket.TryName(type, bucket, out _));
+    public void An_empty_type_or_bucket_is_reported(string type, string bucket, string message) =>
+        Assert.Equal(message, TypedBucket.TryName(type, bucket, out _));
 
     [Fact]
     public void Type_and_bucket_fit_into_a_buckets_length()

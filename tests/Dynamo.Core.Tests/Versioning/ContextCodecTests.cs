@@ -4,7 +4,7 @@ namespace Dynamo.Core.Tests;
 
 public class ContextCodecTests(ITestOutputHelper output)
 {
-    private const string Elsewhere = "The context is damaged, or was made for another bucket, key or cluster.";
+    private const string MismatchMessage = "The context is damaged, or was made for another bucket, key or cluster.";
 
     private static readonly ContextCodec Codec = new("cluster key"u8);
     private static readonly Key Key = Key.Of("carts", "alice");
@@ -12,7 +12,7 @@ public class ContextCodecTests(ITestOutputHelper output)
         VersionVector.Of(new DotRange(new ReplicaId(new NodeId("node1"), 0xABCDEF), 3, 9)), new NodeId("node2"));
 
     [Fact]
-    public void Contexts_come_back_as_they_were()
+    public void Contexts_round_trip()
     {
         var random = new Prng(51);
         var withFastest = 0;
@@ -30,11 +30,11 @@ public class ContextCodecTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("carts", "bob", Elsewhere)]
-    [InlineData("baskets", "alice", Elsewhere)]
-    [InlineData("cart", "salice", Elsewhere)]
+    [InlineData("carts", "bob", MismatchMessage)]
+    [InlineData("baskets", "alice", MismatchMessage)]
+    [InlineData("cart", "salice", MismatchMessage)]
     [InlineData("carts", "alice", "")]
-    public void A_token_is_good_for_its_key_alone(string bucket, string name, string expected)
+    public void A_token_is_valid_only_for_its_key(string bucket, string name, string expected)
     {
         var read = Codec.TryDecode(Key.Of(bucket, name), Codec.Encode(Key, Context), out var context, out var error);
         Assert.Equal(expected, error);
@@ -43,7 +43,7 @@ public class ContextCodecTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Tokens_of_the_same_versions_are_known_by_them_alone()
+    public void Tokens_can_be_compared_by_their_versions()
     {
         var token = Codec.Encode(Key, Context);
         Assert.True(ContextCodec.AreOfSameVersions(token, token));
@@ -65,19 +65,19 @@ public class ContextCodecTests(ITestOutputHelper output)
         Assert.Equal([1, (byte)'a', 0], token[^3..]);
         Assert.True(Key.TryCreate("b", [(byte)'k', .. token[9..^3]], out var longer, out _));
         Assert.False(Codec.TryDecode(longer, [.. token[..9], .. token[^3..]], out _, out var error));
-        Assert.Equal(Elsewhere, error);
+        Assert.Equal(MismatchMessage, error);
     }
 
     [Fact]
-    public void Another_cluster_refuses_it()
+    public void Another_cluster_rejects_the_token()
     {
         var elsewhere = new ContextCodec("another key"u8);
         Assert.False(elsewhere.TryDecode(Key, Codec.Encode(Key, Context), out _, out var error));
-        Assert.Equal(Elsewhere, error);
+        Assert.Equal(MismatchMessage, error);
     }
 
     [Fact]
-    public void While_the_key_changes_tokens_of_both_keys_are_good_and_the_own_one_makes_them()
+    public void During_key_rotation_both_keys_are_accepted_and_the_new_one_signs()
     {
         var (former, next) = (Codec, new ContextCodec("next key"u8));
         var both = next.Taking([former]);
@@ -103,7 +103,7 @@ public class ContextCodecTests(ITestOutputHelper output)
                 var changed = token.ToArray();
                 changed[at] ^= (byte)(1 << bit);
                 Assert.False(Codec.TryDecode(Key, changed, out _, out var error));
-                Assert.Equal(Elsewhere, error);
+                Assert.Equal(MismatchMessage, error);
             }
 
         Assert.False(Codec.TryDecode(Key, [.. token, 0], out _, out _));
@@ -113,18 +113,18 @@ public class ContextCodecTests(ITestOutputHelper output)
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(9)]
-    public void Cut_short(int length)
+    public void A_truncated_token_is_rejected(int length)
     {
         Assert.False(Codec.TryDecode(Key, Codec.Encode(Key, Context).AsSpan(0, length), out _, out var error));
         Assert.Equal("The context is cut short.", error);
     }
 
-    // As Riak 3.2.3 has sent them: of a value, of one with two writers, and of a set.
+    // Captured from Riak 3.2.3: a value, a value with two writers, and a set.
     [Theory]
     [InlineData("a85hYGBgzGDKBVI8R4M2cisx9K0DslkymBIZ81gZokpLnvBlAQA=")]
     [InlineData("a85hYGBgymDKBVIcR4M2cisxHjyWwZTImMfKkF5a8oQPIsUDkToUDmQzAqWZYNJZAA==")]
     [InlineData("g2wAAAABaAJtAAAADMVSsQsh/h1SAAAABWEDag==")]
-    public void Riaks_own_is_known_as_such(string token)
+    public void A_Riak_context_is_recognized(string token)
     {
         Assert.False(Codec.TryDecode(Key, Convert.FromBase64String(token), out _, out var error));
         Assert.StartsWith("The context is Riak's, ", error);

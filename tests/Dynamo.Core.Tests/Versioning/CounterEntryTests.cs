@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>The entry of a counter as a value: exact, strict and never thrown off by what others write.</summary>
+/// <summary>The encoding of counter entries is exact and strict, and other values are ignored.</summary>
 public class CounterEntryTests
 {
     [Theory]
     [InlineData(0, 0, "+0 -0")]
     [InlineData(17, 3, "+17 -3")]
     [InlineData(ulong.MaxValue, ulong.MaxValue, "+18446744073709551615 -18446744073709551615")]
-    public void It_is_a_text_and_comes_back(ulong up, ulong down, string text)
+    public void An_entry_round_trips_as_text(ulong up, ulong down, string text)
     {
         var entry = new CounterEntry(up, down);
         Assert.Equal(text, Encoding.ASCII.GetString(entry.ToValue().Body.Span));
@@ -41,14 +41,14 @@ public class CounterEntryTests
     [InlineData("+0x1 -2")]
     [InlineData("+18446744073709551616 -0")]
     [InlineData("+99999999999999999999999999999999999999999999999999 -0")]
-    public void Anything_else_is_none(string text) =>
+    public void Malformed_text_is_not_an_entry(string text) =>
         Assert.False(CounterEntry.TryRead(Value(text), out _));
 
     [Fact]
-    public void Altered_bytes_never_throw_and_what_is_read_is_spelled_in_one_way_only()
+    public void Corrupt_bytes_never_throw_and_only_the_canonical_form_is_accepted()
     {
         var random = new Prng(7);
-        int read = 0, refused = 0;
+        int read = 0, rejected = 0;
         for (var i = 0; i < 50_000; i++)
         {
             var (up, down) = (random.Next() >> random.Below(64), random.Next() >> random.Below(64));
@@ -62,15 +62,15 @@ public class CounterEntryTests
             }
             else
             {
-                refused++;
+                rejected++;
             }
         }
 
-        Assert.True(read > 5_000 && refused > 5_000, $"{read} were entries, {refused} were none");
+        Assert.True(read > 5_000 && rejected > 5_000, $"{read} were entries, {rejected} were none");
     }
 
     [Fact]
-    public void Another_content_type_or_an_encoding_is_none()
+    public void Another_content_type_or_encoding_is_not_an_entry()
     {
         var entry = new CounterEntry(1, 0).ToValue();
         Assert.False(CounterEntry.TryRead(null, out _));

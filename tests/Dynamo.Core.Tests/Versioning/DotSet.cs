@@ -1,6 +1,6 @@
 namespace Dynamo.Core.Tests;
 
-/// <summary>The dumb version vector: a set with every dot in it, one by one.</summary>
+/// <summary>A naive model of a version vector: the explicit set of its dots.</summary>
 internal sealed class DotSet
 {
     private readonly SortedSet<Dot> _dots = [];

@@ -1,10 +1,12 @@
 namespace Dynamo.Core.Tests;
 
-/// <summary>Several stores with rows of one key, each a record beside a dumb set of events that must agree.</summary>
+/// <summary>
+/// Several stores with rows of one key. Each row has a record and a naive event set, which must agree.
+/// </summary>
 /// <remarks>
-/// The dumb side knows nothing of counters: an event is a write together with the set of events its writer had read,
-/// a row is the set of events it received, and a sibling is an event that no received event has read. Counters are
-/// shared with other keys and between the rows of one store (its own and its hints), and a store can lose a row.
+/// The model has no counters: an event is a write together with the set of events its writer had read, a row is the set
+/// of events it received, and a sibling is an event that no received event has read. Counters are shared with other
+/// keys and between the rows of one store (its own and its hints), and a store can lose a row.
 /// </remarks>
 public sealed class EventWorld
 {
@@ -14,7 +16,7 @@ public sealed class EventWorld
     private readonly List<Event> _events = [];
     private readonly List<Context> _contexts = [new(VersionVector.Empty, [])];
 
-    /// <summary>A world of its own for each seed.</summary>
+    /// <summary>Creates a deterministic model for the seed.</summary>
     /// <param name="seed">Decides everything that happens.</param>
     /// <param name="stores">How many stores there are; each has a row of its own and one hint.</param>
     /// <param name="rule">How a write's claim is found; all but the first are planted bugs.</param>
@@ -25,10 +27,10 @@ public sealed class EventWorld
         _stores = [.. Enumerable.Range(1, stores).Select(static i => new Store(new(new NodeId($"n{i}"), 7)))];
     }
 
-    /// <summary>How a coordinator finds the range that a write claims.</summary>
+    /// <summary>The rule by which a coordinator computes the range that a write claims.</summary>
     public enum ClaimRule
     {
-        /// <summary>As StoredRecord.Floor says.</summary>
+        /// <summary>Above StoredRecord.Floor, which is the correct rule.</summary>
         AboveFloor,
 
         /// <summary>From the last own dot that the row shows, though rows can be lost.</summary>
@@ -38,7 +40,7 @@ public sealed class EventWorld
         ForgettingOtherRows,
     }
 
-    /// <summary>What has happened so far.</summary>
+    /// <summary>A coverage statistic for the steps so far.</summary>
     public int BlindPuts { get; private set; }
 
     /// <inheritdoc cref="BlindPuts"/>
@@ -53,7 +55,7 @@ public sealed class EventWorld
     /// <inheritdoc cref="BlindPuts"/>
     public int MostSiblings { get; private set; }
 
-    /// <summary>Lets one random thing happen.</summary>
+    /// <summary>Performs one random operation.</summary>
     public void Step()
     {
         var store = _stores[_random.Below(_stores.Length)];
@@ -79,14 +81,14 @@ public sealed class EventWorld
         }
     }
 
-    /// <summary>Everybody hears from everybody.</summary>
+    /// <summary>Merges all rows into every store.</summary>
     public void MergeAll()
     {
         foreach (var from in _stores.SelectMany(static s => s.Rows)) Merge(_stores[0], _stores[0].Rows[0], from);
         foreach (var to in _stores) Merge(to, to.Rows[0], _stores[0].Rows[0]);
     }
 
-    /// <summary>One sentence about the first row whose record is not what the events say; null when all agree.</summary>
+    /// <summary>Describes the first row whose record disagrees with the events, or returns null.</summary>
     public string? FirstDisagreement()
     {
         foreach (var row in _stores.SelectMany(static s => s.Rows))

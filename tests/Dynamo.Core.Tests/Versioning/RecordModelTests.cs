@@ -10,7 +10,7 @@ public class RecordModelTests(ITestOutputHelper output)
     [Fact]
     public void Records_agree_with_the_events_behind_them()
     {
-        int blind = 0, informed = 0, merges = 0, lost = 0, most = 0;
+        int blind = 0, informed = 0, merges = 0, lost = 0, maxSiblings = 0;
         for (ulong seed = 1; seed <= Worlds; seed++)
         {
             var world = new EventWorld(seed, stores: 2 + (int)(seed % 3), EventWorld.ClaimRule.AboveFloor);
@@ -27,12 +27,12 @@ public class RecordModelTests(ITestOutputHelper output)
             informed += world.InformedPuts;
             merges += world.Merges;
             lost += world.LostRows;
-            most = Math.Max(most, world.MostSiblings);
+            maxSiblings = Math.Max(maxSiblings, world.MostSiblings);
         }
 
         output.WriteLine($"{Worlds} worlds: {blind} blind puts, {informed} informed, {merges} merges, {lost} lost rows; "
-            + $"at most {most} siblings.");
-        Assert.True(blind > Worlds && informed > Worlds && merges > Worlds && lost > Worlds && most > 3);
+            + $"at most {maxSiblings} siblings.");
+        Assert.True(blind > Worlds && informed > Worlds && merges > Worlds && lost > Worlds && maxSiblings > 3);
     }
 
     [Theory]

@@ -2,7 +2,9 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Record.Merge: associative, commutative, idempotent, and what sets of dots, seen and live, do.</summary>
+/// <summary>
+/// Record.Merge is associative, commutative and idempotent, and agrees with a model of seen and live dots.
+/// </summary>
 public class RecordProperties(ITestOutputHelper output)
 {
     private const int Rounds = 20_000;
@@ -19,9 +21,9 @@ public class RecordProperties(ITestOutputHelper output)
         int equal = 0, ordered = 0, concurrent = 0, superseded = 0, bothKept = 0, sameObject = 0;
         for (var round = 0; round < Rounds; round++)
         {
-            var x = Draw(random);
-            var y = random.Chance(0.2) ? Copy(x) : random.Chance(0.3) ? x.Merge(Draw(random)) : Draw(random);
-            var z = random.Chance(0.3) ? y.Merge(Draw(random)) : Draw(random);
+            var x = Generate(random);
+            var y = random.Chance(0.2) ? Copy(x) : random.Chance(0.3) ? x.Merge(Generate(random)) : Generate(random);
+            var z = random.Chance(0.3) ? y.Merge(Generate(random)) : Generate(random);
             var merged = x.Merge(y);
 
             AssertIsModelMerge(x, y, merged);
@@ -89,7 +91,7 @@ public class RecordProperties(ITestOutputHelper output)
     }
 
     // The value follows from the dot, as it does when no dot is issued twice.
-    private static Record Draw(Prng random)
+    private static Record Generate(Prng random)
     {
         var clock = VersionVector.Of([.. Any.Many(random, 4, Range)]);
         var siblings = new List<Sibling>();

@@ -7,7 +7,7 @@ public class RecordTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Two_clients_that_interleave_leave_two_siblings_not_a_pile(bool returnBody)
+    public void Two_interleaving_clients_leave_at_most_two_siblings(bool returnBody)
     {
         // A put returns what it was given and its own dot; with the body, everything that is there.
         var replica = new Writer(A);
@@ -79,7 +79,7 @@ public class RecordTests
     [Fact]
     public void Equal_clocks_with_different_siblings_keep_only_what_both_have()
     {
-        // One saw a dot superseded that the other still shows: it happens when contexts name half of a pile.
+        // Each has superseded a dot that the other still has, as happens when contexts cover only some siblings.
         var clock = VersionVector.Of(new DotRange(A, 1, 3));
         var x = RecordOf(clock, 1, 3);
         var y = RecordOf(clock, 2, 3);
@@ -114,7 +114,7 @@ public class RecordTests
     }
 
     [Fact]
-    public void What_makes_no_record_is_not_taken()
+    public void Invalid_records_are_rejected()
     {
         var clock = VersionVector.Of(new DotRange(A, 1, 2));
         Sibling one = new(new Dot(A, 1), 0, null), two = new(new Dot(A, 2), 0, null);
@@ -148,7 +148,7 @@ public class RecordTests
 
         public Record Record { get; set; } = Record.Empty;
 
-        /// <summary>What the put returns: the context given and this write.</summary>
+        /// <summary>Writes a value and returns the given context plus the new dot.</summary>
         public VersionVector Put(VersionVector context)
         {
             var dot = new Dot(id, ++_counter);

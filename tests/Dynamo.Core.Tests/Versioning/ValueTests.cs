@@ -18,14 +18,14 @@ public class ValueTests
     }
 
     [Fact]
-    public void Half_a_surrogate_pair_is_refused()
+    public void An_unpaired_surrogate_is_rejected()
     {
         // The other replicas would receive it as U+FFFD, and hold another value under the same dot.
-        const string sentence = "The content type, encoding or metadata is not valid Unicode text.";
-        Assert.Equal(sentence, OfType("\uD800").Check());
-        Assert.Equal(sentence, OfType("t", "\uD800").Check());
-        Assert.Equal(sentence, WithMetadata(1, "\uDC00").Check());
-        Assert.Equal(sentence, new Value { Metadata = Value.NoMetadata.Add("\uD800", "") }.Check());
+        const string message = "The content type, encoding or metadata is not valid Unicode text.";
+        Assert.Equal(message, OfType("\uD800").Check());
+        Assert.Equal(message, OfType("t", "\uD800").Check());
+        Assert.Equal(message, WithMetadata(1, "\uDC00").Check());
+        Assert.Equal(message, new Value { Metadata = Value.NoMetadata.Add("\uD800", "") }.Check());
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public class ValueTests
     }
 
     [Fact]
-    public void Equality_looks_into_everything()
+    public void Equality_compares_every_field()
     {
         static Value Make(byte last = 2, string type = "a/b", string encoding = "gzip", string text = "v") => new()
         {

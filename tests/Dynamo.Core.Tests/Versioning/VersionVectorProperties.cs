@@ -22,8 +22,8 @@ public class VersionVectorProperties(ITestOutputHelper output)
         var classes = new SortedDictionary<string, int>();
         for (var round = 0; round < Rounds; round++)
         {
-            var (x, setX) = Draw(random, lowest);
-            var (y, setY) = random.Chance(0.3) ? Neighbour(random, x, setX, lowest) : Draw(random, lowest);
+            var (x, setX) = Generate(random, lowest);
+            var (y, setY) = random.Chance(0.3) ? Neighbour(random, x, setX, lowest) : Generate(random, lowest);
             var order = (setX.Includes(setY), setY.Includes(setX)) switch
             {
                 (true, true) => CausalOrder.Equal,
@@ -67,9 +67,9 @@ public class VersionVectorProperties(ITestOutputHelper output)
         var classes = new SortedDictionary<string, int>();
         for (var round = 0; round < Rounds; round++)
         {
-            var (x, setX) = Draw(random, lowest);
-            var (y, setY) = random.Chance(0.5) ? Neighbour(random, x, setX, lowest) : Draw(random, lowest);
-            var (z, _) = random.Chance(0.5) ? Neighbour(random, y, setY, lowest) : Draw(random, lowest);
+            var (x, setX) = Generate(random, lowest);
+            var (y, setY) = random.Chance(0.5) ? Neighbour(random, x, setX, lowest) : Generate(random, lowest);
+            var (z, _) = random.Chance(0.5) ? Neighbour(random, y, setY, lowest) : Generate(random, lowest);
 
             Assert.True(x.Descends(x));
             if (x.Descends(y) && y.Descends(x)) Assert.Equal(x, y);
@@ -96,7 +96,7 @@ public class VersionVectorProperties(ITestOutputHelper output)
         Report(classes, "chain", "chain with equals", "least bound", "upper bound");
     }
 
-    private static (VersionVector Vector, DotSet Set) Draw(Prng random, ulong lowest)
+    private static (VersionVector Vector, DotSet Set) Generate(Prng random, ulong lowest)
     {
         var set = new DotSet();
         var ranges = new DotRange[random.Below(5)];
@@ -117,7 +117,7 @@ public class VersionVectorProperties(ITestOutputHelper output)
     private static (VersionVector Vector, DotSet Set) Neighbour(Prng random, VersionVector of, DotSet set, ulong lowest)
     {
         if (random.Chance(0.3)) return (VersionVector.Of([.. of.Ranges]), set);
-        var (more, added) = Draw(random, lowest);
+        var (more, added) = Generate(random, lowest);
         return (more.Merge(of), added.Union(set));
     }
 

@@ -29,7 +29,7 @@ public class VersionVectorTests
     }
 
     [Fact]
-    public void Merging_makes_no_new_vector_when_one_side_knows_all()
+    public void Merging_reuses_the_vector_that_dominates()
     {
         var small = VersionVector.Of(new DotRange(A, 1, 3));
         var large = VersionVector.Of(new(A, 1, 4), new(B, 1, 1));
@@ -42,11 +42,11 @@ public class VersionVectorTests
     [Theory]
     [InlineData(0UL, 3UL)]
     [InlineData(4UL, 3UL)]
-    public void A_range_that_is_none_is_not_taken(ulong first, ulong last) =>
+    public void An_invalid_range_is_rejected(ulong first, ulong last) =>
         Assert.False(VersionVector.TryFromSorted([new DotRange(A, first, last)], out _));
 
     [Fact]
-    public void What_is_not_in_normal_form_is_not_taken()
+    public void Ranges_not_in_normal_form_are_rejected()
     {
         Assert.True(VersionVector.TryFromSorted([], out var empty));
         Assert.Same(VersionVector.Empty, empty);
