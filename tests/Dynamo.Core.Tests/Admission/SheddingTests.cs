@@ -27,7 +27,7 @@ public class SheddingTests
         };
         var second = cluster.Begin(node, new PutRequest(key, default, new Value(), PutOptions.None));
         Assert.Empty(first);
-        Assert.Contains("Nothing was done", Assert.IsType<Overloaded>(Assert.Single(second)).Sentence);
+        Assert.Contains("The request had no effect", Assert.IsType<Overloaded>(Assert.Single(second)).Sentence);
         Assert.DoesNotContain(sent, static message => message is ReplicaPut or ForwardPut);
         Assert.Single(cluster.Observations, static o => o.Observation is Observation.Shed { Where: ShedPlace.Door });
     }

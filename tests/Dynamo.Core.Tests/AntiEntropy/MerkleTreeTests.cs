@@ -80,7 +80,7 @@ public class MerkleTreeTests
             }
         }
 
-        Assert.True(hashes.Count > 1_000, $"{hashes.Count} different records were drawn, {pairs} came twice.");
+        Assert.True(hashes.Count > 1_000, $"{hashes.Count} different records were generated, with {pairs} duplicates.");
         Assert.Equal(0UL, VersionsHash.Of(Record.Empty));
     }
 

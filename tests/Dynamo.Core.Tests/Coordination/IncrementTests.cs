@@ -154,7 +154,7 @@ public class IncrementTests
         forwarder.OnTicket(b, 7, now, effects);
         var forwarded = Assert.Single(effects.List, static e => e is Effect.Send { Message: ForwardIncrement { Ticket: not 0 } });
         Assert.Equal((b, 6UL), (((Effect.Send)forwarded).To, ((ForwardIncrement)((Effect.Send)forwarded).Message).Ticket));
-        forwarder.OnReply(a, new NotReady("Said before, and again."), now, effects);
+        forwarder.OnReply(a, new NotReady("A duplicate of an earlier response."), now, effects);
         Assert.Null(forwarder.Outcome);
     }
 

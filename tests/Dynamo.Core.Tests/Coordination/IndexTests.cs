@@ -210,14 +210,14 @@ public class IndexTests
         var cluster = new VirtualCluster(3);
         Put(cluster, "a", Plain.WithIndex("colour_bin", new string('a', 7000)));
         var outcome = cluster.Execute(cluster.Nodes[0], new FindRequest(RangeOf("colour_bin", "a", "b"), 10) { Pattern = "a{5000}b" });
-        Assert.Contains("too long", Assert.IsType<BadRequest>(outcome).Sentence, StringComparison.Ordinal);
+        Assert.Contains("timed out", Assert.IsType<BadRequest>(outcome).Sentence, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("colour_bin", "(", "cannot be read")]
-    [InlineData("colour_bin", "(?=a)b", "any time")]
-    [InlineData("age_int", "1", "Numbers match no")]
-    [InlineData("age", "", "names no index field")]
+    [InlineData("colour_bin", "(", "is invalid")]
+    [InlineData("colour_bin", "(?=a)b", "is not supported. Remove lookaround")]
+    [InlineData("age_int", "1", "cannot be used with an integer field")]
+    [InlineData("age", "", "is not a valid index field")]
     public void An_invalid_query_is_rejected_with_a_message(string field, string pattern, string message)
     {
         var cluster = new VirtualCluster(3);

@@ -74,7 +74,7 @@ public class ListingTests
         cluster.Wire = (_, to, message) => to != down || message is not ReplicaPut { Reason: PutReason.Handoff };
         cluster.Start(down);
         cluster.Run(TimeSpan.FromSeconds(5));
-        Assert.Contains("on its way", Assert.IsType<NotReady>(
+        Assert.Contains("still receiving writes", Assert.IsType<NotReady>(
             cluster.Execute(cluster.Nodes[0], new ListRequest("one", TimeSpan.FromSeconds(3)))).Reason, StringComparison.Ordinal);
         var listing = cluster.Begin(cluster.Nodes[0], new ListRequest("one"));
         cluster.Run(TimeSpan.FromSeconds(2));
@@ -155,7 +155,7 @@ public class ListingTests
         Assert.Equal(written, Names(pages));
         (_, pages) = cluster.BeginToRead(node, new ListRequest("a"));
         cluster.Run(ListCoordinator.ReaderPatience + TimeSpan.FromSeconds(5));
-        Assert.Contains("Nobody has read", Assert.IsType<NotReady>(pages[^1]).Reason, StringComparison.Ordinal);
+        Assert.Contains("without a read", Assert.IsType<NotReady>(pages[^1]).Reason, StringComparison.Ordinal);
         Assert.Equal(0, cluster.Machine(node).RequestsInFlight);
     }
 

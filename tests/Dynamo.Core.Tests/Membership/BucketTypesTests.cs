@@ -91,7 +91,7 @@ public class BucketTypesTests
 
         cluster.Run(TimeSpan.FromSeconds(30));
         Assert.Equal(
-            "Bucket types can be created when every member runs a version that knows of them; not yet known to: n03.",
+            "Bucket types cannot be created until every member runs a version that supports them; waiting for: n03.",
             Assert.IsType<NotReady>(cluster.SetProperties(First, TypedBucket.OfType("kv"), BucketProperties.Standard)).Reason);
         AssertUnknown(cluster, First);
         cluster.FormatLevels[Third] = 1;
@@ -110,7 +110,7 @@ public class BucketTypesTests
         var cluster = new VirtualCluster(3, settings: NodeSettings.Standard with { FormatLevel = 1 });
         Assert.True(QuorumSize.TryParse("one", out var one));
         var latest = new BucketProperties { AllowMult = false, NVal = 2, R = one, W = QuorumSize.One };
-        Assert.Contains("when every member runs", cluster.SetProperties(First, type, latest).Sentence, StringComparison.Ordinal);
+        Assert.Contains("until every member runs", cluster.SetProperties(First, type, latest).Sentence, StringComparison.Ordinal);
         Set(cluster, First, "early", latest);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.Equal("1", Of(cluster, "early").R.ToString());
@@ -151,10 +151,10 @@ public class BucketTypesTests
         Assert.Equal("Unknown bucket type: kv", cluster.SetProperties(First, Typed.Bucket, new BucketProperties { NVal = 2 }).Sentence);
         Set(cluster, First, TypedBucket.OfType("kv"), BucketProperties.Standard);
         Activate(cluster, First, "kv");
-        Assert.Contains("stays", cluster.SetProperties(First, TypedBucket.OfType("kv"), null).Sentence, StringComparison.Ordinal);
+        Assert.Contains("cannot be reset or deleted", cluster.SetProperties(First, TypedBucket.OfType("kv"), null).Sentence, StringComparison.Ordinal);
         var known = cluster.Machine(First).View!.BucketTypes;
-        Assert.Equal("kv is an active bucket type already.", BucketTypes.RefuseNew("kv", known));
-        Assert.Equal("default is an active bucket type already.", BucketTypes.RefuseNew("default", known));
+        Assert.Equal("kv is already an active bucket type.", BucketTypes.RefuseNew("kv", known));
+        Assert.Equal("default is already an active bucket type.", BucketTypes.RefuseNew("default", known));
         Assert.Equal("", BucketTypes.RefuseNew("other", known));
     }
 

@@ -200,7 +200,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         var cluster = new VirtualCluster(3, settings: Settings);
         cluster.Add(new NodeId("n04"));
         cluster.Run(TimeSpan.FromSeconds(5));
-        Assert.Equal("n04 is no member of the cluster.", cluster.Change(new NodeId("n04"), false, Join("n04")));
+        Assert.Equal("n04 is not a member of the cluster.", cluster.Change(new NodeId("n04"), false, Join("n04")));
     }
 
     [Fact]
@@ -210,7 +210,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         cluster.Add(new NodeId("n04"));
         cluster.Run(TimeSpan.FromSeconds(5));
         var rejected = Assert.IsType<NotReady>(cluster.Get(new NodeId("n04"), Key.Of("b", "k")));
-        Assert.Equal("n04 is no member of the cluster.", rejected.Sentence);
+        Assert.Equal("n04 is not a member of the cluster.", rejected.Sentence);
     }
 
     private static Join Join(string node) => new(new RingMember(new NodeId(node)), Origin);
@@ -235,7 +235,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
                 if (owners.Contains(node))
                     Assert.Contains(text, record.Siblings.Select(static s => Encoding.UTF8.GetString(s.Value!.Body.Span)));
                 else
-                    Assert.True(record.Clock.IsEmpty, $"{node} still holds {key} and is no owner.");
+                    Assert.True(record.Clock.IsEmpty, $"{node} still holds {key} but is not an owner.");
             }
         }
     }
@@ -268,7 +268,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         {
             for (var i = 0; !condition(); i++)
             {
-                Assert.True(i < 20_000, $"It takes too long: {string.Join("; ", cluster.Nodes.Select(Describe))}");
+                Assert.True(i < 20_000, $"Timed out: {string.Join("; ", cluster.Nodes.Select(Describe))}");
                 ReadThenWrite();
                 cluster.Run(TimeSpan.FromMilliseconds(5));
             }

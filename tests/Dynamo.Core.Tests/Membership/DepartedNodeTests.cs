@@ -29,7 +29,7 @@ public class DepartedNodeTests
         Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
         load.Without(Third);
         load.RunUntil(() => cluster.IsSettled(1));
-        const string Rejection = "n03 is no member of the cluster any more: it was removed.";
+        const string Rejection = "n03 is no longer a member of the cluster: it was removed.";
         Assert.Equal(Rejection, Assert.IsType<NotReady>(cluster.Get(Third, Key)).Sentence);
         Assert.Equal(Rejection, Assert.IsType<NotReady>(cluster.Put(Third, Key, "late")).Sentence);
         Assert.Equal(Rejection, cluster.SetProperties(Third, "b", BucketProperties.Standard with { NVal = 2 }).Sentence);
@@ -50,7 +50,7 @@ public class DepartedNodeTests
         cluster.Start(Third);
         cluster.Run(TimeSpan.FromSeconds(3));
         Assert.Equal(
-            "n03 is no member of the cluster any more: it was removed.", Assert.IsType<NotReady>(cluster.Get(Third, Key)).Sentence);
+            "n03 is no longer a member of the cluster: it was removed.", Assert.IsType<NotReady>(cluster.Get(Third, Key)).Sentence);
         Assert.True(cluster.IsSettled(1));
     }
 
@@ -67,7 +67,7 @@ public class DepartedNodeTests
         Assert.NotNull(cluster.Machine(Third).Membership.State.Next);
         cluster.Heal();
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromSeconds(10)));
-        Assert.Equal("n03 is no member of the cluster any more: it has left.", cluster.Get(Third, Key).Sentence);
+        Assert.Equal("n03 is no longer a member of the cluster: it has left.", cluster.Get(Third, Key).Sentence);
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public class DepartedNodeTests
         Assert.Equal("", cluster.Change(First, false, new Replace(Third, new NodeId("n05"), Origin)));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(5)));
         Assert.Equal(
-            "n03 is no member of the cluster any more: n05 has taken its place.", cluster.Get(Third, Key).Sentence);
+            "n03 is no longer a member of the cluster: it was replaced by n05.", cluster.Get(Third, Key).Sentence);
     }
 
     [Theory]

@@ -84,14 +84,14 @@ public class MembershipCodecTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("02", "The membership history has another format version.")]
-    [InlineData("01 02", "The founding has another format version.")]
-    [InlineData("01 01 01'c' 08 03 00 00", "A cluster needs at least one first member.")]
+    [InlineData("02", "The membership history has an unsupported format version.")]
+    [InlineData("01 02", "The bootstrap configuration has an unsupported format version.")]
+    [InlineData("01 01 01'c' 08 03 00 00", "A cluster needs at least one initial member.")]
     [InlineData("01 01 01'c' 08 03 01 01'a' 01 00  818080 01", "A count is 2097153; at most 1048576 is allowed here.")]
     // A million commits are promised and none follow.
     [InlineData("01 01 01'c' 08 03 01 01'a' 01 00  808040", "The input ends too early.")]
     [InlineData("01 01 01'c' 08 03 01 01'a' 01 00  01 02 000000000000000000000000000000000000000000",
-        "The commit has another format version.")]
+        "The commit has an unsupported format version.")]
     public void An_invalid_history_is_rejected(string bytes, string message) => AssertRejected(Convert.FromHexString(Hex(bytes)), message);
 
     [Theory]
@@ -99,19 +99,19 @@ public class MembershipCodecTests(ITestOutputHelper output)
         "The Lamport time is 0; it must be 1 to 9223372036854775807.")]
     [InlineData("80808080808080808001 01'a' 0000000000000000 01 02" + Origin + "01'b'",
         "The Lamport time is 9223372036854775808; it must be 1 to 9223372036854775807.")]
-    [InlineData("01 00 0000000000000000 01 02" + Origin + "01'b'", "The author of the commit has no proper name.")]
+    [InlineData("01 00 0000000000000000 01 02" + Origin + "01'b'", "The author of the commit has an invalid name.")]
     [InlineData("01 01'a' 0000000000000000 00 0000000000000000", "A commit needs at least one change.")]
     [InlineData("01 01'a' 0000000000000000 8108" + Origin, "A count is 1025; at most 1024 is allowed here.")]
-    [InlineData("01 01'a' 0000000000000000 01 09" + Origin + "01'b'", "No membership change has the kind 9.")]
-    [InlineData("01 01'a' 0000000000000000 01 00" + Origin + "01'b'", "No membership change has the kind 0.")]
+    [InlineData("01 01'a' 0000000000000000 01 09" + Origin + "01'b'", "Unknown kind of membership change: 9.")]
+    [InlineData("01 01'a' 0000000000000000 01 00" + Origin + "01'b'", "Unknown kind of membership change: 0.")]
     [InlineData("01 01'a' 0000000000000000 01 02" + Origin + "00 00",
         "A node's name must have 1 to 64 letters, digits, '-', '_' or '.'.")]
-    [InlineData("01 01'a' 0000000000000000 01 02" + Origin + "02'//'", "A node's name is not one.")]
+    [InlineData("01 01'a' 0000000000000000 01 02" + Origin + "02'//'", "A node name is invalid.")]
     [InlineData("01 01'a' 0000000000000000 01 02 00 04'root' 00 01'b'",
-        "The node at which the change was staged has no proper name.")]
+        "The node on which the change was staged has an invalid name.")]
     [InlineData("01 01'a' 0000000000000000 01 02 01'a' 0107 00 01'b'",
-        "The name of who asked for the change has unreadable characters.")]
-    [InlineData("01 01'a' 0000000000000000 01 02 01'a' 02C328 00 01'b'", "A text is not valid UTF-8.")]
+        "The requester's name contains control characters or invalid Unicode.")]
+    [InlineData("01 01'a' 0000000000000000 01 02 01'a' 02C328 00 01'b'", "A string is not valid UTF-8.")]
     [InlineData("01 01'a' 0000000000000000 01 02 01'a' 00 FFFFFFFFFFFFFFFFFF01 01'b'",
         "The time of the change is before 1970.")]
     [InlineData("01 01'a' 0000000000000000 01 05" + Origin + "01'b' 00", "The weight of b is 0; it must be 1 to 1024.")]
@@ -127,8 +127,8 @@ public class MembershipCodecTests(ITestOutputHelper output)
         byte[] one = Bytes(Commit(1, "a", 0, [Change("join d")])), two = Bytes(Commit(1, "b", 0, [Change("join e")]));
         var reader = new WireReader([.. founded, 2, .. one, .. two]);
         Assert.NotNull(MembershipHistory.Read(ref reader));
-        AssertRejected([.. founded, 2, .. two, .. one], "The commits are not in their order.");
-        AssertRejected([.. founded, 2, .. one, .. one], "The commits are not in their order.");
+        AssertRejected([.. founded, 2, .. two, .. one], "The commits are out of order.");
+        AssertRejected([.. founded, 2, .. one, .. one], "The commits are out of order.");
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{rejected} refused, {read} read.");
+        output.WriteLine($"{rejected} rejected, {read} read.");
         Assert.True(rejected > 2000 && read > 200);
     }
 

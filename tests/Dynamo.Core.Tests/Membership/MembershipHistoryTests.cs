@@ -28,7 +28,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
         var fold = history.Fold();
         Assert.Equal(
             [
-                "b is a member already.", "x is not a member, so it cannot leave.", "c has the weight 1 already.",
+                "b is already a member.", "x is not a member, so it cannot leave.", "c already has weight 1.",
                 "c is the last member, so it cannot be removed.", "a is the last member, so it cannot leave.",
             ],
             fold.Steps.SelectMany(step => step.Ignored).Select(ignored => ignored.Why));
@@ -51,7 +51,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
         // By time, then by node: "join e" of a, "join e:3, leave c" of b, "weight a 2" of a.
         Assert.Equal(["a:2", "b:1", "d:1", "e:1"], one.Fold().Members.Select(m => $"{m.Node}:{m.Weight}"));
         Assert.Equal([true, true, false, false], one.Fold().Steps.Select(step => step.IsAsPlanned));
-        Assert.Equal("e is a member already.", one.Fold().Steps[2].Ignored.Single().Why);
+        Assert.Equal("e is already a member.", one.Fold().Steps[2].Ignored.Single().Why);
         Assert.Equal(4, one.Fold().Current.Number);
     }
 

@@ -70,7 +70,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
 
             Assert.Equal(
                 plan.Nodes.Sum(row => plan.Transition.Gains(row.Node).Count), plan.ReplicaMoves.Distinct().Count());
-            Assert.Equal(plan.ReplicaMoves.Any(m => m.From.IsNone), plan.Warnings.Any(w => w.Contains("is lost")));
+            Assert.Equal(plan.ReplicaMoves.Any(m => m.From.IsNone), plan.Warnings.Any(w => w.Contains("will be lost")));
             Assert.Equal(
                 sizes < 0 && !plan.ReplicaMoves.IsEmpty
                     ? null
@@ -82,7 +82,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
             if (plan.ToMove is null) unknown++;
         }
 
-        output.WriteLine($"{moves} owners, {replicas} replicas moved, {orphans} from nobody; {unknown} without size.");
+        output.WriteLine($"{moves} owners, {replicas} replicas moved, {orphans} without a source; {unknown} without size.");
         Assert.True(moves > 200 && replicas > 200 && orphans > 10 && unknown > 3);
     }
 
@@ -95,12 +95,12 @@ public class MembershipPlanTests(ITestOutputHelper output)
         Assert.Equal("", CommitError(plan, Afresh(history), 7));
         Assert.Equal("The Lamport time 1 is not above 1, the highest in the history.", CommitError(plan, history, 1));
         Assert.Equal(
-            "The membership has changed since this plan was made; look at a new plan before committing.",
+            "The membership has changed since this plan was made; review a new plan before committing.",
             CommitError(plan, history.Then("leave a"), 9));
         Assert.StartsWith("The Lamport time is 9223372036854775808; ", CommitError(plan, history, 1UL << 63));
         Assert.Equal("Nothing is staged.", CommitError(Plan(history), history, 2));
         Assert.False(plan.TryCommit(history, 2, default, out _, out var error));
-        Assert.Equal("The author of the commit has no proper name.", error);
+        Assert.Equal("The author of the commit has an invalid name.", error);
     }
 
     [Fact]
@@ -110,8 +110,8 @@ public class MembershipPlanTests(ITestOutputHelper output)
         var staged = Stage(history, "join d", "join e");
         var later = history.Then("join d");
         var plan = MembershipPlan.Of(later, staged, static _ => null);
-        Assert.Equal("d is a member already.", plan.Ignored.Single().Why);
-        Assert.Contains("\"d joins with weight 1\" will have no effect: d is a member already.", plan.Warnings);
+        Assert.Equal("d is already a member.", plan.Ignored.Single().Why);
+        Assert.Contains("\"d joins with weight 1\" will have no effect: d is already a member.", plan.Warnings);
         Assert.True(plan.TryCommit(later, 2, Node("b"), out var commit, out _));
         Assert.Equal(Change("join e"), commit.Changes.Single());
         Assert.Equal(
@@ -120,13 +120,13 @@ public class MembershipPlanTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("a b c", 3, "leave c", "The ring will have 2 nodes, fewer than target_n_val, 3: every node holds "
-        + "everything, and there are fewer replicas than asked for.")]
-    [InlineData("a:1:x b:1:x c:1:x", 3, "join d:1:y", "The nodes stand in 2 zones, fewer than target_n_val, 3: "
+    [InlineData("a b c", 3, "leave c", "The ring will have 2 nodes, fewer than target_n_val, 3: every node will hold "
+        + "all data, with fewer replicas than configured.")]
+    [InlineData("a:1:x b:1:x c:1:x", 3, "join d:1:y", "The nodes are in 2 zones, fewer than target_n_val, 3: "
         + "some replicas of a key share a zone.")]
-    [InlineData("a:1:x b:1:y c:1:z", 3, "join d", "No zone is set for 1 node of 4; all without one count as one zone.")]
+    [InlineData("a:1:x b:1:y c:1:z", 3, "join d", "No zone is set for 1 node of 4; these nodes count as a single zone.")]
     [InlineData("a b", 1, "remove b",
-        "All replicas of 4 partitions are on nodes that count as dead: what only these have is lost.")]
+        "All replicas of 4 partitions are on nodes that count as dead: data stored only on those nodes will be lost.")]
     [InlineData("a:1024 b", 1, "weight b 2", "1 node will own no partition.")]
     [InlineData("a:1:x b:1:y c:1:z d:1:x", 3, "join e:1:y", "Zone z has 1 node and zone y has 2: c will own 3 partitions, and b 1. With equal zones each node owns its share.")]
     public void The_administrator_is_warned(string members, int n, string change, string warning) =>

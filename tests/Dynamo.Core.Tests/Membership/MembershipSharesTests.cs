@@ -87,7 +87,7 @@ public class MembershipSharesTests(ITestOutputHelper output)
             if (!after.Violations.IsEmpty) violated++;
         }
 
-        output.WriteLine($"{replaced} replacements, {violated} of them on rings where something gives way.");
+        output.WriteLine($"{replaced} replacements, {violated} of them on rings with violations.");
         Assert.InRange(violated, 10, replaced - 10);
     }
 

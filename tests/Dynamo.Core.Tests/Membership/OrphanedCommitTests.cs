@@ -29,17 +29,17 @@ public class OrphanedCommitTests
         Assert.Equal("", cluster.Change(Author, false, Join()));
         Assert.True(
             cluster.RunUntil(() => cluster.Machine(Joiner).Membership.State.TakesPart, TimeSpan.FromSeconds(30)),
-            "The joiner has not heard of the commit.");
+            "The joining node did not receive the commit.");
         for (var i = 0; i < Keys; i++) Assert.IsType<Stored>(cluster.Put(Author, KeyOf(i), "v"));
         cluster.Run(TimeSpan.FromSeconds(2));
-        Assert.True(Holds(cluster, Joiner) > 10, "The joiner was given nothing.");
+        Assert.True(Holds(cluster, Joiner) > 10, "The joining node received no data.");
 
         cluster.Kill(Author, wipe: true);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.Equal("", cluster.Change(First, false, new Remove(Author, Origin)));
         cluster.Wire = static (_, _, _) => true;
         Settle(cluster, 1);
-        Assert.Equal($"{Joiner} is no member of the cluster.", cluster.Get(Joiner, KeyOf(0)).Sentence);
+        Assert.Equal($"{Joiner} is not a member of the cluster.", cluster.Get(Joiner, KeyOf(0)).Sentence);
         Assert.True(cluster.Machine(Joiner).Membership.State.HasDeparted);
         for (var i = 0; i < Keys; i++)
             Assert.Equal(["v"], VirtualCluster.Texts(cluster.Get(First, KeyOf(i), new GetOptions { R = QuorumSize.All })));
@@ -48,7 +48,7 @@ public class OrphanedCommitTests
         Assert.True(
             cluster.RunUntil(() => Members(cluster).All(node => Holds(cluster, node) == 0), TimeSpan.FromMinutes(10)),
             "The tombstones are still there.");
-        Assert.True(Holds(cluster, Joiner) > 10, "Nothing is there that could come back.");
+        Assert.True(Holds(cluster, Joiner) > 10, "The node holds no stale data, so the test proves nothing.");
         if (isStartedAgain)
         {
             cluster.Kill(Joiner);
@@ -76,7 +76,7 @@ public class OrphanedCommitTests
         for (var i = 0; i < Keys; i++)
             if (cluster.Machine(First).Membership.State.Next!.Ring.PreferenceList(cluster.Ring.PartitionOf(KeyOf(i)), 3).Contains(Joiner))
                 sent++;
-        Assert.True(sent > 5, "The joiner is to own none of the keys.");
+        Assert.True(sent > 5, "The joining node would own too few of the keys.");
         cluster.Run(TimeSpan.FromSeconds(10));
         Assert.Equal(0, Holds(cluster, Joiner));
 
@@ -100,5 +100,5 @@ public class OrphanedCommitTests
         cluster.Store(node).Partitions().Sum(p => cluster.Store(node).Scan(p, null, 1000).Count);
 
     private static void Settle(VirtualCluster cluster, int version) =>
-        Assert.True(cluster.RunUntil(() => cluster.IsSettled(version), TimeSpan.FromMinutes(5)), "It does not settle.");
+        Assert.True(cluster.RunUntil(() => cluster.IsSettled(version), TimeSpan.FromMinutes(5)), "The ring did not settle.");
 }

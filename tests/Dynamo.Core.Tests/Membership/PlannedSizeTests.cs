@@ -45,7 +45,7 @@ public class PlannedSizeTests
     [Fact]
     public void Removing_a_reachable_node_produces_a_warning()
     {
-        const string warning = "n03 is to be removed as dead, but answers: what only it holds is lost; let it leave instead.";
+        const string warning = "n03 will be removed as dead but is reachable: data stored only on it will be lost. Let it leave instead.";
         Assert.Contains(warning, Planned("n01", Change("remove n03")).Warnings);
         _cluster.Kill(Node("n03"));
         _cluster.Run(TimeSpan.FromSeconds(10));

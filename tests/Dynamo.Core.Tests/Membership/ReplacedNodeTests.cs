@@ -29,7 +29,7 @@ public class ReplacedNodeTests
         var cluster = AfterIsolatedWrites();
         Assert.Equal("", cluster.Change(First, false, new Replace(Third, Spare, Origin)));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(10)));
-        Assert.Equal("n03 is no member of the cluster any more: n05 has taken its place.", cluster.Get(Third, Key.Of("b", "k")).Sentence);
+        Assert.Equal("n03 is no longer a member of the cluster: it was replaced by n05.", cluster.Get(Third, Key.Of("b", "k")).Sentence);
         cluster.Kill(Third);
         Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromMinutes(10)));
         AssertComplete(cluster, _acknowledged);
@@ -50,7 +50,7 @@ public class ReplacedNodeTests
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.Equal((HandsOver, HandsOver), Descriptions());
         Assert.Equal(
-            "n03 is to hand over, but does not answer: the change waits until it does, or is removed.",
+            "n03 must hand over its data but is unreachable: the change will wait until it returns or is removed.",
             Assert.Single(machine.Plan().Warnings));
         machine.Staged.Clear();
         Assert.Equal("", machine.Stage(new Replace(Third, Spare, Origin), force: false));
@@ -63,7 +63,7 @@ public class ReplacedNodeTests
         Assert.Equal("", machine.Stage(new Replace(Third, Spare, Origin), force: true));
         Assert.Equal((IsDead, IsDead), Descriptions());
         Assert.Equal(
-            "n03 is to be replaced as dead, but answers: what only it holds is lost; ask for it again without force.",
+            "n03 will be replaced as dead but is reachable: data stored only on it will be lost. Stage the change again without force.",
             Assert.Single(machine.Plan().Warnings));
 
         (string Staged, string Planned) Descriptions() =>
@@ -91,8 +91,8 @@ public class ReplacedNodeTests
         cluster.Add(Spare);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.Equal(
-            "n03 is reachable, and can hand over only when every node runs this version: upgrade them first, or force it, "
-            + "and what only n03 has is lost.",
+            "n03 is reachable, but cannot hand over its data until every node runs this version: upgrade them first, "
+            + "or force the replacement and lose the data stored only on n03.",
             cluster.Change(First, false, new Replace(Third, Spare, Origin)));
         Assert.Equal("", cluster.Change(First, true, new Replace(Third, Spare, Origin)));
         var committed = Assert.Single(cluster.Machine(First).Membership.History.Commits);

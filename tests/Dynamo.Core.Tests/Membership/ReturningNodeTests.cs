@@ -80,7 +80,7 @@ public class ReturningNodeTests
         DeleteAndReap(cluster);
         // After a graceful departure the node keeps nothing. Otherwise it still holds the deleted values.
         if (departure is Departure.LeavesAndRunsOn or Departure.LeavesAndStops or Departure.HandsOver) Assert.Equal(0, Holds(cluster, Third));
-        else Assert.True(Holds(cluster, Third) > 10, "Nothing is there that could come back.");
+        else Assert.True(Holds(cluster, Third) > 10, "The node holds no stale data, so the test proves nothing.");
         if (departure == Departure.DiesAndIsBackBefore)
         {
             cluster.Start(Third);
@@ -180,5 +180,5 @@ public class ReturningNodeTests
         Assert.Equal("", cluster.Change(First, false, changes));
 
     private static void Settle(VirtualCluster cluster, int version) =>
-        Assert.True(cluster.RunUntil(() => cluster.IsSettled(version), TimeSpan.FromMinutes(5)), "It does not settle.");
+        Assert.True(cluster.RunUntil(() => cluster.IsSettled(version), TimeSpan.FromMinutes(5)), "The ring did not settle.");
 }

@@ -18,32 +18,32 @@ public class StagedChangesTests
         Assert.Equal("", Stage(members, staged, change));
 
     [Theory]
-    [InlineData("a b c", "", "join c", "c is a member already.")]
-    [InlineData("a b c", "join d", "join d", "A change of d is staged already: d joins with weight 1.")]
-    [InlineData("a b c", "leave b", "remove b", "A change of b is staged already: b leaves.")]
-    [InlineData("a b c", "replace a d", "join d", "A change of d is staged already: a counts as dead and is replaced by d.")]
+    [InlineData("a b c", "", "join c", "c is already a member.")]
+    [InlineData("a b c", "join d", "join d", "A change for d is already staged: d joins with weight 1.")]
+    [InlineData("a b c", "leave b", "remove b", "A change for b is already staged: b leaves.")]
+    [InlineData("a b c", "replace a d", "join d", "A change for d is already staged: a counts as dead and is replaced by d.")]
     [InlineData("a b c", "join d:2:west", "replace a d",
-        "A change of d is staged already: d joins with weight 2 in zone west.")]
-    [InlineData("a b c", "weight a 2", "weight a 3", "A change of a is staged already: a gets weight 2.")]
-    [InlineData("a b c", "remove a", "weight a 3", "A change of a is staged already: a is removed.")]
+        "A change for d is already staged: d joins with weight 2 in zone west.")]
+    [InlineData("a b c", "weight a 2", "weight a 3", "A change for a is already staged: a gets weight 2.")]
+    [InlineData("a b c", "remove a", "weight a 3", "A change for a is already staged: a is removed.")]
     [InlineData("a b c", "", "leave x", "x is not a member, so it cannot leave.")]
     [InlineData("a b c", "", "remove x", "x is not a member, so it cannot be removed.")]
     [InlineData("a b c", "", "replace x d", "x is not a member, so it cannot be replaced.")]
-    [InlineData("a b c", "", "replace a b", "b is a member already, so it cannot replace a.")]
-    [InlineData("a b c", "", "replace a a", "a is a member already, so it cannot replace a.")]
-    [InlineData("a b c", "", "weight x 2", "x is not a member, so it cannot get another weight.")]
-    [InlineData("a b c", "", "weight a 1", "a has the weight 1 already.")]
+    [InlineData("a b c", "", "replace a b", "b is already a member, so it cannot replace a.")]
+    [InlineData("a b c", "", "replace a a", "a is already a member, so it cannot replace a.")]
+    [InlineData("a b c", "", "weight x 2", "x is not a member, so its weight cannot be changed.")]
+    [InlineData("a b c", "", "weight a 1", "a already has weight 1.")]
     [InlineData("a b c", "", "weight a 0", "The weight of a is 0; it must be 1 to 1024.")]
     [InlineData("a b c", "", "weight a 1025", "The weight of a is 1025; it must be 1 to 1024.")]
     [InlineData("a b c", "", "join d:0", "The weight of d is 0; it must be 1 to 1024.")]
     [InlineData("a b c", "", "join d:1025", "The weight of d is 1025; it must be 1 to 1024.")]
     [InlineData("a b c", "", "join d/e", "A node's name must have 1 to 64 letters, digits, '-', '_' or '.'.")]
-    [InlineData("a b c", "", "join d:1:we\u0007st", "The zone has unreadable characters.")]
-    [InlineData("a b c", "", "join d:1:\uD800", "The zone has unreadable characters.")]
+    [InlineData("a b c", "", "join d:1:we\u0007st", "The zone contains control characters or invalid Unicode.")]
+    [InlineData("a b c", "", "join d:1:\uD800", "The zone contains control characters or invalid Unicode.")]
     [InlineData("a", "", "leave a", "a is the last member, so it cannot leave.")]
     [InlineData("a", "", "remove a", "a is the last member, so it cannot be removed.")]
     [InlineData("a b", "leave b", "leave a", "a is the last member, so it cannot leave.")]
-    [InlineData("a b c d e f g h", "", "join i", "8 partitions are not enough for one member more, i.")]
+    [InlineData("a b c d e f g h", "", "join i", "i cannot join: 8 partitions are too few for another member.")]
     public void Invalid_changes_are_rejected(string members, string staged, string change, string message) =>
         Assert.Equal(message, Stage(members, staged, change));
 
@@ -55,7 +55,7 @@ public class StagedChangesTests
         Assert.Equal("The zone must have at most 256 bytes.", error);
         var leave = new MembershipChange.Leave(Node("b"), Origin with { By = new string('x', 257) });
         Assert.False(new StagedChanges().TryStage(leave, History("a b"), false, false, out error));
-        Assert.Equal("The name of who asked for the change must have at most 256 bytes.", error);
+        Assert.Equal("The requester's name must have at most 256 bytes.", error);
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public class StagedChangesTests
         var history = History("a b");
         Assert.False(staged.TryStage(Change("remove b"), history, isReachable: true, force: false, out var error));
         Assert.Equal(
-            "b is reachable: let it leave, so that it hands over what it has, or force its removal.", error);
+            "b is reachable: let it leave, so that it hands over its data, or force its removal.", error);
         Assert.False(staged.TryStage(Change("remove x"), history, isReachable: true, force: true, out error));
         Assert.Equal("x is not a member, so it cannot be removed.", error);
         Assert.True(staged.TryStage(Change("leave b"), history, isReachable: true, force: false, out _));
@@ -81,12 +81,12 @@ public class StagedChangesTests
         var staged = new StagedChanges();
         var history = History("a b c").Then("leave c");
         Assert.False(staged.TryStage(Change("remove c"), history, isReachable: true, force: false, out var error));
-        Assert.Equal("c is reachable and hands over what it has: let it finish, or force its removal.", error);
+        Assert.Equal("c is reachable and is handing over its data: let it finish, or force its removal.", error);
         Assert.True(staged.TryStage(Change("remove c"), history, isReachable: false, force: false, out _));
         var plan = MembershipPlan.Of(history, staged, static _ => null);
         Assert.Empty(plan.ReplicaMoves);
         Assert.Contains(
-            "c is leaving already: what it has not handed over comes from the other owners, and what only it has is lost.",
+            "c is already leaving: its remaining replicas will be restored from the other owners, and data stored only on it will be lost.",
             plan.Warnings);
         staged.Clear();
         foreach (var after in (string[])["remove c", "join c", "replace b c", "relieve b c; remove b"])

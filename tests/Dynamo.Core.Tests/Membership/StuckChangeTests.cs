@@ -83,10 +83,10 @@ public class StuckChangeTests
         var cluster = new VirtualCluster(4, partitions: 32, settings: Settings);
         Change(cluster, new Leave(Third, Origin));
         Assert.Equal(
-            "n03 is reachable and hands over what it has: let it finish, or force its removal.",
+            "n03 is reachable and is handing over its data: let it finish, or force its removal.",
             cluster.Change(First, false, new Remove(Third, Origin)));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(5)));
-        Assert.Equal("n03 has left already.", cluster.Change(First, false, new Remove(Third, Origin)));
+        Assert.Equal("n03 has already left.", cluster.Change(First, false, new Remove(Third, Origin)));
     }
 
     [Fact]

@@ -73,8 +73,8 @@ public class WireFuzzTests(ITestOutputHelper output)
     [InlineData("02 00 00", "The frame names no sender.")]
     [InlineData("02 016F 01 C801", "No message has the tag 200.")]
     [InlineData("02 016F 01 0001", "No message has the tag 0.")]
-    [InlineData("02 022F2F 00", "A node's name is not one.")]
-    [InlineData("02 02C328 00", "A text is not valid UTF-8.")]
+    [InlineData("02 022F2F 00", "A node name is invalid.")]
+    [InlineData("02 02C328 00", "A string is not valid UTF-8.")]
     [InlineData("02 016F 00 00", "1 byte is left over.")]
     [InlineData("02 016F 00 0000", "2 bytes are left over.")]
     [InlineData("02 016F 818004", "A count is 65537; at most 65536 is allowed here.")]
@@ -85,12 +85,12 @@ public class WireFuzzTests(ITestOutputHelper output)
     [InlineData("02 016F 01 01 01 01 0161 00 00000000000000000000000000000000", "A bucket or key is empty.")]
     [InlineData("02 016F 01 01 01 01 8002 00", "A count is 256; at most 255 is allowed here.")]
     [InlineData("02 016F 01 01 01 01 0161 8120 00", "A count is 4097; at most 4096 is allowed here.")]
-    [InlineData("02 016F 01 04 01 02 00 00", "A truth value is neither 0 nor 1.")]
+    [InlineData("02 016F 01 04 01 02 00 00", "A Boolean is neither 0 nor 1.")]
     [InlineData("02 016F 01 04 01 00 0A 00", "No WriteRefusal has the number 10.")]
     [InlineData("02 016F 01 05 01 01 0161 0162 00 00", "A forwarded request is not a put.")]
     [InlineData("02 016F 01 07 01 63", "No outcome has the tag 99.")]
     [InlineData("02 016F 01 05 01 63", "No request has the tag 99.")]
-    [InlineData("02 016F 01 0B 00 02 016102016F00 016101016F00 00", "A bucket's properties come twice.")]
+    [InlineData("02 016F 01 0B 00 02 016102016F00 016101016F00 00", "A bucket's properties occur twice.")]
     [InlineData("02 016F 01 0B 00 01 0161 02 016F 01 03 07 04 03 03 03 01 00 01 00 00",
         "r is 4; it must be 1 to 3, the bucket's n_val, or one of quorum, all, one, default.")]
     [InlineData("02 016F 01 02 01 01 8120", "A count is 4097; at most 4096 is allowed here.")]
@@ -164,7 +164,7 @@ public class WireFuzzTests(ITestOutputHelper output)
             var token = codec.Encode(key, new CausalContext(Any.Vector(random), Any.MaybeNode(random)));
             var damaged = Mutation.Of(random, token);
             var read = codec.TryDecode(key, damaged, out _, out var error);
-            Assert.False(read && !damaged.AsSpan().SequenceEqual(token), "A damaged context was taken.");
+            Assert.False(read && !damaged.AsSpan().SequenceEqual(token), "A corrupt context was accepted.");
             Count(read, error);
         }
     }
@@ -198,7 +198,7 @@ public class WireFuzzTests(ITestOutputHelper output)
 
     private void Report(string what, int expected, bool mustRead)
     {
-        output.WriteLine($"{expected} {what}: {_rejected} refused, {_read} read.");
+        output.WriteLine($"{expected} {what}: {_rejected} rejected, {_read} read.");
         Assert.Equal(expected, _rejected + _read);
         Assert.True(_rejected > expected / 10, "Too few inputs were rejected: the mutations are too weak.");
         Assert.True(!mustRead || _read > expected / 100, "Too few inputs were decoded: the mutations are too strong.");

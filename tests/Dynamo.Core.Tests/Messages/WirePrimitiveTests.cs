@@ -67,7 +67,7 @@ public class WirePrimitiveTests
     {
         var reader = new WireReader([7, 1, 2, 3]);
         Assert.False(reader.Bool());
-        Assert.Equal("A truth value is neither 0 nor 1.", reader.Error);
+        Assert.Equal("A Boolean is neither 0 nor 1.", reader.Error);
         Assert.Equal(0, reader.Remaining);
         Assert.Equal(0UL, reader.Number());
         Assert.Equal(0UL, reader.Fixed64());
@@ -75,7 +75,7 @@ public class WirePrimitiveTests
         Assert.True(reader.Bytes(10).IsEmpty);
         Assert.True(reader.Node().IsNone);
         reader.End();
-        Assert.Equal("A truth value is neither 0 nor 1.", reader.Error);
+        Assert.Equal("A Boolean is neither 0 nor 1.", reader.Error);
     }
 
     [Fact]

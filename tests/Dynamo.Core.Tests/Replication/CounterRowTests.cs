@@ -225,7 +225,7 @@ public sealed class CounterRowTests : IDisposable
     private Message CompleteWrite(Effects effects)
     {
         var write = Assert.Single(effects.List.OfType<Effect.Write>());
-        var result = new WriteResult("The write was never answered.");
+        var result = new WriteResult("The write never completed.");
         _store.Enqueue(write.Changes, r => result = r);
         var replies = new Effects();
         _replica.OnWritten(write.Id, result, replies);

@@ -32,19 +32,19 @@ public class GenerationTests
     }
 
     [Theory]
-    [InlineData("alone", "nobody else could know a later lease")]
-    [InlineData("not looked", "has not looked through its rows yet")]
-    [InlineData("away", "which may know a later lease, cannot be reached")]
-    [InlineData("killed", "the store was not closed in order")]
+    [InlineData("alone", "no other owner can confirm the lease")]
+    [InlineData("not scanned", "has not scanned its rows yet")]
+    [InlineData("down", "which may know a later lease, cannot be reached")]
+    [InlineData("killed", "the store was not closed cleanly")]
     public void An_unconfirmed_lease_starts_a_new_generation(string scenario, string reason)
     {
         var cluster = new VirtualCluster(nodes: scenario == "alone" ? 1 : 5);
         var node = cluster.Owners(Cart)[0];
         cluster.Put(node, Cart, "one");
         var first = Assert.Single(cluster.Local(node, Cart).Siblings).Dot;
-        if (scenario is "away" or "killed")
+        if (scenario is "down" or "killed")
             foreach (var other in cluster.Nodes) Assert.True(cluster.Repair(other));
-        if (scenario == "away") cluster.Kill(cluster.Owners(Cart)[2]);
+        if (scenario == "down") cluster.Kill(cluster.Owners(Cart)[2]);
         if (scenario == "killed") cluster.Kill(node);
         else cluster.Stop(node);
         cluster.Start(node);
@@ -58,8 +58,8 @@ public class GenerationTests
     }
 
     [Theory]
-    [InlineData(false, "the store was not closed in order")]
-    [InlineData(true, "the store is older than what it did")]
+    [InlineData(false, "the store was not closed cleanly")]
+    [InlineData(true, "the store is out of date")]
     public void A_store_reverted_to_a_backup_neither_reissues_dots_nor_claims_lost_ones(bool closed, string reason)
     {
         var cluster = new VirtualCluster(nodes: 5);

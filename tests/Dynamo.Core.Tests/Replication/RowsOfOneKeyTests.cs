@@ -73,7 +73,7 @@ public sealed class RowsOfOneKeyTests : IDisposable
                 new RequestId(1), Partition, Key, VersionVector.Empty, new Value(), false, fallbackFor),
             new Instant(1), effects);
         var write = Assert.Single(effects.List.OfType<Effect.Write>());
-        var result = new WriteResult("The write was never answered.");
+        var result = new WriteResult("The write never completed.");
         _store.Enqueue(write.Changes, r => result = r);
         effects.Clear();
         _replica.OnWritten(write.Id, result, effects);

@@ -116,7 +116,7 @@ public class ContextCodecTests(ITestOutputHelper output)
     public void A_truncated_token_is_rejected(int length)
     {
         Assert.False(Codec.TryDecode(Key, Codec.Encode(Key, Context).AsSpan(0, length), out _, out var error));
-        Assert.Equal("The context is cut short.", error);
+        Assert.Equal("The context is truncated.", error);
     }
 
     // Captured from Riak 3.2.3: a value, a value with two writers, and a set.
@@ -127,9 +127,9 @@ public class ContextCodecTests(ITestOutputHelper output)
     public void A_Riak_context_is_recognized(string token)
     {
         Assert.False(Codec.TryDecode(Key, Convert.FromBase64String(token), out _, out var error));
-        Assert.StartsWith("The context is Riak's, ", error);
+        Assert.StartsWith("The context was issued by Riak. ", error);
         Assert.Null(Codec.ReadData(Key.OfData("default", "carts", "alice"), Convert.FromBase64String(token), out error));
-        Assert.StartsWith("The context is Riak's, ", error);
+        Assert.StartsWith("The context was issued by Riak. ", error);
     }
 
     [Fact]

@@ -66,7 +66,7 @@ public class CounterEntryTests
             }
         }
 
-        Assert.True(read > 5_000 && rejected > 5_000, $"{read} were entries, {rejected} were none");
+        Assert.True(read > 5_000 && rejected > 5_000, $"{read} were accepted, {rejected} were rejected");
     }
 
     [Fact]
