@@ -105,7 +105,7 @@ internal static class Agreement
             if (IsType(subject) && (localValue ?? remoteValue) == NotReplicated && (localValue is null || remoteValue is null)) continue;
             if (IsType(subject) && (localValue is null || remoteValue is null))
             {
-                yield return $"The {subject} is not active {(localValue is null ? "local" : $"in {name}")}: create it with {localValue ?? remoteValue}, and activate it.";
+                yield return $"The {subject} is not active {(localValue is null ? "here" : $"in {name}")}: create it with {localValue ?? remoteValue}, and activate it.";
                 continue;
             }
 
