@@ -5,13 +5,10 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// The parent of all actors of a node, <c>/user/dynamo</c>; once a second it looks whether the store works and whether the cluster's keys
-/// have changed.
-/// </summary>
+/// <summary>The parent of a node's actors, <c>/user/dynamo</c>.</summary>
+/// <remarks>Once a second it checks the store's health, the cluster link and the cluster key file.</remarks>
 internal sealed class DynamoRoot : UntypedActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "dynamo";
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
@@ -28,7 +25,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         wiring.Lister = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.Lister(), false)), "lister");
         wiring.Coordinator = Context.ActorOf(OfRequests(Props.Create(() => new CoordinatorActor(wiring))), "coordinator");
         wiring.Handoff = Context.ActorOf(Props.Create(() => new HandoffActor(wiring)), "handoff");
-        // A step of an exchange is short and follows from a message, whose thread takes it as well. Only a backup is read in long ones.
+        // Anti-entropy steps are short enough for the request dispatcher, except when they read a backup.
         var sync = Props.Create(() => new MerkleSyncWorker(wiring));
         wiring.Sync = Context.ActorOf(wiring.Backup is null ? OfRequests(sync) : sync, "anti-entropy");
         wiring.Rehoming = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.Rehoming(), false)), "rehoming");
@@ -44,7 +41,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);
     }
 
-    /// <summary>An actor that requests pass, on the threads that are kept for them.</summary>
+    /// <summary>Assigns an actor on the request path to the dispatcher reserved for requests.</summary>
     public static Props OfRequests(Props props) => props.WithDispatcher(ClientProtocol.Dispatcher);
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -11,7 +11,7 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>A Dynamo node in an actor system: the way in for whoever is in the same process. Thread-safe.</summary>
+/// <summary>A Dynamo node in an actor system, and its in-process API. Thread-safe.</summary>
 /// <remarks>
 /// Other actor systems send commands to <c>/user/dynamo/kv</c>. Clients use <c>/user/dynamo/client</c>, and other nodes
 /// <c>/user/dynamo/link</c>.
@@ -19,34 +19,34 @@ namespace Dynamo.Actors;
 public sealed class DynamoSystem
 {
     private readonly NodeWiring _wiring;
-    private readonly ConcurrentDictionary<IAnswer, byte> _waiting = new();
-    private readonly Action<IAnswer> _forget, _leave;
+    private readonly ConcurrentDictionary<IAnswer, byte> _pending = new();
+    private readonly Action<IAnswer> _untrack, _release;
 
     private DynamoSystem(ActorSystem system, NodeWiring wiring)
     {
         ActorSystem = system;
         _wiring = wiring;
-        _forget = answer => _waiting.TryRemove(answer, out _);
-        _leave = answer =>
+        _untrack = answer => _pending.TryRemove(answer, out _);
+        _release = answer =>
         {
-            _forget(answer);
+            _untrack(answer);
             wiring.Requests.Leave();
         };
-        // What lies in a mailbox when its actor stops reaches nobody; without this its caller would wait for ever.
+        // Messages left in a stopped actor's mailbox are never processed, so their callers would wait forever.
         _ = system.WhenTerminated.ContinueWith(
-            _ => AnswerAll(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+            _ => FailPending(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
     }
 
-    /// <summary>The actor system that the node lives in.</summary>
+    /// <summary>The actor system that hosts the node.</summary>
     public ActorSystem ActorSystem { get; }
 
     /// <summary>The node.</summary>
     public NodeId Self => _wiring.Self;
 
-    /// <summary>The cluster as it was founded.</summary>
+    /// <summary>The cluster's bootstrap configuration.</summary>
     public Founding Founding => _wiring.Founding;
 
-    /// <summary>The ring in force.</summary>
+    /// <summary>The current ring.</summary>
     public Ring Ring => _wiring.Ring;
 
     /// <summary>The node's store.</summary>
@@ -61,29 +61,29 @@ public sealed class DynamoSystem
     /// <summary>The node's actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</summary>
     public string Address => ((ExtendedActorSystem)ActorSystem).Provider.DefaultAddress.ToString();
 
-    /// <summary>Never ends. A node needs no new actor system because of Akka.Cluster; programs that wait for it need not.</summary>
+    /// <summary>A task that never completes; kept for compatibility.</summary>
     public Task LeftBehind { get; } = new TaskCompletionSource().Task;
 
-    /// <summary>
-    /// Ends when the node joins again under its old name, and what its store holds is of the time before: the actor system must
-    /// end, the store be emptied, these changes be put into it, and a new actor system be started over it.
-    /// </summary>
-    /// <remarks>Until then the node takes no part, and says so. What was deleted meanwhile would come back with the old rows.</remarks>
+    /// <summary>Completes when the node rejoins under its old name and its stored data is stale.</summary>
+    /// <remarks>
+    /// The host must stop the actor system, erase the store, write the returned changes and start a new actor system.
+    /// Until then the node reports that it is not serving, because its old rows could resurrect deleted keys.
+    /// </remarks>
     public Task<IReadOnlyList<StoreChange>> StartsOver => _wiring.StartsOver.Task;
 
     /// <summary>Starts a node's actors.</summary>
     /// <param name="system">An actor system with the settings of <see cref="AkkaSettings"/>.</param>
-    /// <param name="options">What the node must know.</param>
-    /// <param name="store">Its store; whoever opened it disposes it, after the actor system has ended.</param>
-    /// <param name="backup">The backup that the node is being restored from, which its opener disposes when that is over; null for none.</param>
-    /// <exception cref="DynamoStartException">The node cannot start; one sentence says why.</exception>
+    /// <param name="options">The node's options.</param>
+    /// <param name="store">The store; the caller disposes it after the actor system has terminated.</param>
+    /// <param name="backup">A backup to restore from, or null; the caller disposes it after the restore.</param>
+    /// <exception cref="DynamoStartException">The node cannot start.</exception>
     public static async Task<DynamoSystem> StartAsync(
         ActorSystem system, DynamoActorOptions options, IStorageEngine store, IStorageEngine? backup = null)
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(store);
-        // It adds defaults to the system's settings, which is no thread's alone: another extension that does so at the same time loses its own.
+        // Loading an extension adds to the system's settings without a lock, so concurrent loads can lose defaults.
         _ = ClusterClientReceptionist.Get(system);
         var clock = new NodeClock(options.Time);
         var identity = await Identify(store, options.Founding, clock).ConfigureAwait(false);
@@ -102,61 +102,58 @@ public sealed class DynamoSystem
         return node;
     }
 
-    /// <summary>How far it has come with the backup that the node is being restored from; null when there is none.</summary>
+    /// <summary>The progress of the restore from a backup; null if there is none.</summary>
     public RestoreProgress? Restore => _wiring.Restore;
 
-    /// <summary>Ends when nothing reads the backup any more.</summary>
+    /// <summary>Completes when the backup is no longer being read.</summary>
     public Task Restored => _wiring.Restored.Task;
 
-    /// <summary>The mark of a backup that is taken of the node now.</summary>
+    /// <summary>Returns the metadata for a backup taken now.</summary>
     public BackupMark MarkBackup() => BackupMark.Of(View, Founding, _wiring.Clock.Now);
 
-    /// <summary>Tells the other nodes where this one serves HTTP.</summary>
+    /// <summary>Sets the HTTP URL that this node advertises to its peers.</summary>
     public void AnnounceHttp(string url) => _wiring.HttpUrl = url;
 
-    /// <summary>Carries out a get, put or delete; always ends in an outcome.</summary>
+    /// <summary>Executes a get, put or delete. Failures are returned as outcomes.</summary>
     public Task<Outcome> Execute(ClientRequest request)
     {
-        if (_wiring.Requests.Enter() is { } refusal) return Task.FromResult<Outcome>(refusal);
-        var answer = new TaskAnswer(_leave);
+        if (_wiring.Requests.Enter() is { } rejection) return Task.FromResult<Outcome>(rejection);
+        var answer = new TaskAnswer(_release);
         Begin(request, answer);
         return answer.Task;
     }
 
-    /// <summary>Why a request that came now would be refused as too much, which is then counted; null when it would be taken.</summary>
+    /// <summary>Returns and counts the rejection that a request would get now; null if it would be admitted.</summary>
     public Overloaded? Refusal() => _wiring.Requests.Refusal();
 
-    /// <summary>
-    /// Carries out a listing, page by page; the last item is a <see cref="Listing"/> with Last set, or a failure. A page is got
-    /// when it is asked for.
-    /// </summary>
+    /// <summary>Streams a listing, fetching pages on demand.</summary>
+    /// <remarks>The last item is a <see cref="Listing"/> with <c>Last</c> set, or a failure.</remarks>
     public async IAsyncEnumerable<Outcome> List(
         ListRequest request, [EnumeratorCancellation] CancellationToken cancel = default)
     {
         var pages = Channel.CreateUnbounded<Outcome>(new UnboundedChannelOptions { SingleReader = true });
         var answer = new PagesAnswer(page => pages.Writer.TryWrite(page));
-        var isOver = false;
+        var isComplete = false;
         Begin(request with { WaitsForReader = true }, answer);
         try
         {
             await foreach (var page in pages.Reader.ReadAllAsync(cancel).ConfigureAwait(false))
             {
-                isOver = page is not Listing { Last: false };
+                isComplete = page is not Listing { Last: false };
                 yield return page;
-                if (isOver) yield break;
+                if (isComplete) yield break;
                 _wiring.Coordinator.Tell(new ReadOn(answer), ActorRefs.NoSender);
             }
         }
         finally
         {
-            _forget(answer);
-            if (!isOver) _wiring.Coordinator.Tell(new LeaveListing(answer), ActorRefs.NoSender);
+            _untrack(answer);
+            if (!isComplete) _wiring.Coordinator.Tell(new LeaveListing(answer), ActorRefs.NoSender);
         }
     }
 
-    /// <summary>
-    /// Sets a bucket's properties on every node (null resets them): "" once durable here, else one sentence.
-    /// </summary>
+    /// <summary>Sets a bucket's properties cluster-wide; null resets them.</summary>
+    /// <returns>"" once the change is durable on this node, otherwise an error message.</returns>
     public async Task<string> SetProperties(string bucket, BucketProperties? properties)
     {
         var done = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -165,30 +162,26 @@ public sealed class DynamoSystem
         return first == done.Task ? await done.Task.ConfigureAwait(false) : $"{Self} has stopped.";
     }
 
-    /// <summary>
-    /// Begins to compare this node's replicas with those of all other owners: how that stands then; null when the node has
-    /// stopped.
-    /// </summary>
+    /// <summary>Starts a repair that compares this node's replicas with those of all other owners.</summary>
+    /// <returns>The initial progress; null if the node has stopped.</returns>
     public Task<SyncProgress?> Repair()
     {
         var answer = new ProgressAnswer();
-        return AskSync(new Repair(answer), answer);
+        return QuerySync(new Repair(answer), answer);
     }
 
-    /// <summary>
-    /// What anti-entropy has done here, and what is left of a repair; null when the node has stopped.
-    /// </summary>
+    /// <summary>Returns the progress of anti-entropy and of any repair; null if the node has stopped.</summary>
     public Task<SyncProgress?> RepairProgress()
     {
         var answer = new ProgressAnswer();
-        return AskSync(new RepairProgress(answer), answer);
+        return QuerySync(new RepairProgress(answer), answer);
     }
 
-    /// <summary>Where a node serves HTTP as far as this one knows; "" when it does not know.</summary>
+    /// <summary>Returns a node's advertised HTTP URL; "" if it is unknown.</summary>
     public string HttpUrlOf(NodeId node) =>
         node == Self ? _wiring.HttpUrl : _wiring.Peers.GetValueOrDefault(node)?.HttpUrl ?? "";
 
-    /// <summary>How the link with another cluster stands, and what somebody must know who makes one.</summary>
+    /// <summary>The status of the cross-cluster link, and the details needed to create one.</summary>
     public LinkStanding Link
     {
         get
@@ -199,13 +192,13 @@ public sealed class DynamoSystem
         }
     }
 
-    /// <summary>Who says that it is a node of this cluster, and was refused here in the last ten seconds.</summary>
+    /// <summary>The peers whose handshakes this node rejected in the last 40 seconds.</summary>
     public IReadOnlyList<RefusedNode> Refused => _wiring.Refused;
 
     /// <summary>Monotonic counters by name.</summary>
     public ImmutableSortedDictionary<string, long> Counters() => _wiring.Counters();
 
-    /// <summary>Every number that the node tells of itself now.</summary>
+    /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeReading Reading() => _wiring.Telemetry.Read();
 
     /// <summary>Records the certificate that one of the node's listeners presents, for metrics and status.</summary>
@@ -224,32 +217,32 @@ public sealed class DynamoSystem
         return first == result.Task ? await result.Task.ConfigureAwait(false) : null;
     }
 
-    private async Task<SyncProgress?> AskSync(object question, ProgressAnswer answer)
+    private async Task<SyncProgress?> QuerySync(object query, ProgressAnswer answer)
     {
-        _wiring.Sync.Tell(question, ActorRefs.NoSender);
+        _wiring.Sync.Tell(query, ActorRefs.NoSender);
         return await Task.WhenAny(answer.Task, ActorSystem.WhenTerminated).ConfigureAwait(false) == answer.Task ? await answer.Task.ConfigureAwait(false) : null;
     }
 
-    /// <summary>The membership as this node knows it, and what is staged here; null when the node has stopped.</summary>
+    /// <summary>Returns this node's view of the membership and its staged changes; null if it has stopped.</summary>
     public Task<MembershipNow?> Membership() => Membership(static (ring, _) => MembershipNow.Of(ring));
 
-    /// <summary>Stages a change of the membership: "" or one sentence; null when the node has stopped.</summary>
+    /// <summary>Stages a membership change. Returns "" or an error message; null if the node has stopped.</summary>
     /// <param name="change">The change.</param>
     /// <param name="force">Whether a node that is reachable may be removed.</param>
     public Task<string?> Stage(MembershipChange change, bool force) => Membership((ring, _) => ring.Stage(change, force));
 
-    /// <summary>Forgets what is staged at this node.</summary>
+    /// <summary>Discards the changes staged on this node.</summary>
     public Task<MembershipNow?> ClearStaged() => Membership(static (ring, _) =>
     {
         ring.Membership.Staged.Clear();
         return MembershipNow.Of(ring);
     });
 
-    /// <summary>What committing the staged changes would do; null when the node has stopped.</summary>
+    /// <summary>Returns the plan for the staged changes; null if the node has stopped.</summary>
     public Task<MembershipPlan?> Plan() => Membership(static (ring, _) => ring.Plan());
 
-    /// <summary>Commits what is staged: the plan that is carried out, or a sentence; null when the node has stopped.</summary>
-    /// <param name="check">Looks at the plan first: "" lets it pass, a sentence refuses it.</param>
+    /// <summary>Commits the staged changes. Returns the plan and "" or an error; null if the node has stopped.</summary>
+    /// <param name="check">Validates the plan first: returns "" to accept it, or an error message.</param>
     public Task<Tuple<MembershipPlan, string>?> Commit(Func<MembershipPlan, string> check) => Membership((ring, effects) =>
     {
         var plan = ring.Plan();
@@ -257,26 +250,26 @@ public sealed class DynamoSystem
         return Tuple.Create(plan, error.Length > 0 ? error : ring.Commit(plan, effects));
     });
 
-    /// <summary>Asks about the membership, or changes it; null when the node has stopped.</summary>
-    internal async Task<T?> Membership<T>(Func<RingKeeper, Effects, T> question)
+    /// <summary>Runs a function on the ring actor; returns null if the node has stopped.</summary>
+    internal async Task<T?> Membership<T>(Func<RingKeeper, Effects, T> query)
         where T : class
     {
         var answer = new TaskCompletionSource<T?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _wiring.RingActor.Tell(new AskMembership((ring, effects) => answer.SetResult(question(ring, effects))), ActorRefs.NoSender);
+        _wiring.RingActor.Tell(new AskMembership((ring, effects) => answer.SetResult(query(ring, effects))), ActorRefs.NoSender);
         var first = await Task.WhenAny(answer.Task, ActorSystem.WhenTerminated).ConfigureAwait(false);
         return first == answer.Task ? await answer.Task.ConfigureAwait(false) : null;
     }
 
     private void Begin(ClientRequest request, IAnswer answer)
     {
-        _waiting.TryAdd(answer, 0);
+        _pending.TryAdd(answer, 0);
         _wiring.Coordinator.Tell(_wiring.Ask(request, answer), ActorRefs.NoSender);
-        if (ActorSystem.WhenTerminated.IsCompleted) AnswerAll();
+        if (ActorSystem.WhenTerminated.IsCompleted) FailPending();
     }
 
-    private void AnswerAll()
+    private void FailPending()
     {
-        foreach (var answer in _waiting.Keys) answer.Give(new NotReady($"{Self} has stopped."));
+        foreach (var answer in _pending.Keys) answer.Give(new NotReady($"{Self} has stopped."));
     }
 
     private static async Task<NodeIdentity> Identify(IStorageEngine store, Founding founding, NodeClock clock)
@@ -292,10 +285,10 @@ public sealed class DynamoSystem
     }
 }
 
-/// <summary>A node cannot start; the message is one sentence for its operator.</summary>
-/// <param name="sentence">Why.</param>
+/// <summary>The exception thrown when a node cannot start.</summary>
+/// <param name="sentence">The error message for the operator.</param>
 public sealed class DynamoStartException(string sentence) : Exception(sentence);
 
-/// <summary>A port cannot be listened on; the message is one sentence that names it.</summary>
-/// <param name="sentence">Why.</param>
+/// <summary>The exception thrown when a port cannot be bound.</summary>
+/// <param name="sentence">The error message, which names the port.</param>
 public sealed class PortException(string sentence) : Exception(sentence);

@@ -8,22 +8,22 @@ namespace Dynamo.Actors;
 /// Akka's logger for a node: one line per event on standard output, and only events that an operator would act on.
 /// </summary>
 /// <remarks>
-/// The node's own lines come from sources named <c>dynamo.…</c> and appear from INFO on. Of Akka itself only errors
-/// appear: its warnings about a peer that is down come every half second and say what "node3 is unreachable" has said.
-/// <c>dynamo.log.format = json</c> writes each line as an object. <c>dynamo.log.akka = debug</c> and <c>akka.loglevel = DEBUG</c> show everything.
+/// The node's own events (sources <c>dynamo.…</c>) are logged from INFO up. Only errors are logged for Akka, whose
+/// warnings about a peer that is down repeat twice a second. <c>dynamo.log.format = json</c> writes JSON lines;
+/// <c>dynamo.log.akka = debug</c> with <c>akka.loglevel = DEBUG</c> shows everything.
 /// </remarks>
 public sealed class LineLogger : UntypedActor
 {
     private const string OwnPrefix = "dynamo.";
-    private readonly LogLevel _ofAkka;
+    private readonly LogLevel _akkaLevel;
     private readonly LogFormat _format;
 
-    /// <summary>A logger with the settings of its actor system.</summary>
+    /// <summary>Creates a logger from its actor system's settings.</summary>
     public LineLogger()
     {
         var config = Context.System.Settings.Config;
         _format = config.GetString("dynamo.log.format", "text") == "json" ? LogFormat.Json : LogFormat.Text;
-        _ofAkka = config.GetString("dynamo.log.akka", "error") switch
+        _akkaLevel = config.GetString("dynamo.log.akka", "error") switch
         {
             "debug" => LogLevel.DebugLevel,
             "info" => LogLevel.InfoLevel,
@@ -32,23 +32,20 @@ public sealed class LineLogger : UntypedActor
         };
     }
 
-    /// <summary>Hands an event to whatever logs for an actor system.</summary>
-    internal static void Write(ActorSystem system, NodeEvent said) => system.EventStream.Publish(said.Level switch
+    /// <summary>Publishes an event to an actor system's loggers.</summary>
+    internal static void Write(ActorSystem system, NodeEvent nodeEvent) => system.EventStream.Publish(nodeEvent.Level switch
     {
-        EventLevel.Error => new Error(null, said.Source, typeof(NodeEvent), said),
-        EventLevel.Warning => new Warning(null, said.Source, typeof(NodeEvent), said),
-        _ => new Info(null, said.Source, typeof(NodeEvent), said),
+        EventLevel.Error => new Error(null, nodeEvent.Source, typeof(NodeEvent), nodeEvent),
+        EventLevel.Warning => new Warning(null, nodeEvent.Source, typeof(NodeEvent), nodeEvent),
+        _ => new Info(null, nodeEvent.Source, typeof(NodeEvent), nodeEvent),
     });
 
-    /// <summary>
-    /// Whether a line of Akka's tells of a connection that was lost or did not come about: an error to its supervisors, and here what the failure
-    /// detector is for.
-    /// </summary>
+    /// <summary>Returns whether an Akka event reports a connection failure, which the failure detector covers.</summary>
     internal static bool IsOfConnections(LogEvent line)
     {
-        var of = IsRemoting(line.LogClass);
-        for (var cause = line.Cause; cause is not null && !of; cause = cause.InnerException) of = IsRemoting(cause.GetType());
-        return of;
+        var isRemoting = IsRemoting(line.LogClass);
+        for (var cause = line.Cause; cause is not null && !isRemoting; cause = cause.InnerException) isRemoting = IsRemoting(cause.GetType());
+        return isRemoting;
 
         static bool IsRemoting(Type type) => type.Namespace is "Akka.Remote" or "Akka.Remote.Transport";
     }
@@ -70,13 +67,13 @@ public sealed class LineLogger : UntypedActor
     private void Write(LogEvent line)
     {
         var isOwn = line.LogSource.StartsWith(OwnPrefix, StringComparison.Ordinal);
-        if (line.LogLevel() < (isOwn ? LogLevel.InfoLevel : _ofAkka)) return;
-        if (_ofAkka == LogLevel.ErrorLevel && IsOfConnections(line)) return;
-        Console.Out.WriteLine(EventText.Line(_format, line.Timestamp, line.Message as NodeEvent ?? Of(line, isOwn)));
+        if (line.LogLevel() < (isOwn ? LogLevel.InfoLevel : _akkaLevel)) return;
+        if (_akkaLevel == LogLevel.ErrorLevel && IsOfConnections(line)) return;
+        Console.Out.WriteLine(EventText.Line(_format, line.Timestamp, line.Message as NodeEvent ?? ToNodeEvent(line, isOwn)));
     }
 
-    // Akka's own lines, and what this program says without a name.
-    private static NodeEvent Of(LogEvent line, bool isOwn)
+    // Wraps a log event that is not a NodeEvent.
+    private static NodeEvent ToNodeEvent(LogEvent line, bool isOwn)
     {
         var level = line.LogLevel() switch
         {

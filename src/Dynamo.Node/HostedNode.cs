@@ -33,7 +33,7 @@ public sealed class HostedNode : IAsyncDisposable
 
     private HostedNode(NodeConfig config, Action<NodeEvent>? log)
     {
-        // Akka's way to say that nobody writes lines: who takes the events does that.
+        // Disables Akka's loggers, because the caller's callback receives the events.
         _config = log is null ? config : config with { Hocon = ConfigurationFactory.ParseString("akka.loggers = []").WithFallback(config.Hocon) };
         _log = log;
         _storage = new NodeStorage(config);
@@ -42,22 +42,22 @@ public sealed class HostedNode : IAsyncDisposable
     /// <summary>The node.</summary>
     public NodeId Self => _config.Node.Self;
 
-    /// <summary>Where it serves HTTP, for who is on this machine.</summary>
+    /// <summary>The node's HTTP URL for local clients.</summary>
     public string Url => _http!.Url;
 
     /// <summary>The port where it serves Riak's protocol buffers; 0 when it does not.</summary>
     public int RiakPort => _riak?.Port ?? 0;
 
-    /// <summary>The actors that answer now; the node replaces them when it must begin anew.</summary>
+    /// <summary>The current actors, which are replaced when the node restarts with an empty store.</summary>
     public DynamoSystem Actors { get; private set; } = null!;
 
-    /// <summary>Ends when the node has been told to stop, or its actor system has ended by itself.</summary>
+    /// <summary>Completes when the node is stopped or its actor system terminates.</summary>
     /// <remarks>Fails with <see cref="StorageOpenException"/> if another process takes over the node's journal.</remarks>
     public Task Ended { get; private set; } = Task.CompletedTask;
 
     /// <summary>Starts a node; it serves when this is complete.</summary>
     /// <param name="config">Its configuration.</param>
-    /// <param name="log">Takes what the node says, on any thread; null writes lines to standard output, as the settings below dynamo.log say.</param>
+    /// <param name="log">Receives events on any thread; null logs to standard output as set in dynamo.log.</param>
     /// <exception cref="PortException">The port for other nodes cannot be listened on.</exception>
     /// <exception cref="HttpStartException">That for HTTP cannot.</exception>
     /// <exception cref="StorageOpenException">The data folder cannot be used.</exception>
@@ -78,7 +78,7 @@ public sealed class HostedNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Answers requests under way, for as long as the settings allow, and refuses new ones. Disposing follows.</summary>
+    /// <summary>Rejects new requests and waits for those in flight, up to the drain timeout.</summary>
     public async Task Drain()
     {
         using var limit = new CancellationTokenSource(_config.HttpDrainTimeout);
@@ -90,9 +90,9 @@ public sealed class HostedNode : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 1) return;
         _stop.TrySetResult();
-        // How it ended is told to who asked for that.
+        // WhenAny ignores a failure, which callers observe through Ended.
         await Task.WhenAny(Ended).ConfigureAwait(false);
-        // Clients first, so that nobody asks any more; the store last, after whoever writes to it.
+        // Stop the listeners first so that no requests arrive, and the store last, after its writers.
         if (_riak is not null) await _riak.DisposeAsync().ConfigureAwait(false);
         if (_http is not null) await _http.DisposeAsync().ConfigureAwait(false);
         _backups?.Dispose();
@@ -120,7 +120,7 @@ public sealed class HostedNode : IAsyncDisposable
             RequireStartTls = _config.RiakRequiresTls,
             MaxConcurrentRequests = _config.HttpMaxConcurrent,
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
-            Log = new HttpLog(said => Actors.Say(said)),
+            Log = new HttpLog(nodeEvent => Actors.Say(nodeEvent)),
         };
         foreach (var warning in (string[])[_config.Exposure(), options.Warning])
             if (warning.Length > 0) Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.Exposed, "dynamo.node", warning, ("node", Self)));
@@ -129,7 +129,7 @@ public sealed class HostedNode : IAsyncDisposable
         _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
         Actors.AnnounceHttp(_config.AnnouncedHttp(_http.Port));
-        Ended = Live(port);
+        Ended = Supervise(port);
     }
 
     private IEnumerable<AccessToken> Tokens()
@@ -139,7 +139,7 @@ public sealed class HostedNode : IAsyncDisposable
             yield return new AccessToken(token.Name, Enum.Parse<Right>(token.May, ignoreCase: true)) { Token = token.Token, File = token.File };
     }
 
-    private async Task Live(NodePort port)
+    private async Task Supervise(NodePort port)
     {
         while (await Task.WhenAny(_stop.Task, Actors.ActorSystem.WhenTerminated, Actors.StartsOver, _storage.Lost).ConfigureAwait(false)
             == Actors.StartsOver)
@@ -179,7 +179,7 @@ public sealed class HostedNode : IAsyncDisposable
     }
 }
 
-/// <summary>Hands what a node says to somebody else than its own log: its events, and errors of Akka.</summary>
+/// <summary>Forwards the node's events and Akka's errors to a callback.</summary>
 internal sealed class EventTap : ReceiveActor
 {
     private readonly Action<NodeEvent> _log;
@@ -192,7 +192,7 @@ internal sealed class EventTap : ReceiveActor
 
     private void Pass(LogEvent line)
     {
-        if (line.Message is NodeEvent said) _log(said);
+        if (line.Message is NodeEvent nodeEvent) _log(nodeEvent);
         else if (line.LogLevel() == LogLevel.ErrorLevel && !LineLogger.IsOfConnections(line))
             _log(new NodeEvent(EventLevel.Error, EventNames.Akka, line.LogClass.Name, $"{line.Message} {line.Cause?.Message}".TrimEnd()));
     }

@@ -6,62 +6,62 @@ using Dynamo.Node;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
 
-const int clean = 0, failed = 1, wrongConfig = 2, portInUse = 3, folderUnusable = 4;
+const int clean = 0, failed = 1, invalidConfig = 2, portInUse = 3, folderUnusable = 4;
 
 // Registered first, so that a signal during a slow start stops the node as cleanly as a later one.
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 var stoppedAt = 0L;
-var oneKeystroke = TimeSpan.FromSeconds(1);
+var signalDebounce = TimeSpan.FromSeconds(1);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 
-if (CommandLine.Parse(args, out var error) is not { } command) return Refuse(wrongConfig, error);
-if (command.Help) return Say(CommandLine.HelpText);
-if (command.Reference) return Say(NodeConfig.Reference.TrimEnd());
-if (command is { Config: null, Assignments.Count: 0 }) return Refuse(wrongConfig, CommandLine.FirstSteps);
+if (CommandLine.Parse(args, out var error) is not { } command) return Fail(invalidConfig, error);
+if (command.Help) return Print(CommandLine.HelpText);
+if (command.Reference) return Print(NodeConfig.Reference.TrimEnd());
+if (command is { Config: null, Assignments.Count: 0 }) return Fail(invalidConfig, CommandLine.FirstSteps);
 try
 {
     var config = NodeConfig.Load(command.Config, command.Assignments);
     var (self, founding) = (config.Node.Self, config.Node.Founding);
     if (command.Check)
-        return Say(command.Json
+        return Print(command.Json
             ? CheckReport.Of(config)
             : $"The configuration is good: {self} of {founding.Members.Length}, cluster {founding.ClusterId}.");
     // Before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     await using var node = await HostedNode.StartAsync(config);
-    Say($"{self} listening on {node.Url} ({node.Actors.Address})");
+    Print($"{self} listening on {node.Url} ({node.Actors.Address})");
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
-    return stop.Task.IsCompleted ? clean : Refuse(failed, "The actor system has ended by itself.");
+    return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system has ended by itself.");
 }
 catch (Exception fault) when (CodeOf(fault) is not failed)
 {
-    return Refuse(CodeOf(fault), fault.Message);
+    return Fail(CodeOf(fault), fault.Message);
 }
 
 void Stop(PosixSignalContext context)
 {
-    // Not the default, which would end the process at once; but who asks again, and not by the same keystroke, wants just that.
+    // The first signal starts a graceful shutdown. Another one, at least a second later, ends the process at once.
     if (stoppedAt == 0) stoppedAt = Stopwatch.GetTimestamp();
-    context.Cancel = Stopwatch.GetElapsedTime(stoppedAt) < oneKeystroke;
+    context.Cancel = Stopwatch.GetElapsedTime(stoppedAt) < signalDebounce;
     stop.TrySetResult();
 }
 
 static int CodeOf(Exception fault) => fault switch
 {
-    ConfigException => wrongConfig,
+    ConfigException => invalidConfig,
     PortException or HttpStartException => portInUse,
     StorageOpenException or DynamoStartException or IOException or UnauthorizedAccessException => folderUnusable,
     _ => failed,
 };
 
-static int End(TextWriter to, int code, string sentence)
+static int End(TextWriter to, int code, string message)
 {
-    to.WriteLine(sentence);
+    to.WriteLine(message);
     return code;
 }
 
-static int Refuse(int code, string sentence) => End(Console.Error, code, sentence);
+static int Fail(int code, string message) => End(Console.Error, code, message);
 
-static int Say(string sentence) => End(Console.Out, clean, sentence);
+static int Print(string message) => End(Console.Out, clean, message);

@@ -8,38 +8,37 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>What a node of the linked cluster says, on its way to the gate.</summary>
-/// <param name="Link">The number of the link that it came over.</param>
-/// <param name="From">What the node calls itself.</param>
-/// <param name="Messages">What it says.</param>
+/// <summary>Messages from a node of the linked cluster, on their way to the <see cref="FenceGate"/>.</summary>
+/// <remarks><c>Link</c> is the id of the cluster link; <c>From</c> is the sender's name in its own cluster.</remarks>
 internal sealed record FromAbroad(ulong Link, NodeId From, IReadOnlyList<Message> Messages) : INoSerializationVerificationNeeded;
 
-/// <summary>All traffic between this node and those of the linked cluster.</summary>
+/// <summary>Carries all traffic between this node and the nodes of the linked cluster.</summary>
 /// <remarks>
 /// <code>
-///   machines -> LinkActor, which stamps them -> one writer per node there -> AbroadFrame ==== their ClientDoor -> their AbroadActor
-///   connection, whoever has made it -> AbroadFrame -> FromAbroad -> LinkActor, which lets them in or not -> machines
+///   out: state machines -> LinkActor (stamps) -> one outbox per remote node -> frame -> remote client listener
+///   in:  inbound or outbound connection -> frame -> LinkActor (admits or drops) -> state machines
 /// </code>
-/// A node there is dialled as a client dials it, when there is something to say to it, and says first which cluster it is of and what that can read. What is said
-/// meanwhile waits for the connection. A node that cannot be dialled is answered on the connection that it has made itself, so one side that reaches the other is enough.
+/// Connections are opened on demand with the client protocol, and messages are queued until the remote node has
+/// reported its cluster and protocol level. A node that cannot be dialled is sent its messages over the connection
+/// that it opened, so connectivity in one direction is enough.
 /// </remarks>
 internal sealed class AbroadActor : UntypedActor, IWithTimers
 {
-    private const int HeadBytes = sizeof(ulong), MaxTransferBytes = 64 << 20;
+    private const int HeaderBytes = sizeof(ulong), MaxTransferBytes = 64 << 20;
     private const long MaxReassemblyBytes = 256L << 20;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10), CheckEvery = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(4), Lateness = TimeSpan.FromSeconds(10), DialTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(4), DrainTimeout = TimeSpan.FromSeconds(10), DialTimeout = TimeSpan.FromSeconds(5);
     private readonly NodeWiring _wiring;
-    private readonly Refusals _refusals;
+    private readonly Refusals _rejections;
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
-    private readonly SortedDictionary<NodeId, FarNode> _nodes = [];
-    private readonly List<FarNode> _dirty = [];
-    private readonly SortedDictionary<string, string> _troubles = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<NodeId, RemoteNode> _nodes = [];
+    private readonly List<RemoteNode> _dirty = [];
+    private readonly SortedDictionary<string, string> _connectionErrors = new(StringComparer.Ordinal);
     private readonly Action _flush;
-    private FarNode _anybody = new();
+    private RemoteNode _anyNode = new();
     private List<Place> _contacts = [];
-    private Ways? _ways;
+    private Ways? _connections;
     private ClusterLink? _link;
     private ulong? _ringVersion;
     private ulong _transfers = NodeWiring.Entropy() >> 16;
@@ -50,18 +49,18 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
         _wiring = wiring;
-        _refusals = new Refusals(wiring, "dynamo.link");
+        _rejections = new Refusals(wiring, "dynamo.link");
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Connections of an actor to nodes of another cluster; none yet.</summary>
-    public static Ways WaysOf(IActorContext actor) => new(actor.System, actor.Self, new Dialler(Encryption(actor.System), DialTimeout), Doubt, Lateness)
+    /// <summary>Creates an empty pool of connections to another cluster, owned by an actor.</summary>
+    public static Ways WaysOf(IActorContext actor) => new(actor.System, actor.Self, new Dialler(Encryption(actor.System), DialTimeout), ResponseTimeout, DrainTimeout)
     {
         Kinds = ClientSerializer.KindsToClient + ClientSerializer.KindsAbroad,
     };
 
-    /// <summary>The nodes that a <see cref="ClusterLink.Address"/> names.</summary>
+    /// <summary>Returns the endpoints listed in a <see cref="ClusterLink.Address"/>.</summary>
     public static List<Place> PlacesOf(string address) => [.. address.Split(',').Select(Contact.Parse).OfType<Contact>().Select(PlaceOf)];
 
     protected override void PreStart()
@@ -82,7 +81,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
                 break;
             case Flush:
                 _flushing = false;
-                foreach (var node in _dirty.ToList()) Leave(node, now);
+                foreach (var node in _dirty.ToList()) FlushNode(node, now);
                 break;
             case AbroadFrame frame when Sender is ClientLine line:
                 OnFrame(line, frame, now);
@@ -90,9 +89,9 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
             case RingSnapshot snapshot when Sender is ClientLine { Place: { } place } line:
                 OnRing(line, place, snapshot, now);
                 break;
-            case Dialled dialled when _contacts.Contains(dialled.Place) || _nodes.Values.Any(node => node.Own == dialled.Place):
-                _ways!.OnDialled(dialled, AskForRing(), now);
-                if (dialled.Fault is { } fault) TellTrouble(dialled.Place, fault.Message);
+            case Dialled dialled when _contacts.Contains(dialled.Place) || _nodes.Values.Any(node => node.Endpoint == dialled.Place):
+                _connections!.OnDialled(dialled, NewRingRequest(), now);
+                if (dialled.Fault is { } fault) ReportConnectionError(dialled.Place, fault.Message);
                 break;
             case Dialled dialled:
                 dialled.Line?.Dispose();
@@ -106,7 +105,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
         }
     }
 
-    // The node's own rules: with TLS it shows its certificate, and looks at the other's as at that of any node.
+    // Uses the node's Akka.Remote TLS settings, both for its own certificate and to verify the remote one.
     private static Func<Socket, string, CancellationToken, Task<Stream>>? Encryption(ActorSystem system)
     {
         try
@@ -127,55 +126,55 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
 
     private void OnLink(ClusterLink? link)
     {
-        _ways?.Close();
+        _connections?.Close();
         _nodes.Clear();
         _dirty.Clear();
-        ForgetTroubles();
-        (_link, _anybody, _ringVersion, _ways, _contacts) = (link, new FarNode(), null, null, []);
+        ClearConnectionErrors();
+        (_link, _anyNode, _ringVersion, _connections, _contacts) = (link, new RemoteNode(), null, null, []);
         if (link is null) return;
-        (_ways, _contacts) = (WaysOf(Context), PlacesOf(link.Address));
+        (_connections, _contacts) = (WaysOf(Context), PlacesOf(link.Address));
         if (_contacts.Count == 0) _wiring.AbroadTrouble = "The link has no address of a node there.";
     }
 
     private static Place PlaceOf(Contact contact) => new(contact, new Address("akka", AkkaSettings.SystemName, contact.Host, contact.Port));
 
-    private RingRequest AskForRing() => new(_ringVersion);
+    private RingRequest NewRingRequest() => new(_ringVersion);
 
     // ---- out ----
 
     private void Enqueue(Effect.Send send, Instant now)
     {
         if (_link is null) return;
-        var node = Abroad.OwnNameOf(send.To) is { IsNone: false } name ? NodeOf(name) : _nodes.Values.FirstOrDefault(static any => any.Way is not null) ?? _anybody;
+        var node = Abroad.OwnNameOf(send.To) is { IsNone: false } name ? NodeOf(name) : _nodes.Values.FirstOrDefault(static any => any.Way is not null) ?? _anyNode;
         if (node.Waiting.Count == 0)
         {
             _dirty.Add(node);
-            node.Since = now;
+            node.QueuedSince = now;
         }
 
         var at = node.Waiting.Entries.Length;
         WireCodec.Write(node.Waiting.Entries, send.Message);
         node.Waiting.Add(at);
         _wiring.Telemetry.Link.CountMessage(isOfRequest: false);
-        if (node.Waiting.IsFull) Leave(node, now);
+        if (node.Waiting.IsFull) FlushNode(node, now);
         if (_flushing || _dirty.Count == 0) return;
         _flushing = true;
         Context.Dispatcher.Schedule(_flush);
     }
 
-    // What is for a node that is not connected waits for that, but not for long: everything is asked again.
-    private void Leave(FarNode node, Instant now)
+    // Messages wait only briefly for a connection and are then dropped; their senders retry.
+    private void FlushNode(RemoteNode node, Instant now)
     {
         if (node.Way is null) Dial(node, now);
-        if (node.Way is null && !node.Waiting.IsFull && now < node.Since + Doubt) return;
+        if (node.Way is null && !node.Waiting.IsFull && now < node.QueuedSince + ResponseTimeout) return;
         node.Waiting.Flush((count, messages) => node.Way is { } way && Send(way, count, messages));
         _dirty.Remove(node);
     }
 
-    private void Dial(FarNode node, Instant now)
+    private void Dial(RemoteNode node, Instant now)
     {
-        if (node.Own is not null) _ways!.Ask(node.Own, AskForRing(), now);
-        else foreach (var contact in _contacts) _ways!.Ask(contact, AskForRing(), now);
+        if (node.Endpoint is not null) _connections!.Ask(node.Endpoint, NewRingRequest(), now);
+        else foreach (var contact in _contacts) _connections!.Ask(contact, NewRingRequest(), now);
     }
 
     private bool Send(IWay way, int count, ReadOnlySpan<byte> messages)
@@ -188,12 +187,12 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
         var frame = _writer.ToArray().AsMemory();
         if (frame.Length > MaxTransferBytes)
         {
-            _refusals.Note("to send a message", _wiring.Self.Name, $"it has {frame.Length} bytes and {MaxTransferBytes} are allowed");
+            _rejections.Note("to send a message", _wiring.Self.Name, $"it has {frame.Length} bytes and {MaxTransferBytes} are allowed");
             return false;
         }
 
-        foreach (var chunk in Chunks.Split(++_transfers, frame[HeadBytes..], HeadBytes))
-            if (!way.TryTell(new AbroadFrame((byte[])[.. frame[..HeadBytes].Span, .. chunk], IsPiece: true))) return false;
+        foreach (var chunk in Chunks.Split(++_transfers, frame[HeaderBytes..], HeaderBytes))
+            if (!way.TryTell(new AbroadFrame((byte[])[.. frame[..HeaderBytes].Span, .. chunk], IsPiece: true))) return false;
         return true;
     }
 
@@ -206,7 +205,7 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
         var id = reader.Fixed64();
         if (reader.Failed || id != _link?.Id)
         {
-            // One side knows of a link, and of its end, a moment before the other.
+            // Expected for a moment when one cluster has created or removed the link and the other has not.
             _wiring.Observe(new Observation.InputRefused($"{line.End}", "The cluster has no such link."));
             return;
         }
@@ -214,19 +213,19 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
         var bytes = frame.Bytes.Span[reader.Position..];
         if (frame.IsPiece)
         {
-            _assembler.Add(line, bytes, now, out var whole, out var missing);
-            if (missing.Length > 0) _refusals.Note("a chunk", $"{line.End}", missing);
+            _assembler.Add(line, bytes, now, out var whole, out var chunkError);
+            if (chunkError.Length > 0) _rejections.Note("a chunk", $"{line.End}", chunkError);
             if (whole is null) return;
             bytes = whole;
         }
 
         if (!WireCodec.TryReadFrame(bytes, out var from, out var messages, out var error))
         {
-            _refusals.Note("a frame", $"{line.End}", error);
+            _rejections.Note("a frame", $"{line.End}", error);
             return;
         }
 
-        if (line.Place is null) NodeOf(from).CameIn = line;
+        if (line.Place is null) NodeOf(from).Inbound = line;
         _wiring.Link.Tell(new FromAbroad(id, from, messages));
     }
 
@@ -234,89 +233,87 @@ internal sealed class AbroadActor : UntypedActor, IWithTimers
     {
         if (place.Way == line) place.AskedSince = null;
         if (_link is null || line.IsOver) return;
-        var trouble = snapshot.Founding.ClusterId != _link.ClusterId ? $"The cluster {snapshot.Founding.ClusterName} answers there, and it is not the linked one"
+        var error = snapshot.Founding.ClusterId != _link.ClusterId ? $"The cluster {snapshot.Founding.ClusterName} answers there, and it is not the linked one"
             : snapshot.FormatLevel < ClusterLink.Level ? "Not all nodes there know links: upgrade them first"
             : "";
-        if (trouble.Length > 0)
+        if (error.Length > 0)
         {
             line.Dispose();
-            TellTrouble(place, trouble);
+            ReportConnectionError(place, error);
             return;
         }
 
         _ringVersion = snapshot.Version;
         foreach (var gone in _nodes.Keys.Except(snapshot.Nodes.Select(static node => node.Id)).Where(node => _nodes[node].Way is null).ToList()) _nodes.Remove(gone);
-        foreach (var told in snapshot.Nodes)
-            if (NodeOf(told.Id) is var far && Contact.Parse(told.Address) is { } contact && contact != far.Own?.Contact) far.Own = PlaceOf(contact);
+        foreach (var member in snapshot.Nodes)
+            if (NodeOf(member.Id) is var remote && Contact.Parse(member.Address) is { } contact && contact != remote.Endpoint?.Contact) remote.Endpoint = PlaceOf(contact);
         line.Node = snapshot.Teller;
         var node = NodeOf(line.Node);
-        if (node.Dialled != line) _ways!.Retire(node.Dialled, now);
+        if (node.Dialled != line) _connections!.Retire(node.Dialled, now);
         node.Dialled = line;
-        if (node.Waiting.Count > 0) Leave(node, now);
-        if (_anybody.Waiting.Count > 0)
+        if (node.Waiting.Count > 0) FlushNode(node, now);
+        if (_anyNode.Waiting.Count > 0)
         {
-            _anybody.Dialled = line;
-            Leave(_anybody, now);
-            _anybody = new FarNode();
+            _anyNode.Dialled = line;
+            FlushNode(_anyNode, now);
+            _anyNode = new RemoteNode();
         }
 
-        ForgetTroubles();
+        ClearConnectionErrors();
     }
 
-    private FarNode NodeOf(NodeId name)
+    private RemoteNode NodeOf(NodeId name)
     {
-        if (!_nodes.TryGetValue(name, out var node)) _nodes.Add(name, node = new FarNode());
+        if (!_nodes.TryGetValue(name, out var node)) _nodes.Add(name, node = new RemoteNode());
         return node;
     }
 
-    // A connection can be dead without having ended, so the ring is asked for on each from time to time.
+    // Periodic ring requests act as a keepalive, because a connection can be dead without having been closed.
     private void CheckConnections(Instant now)
     {
         _assembler.Expire(now);
-        if (_ways is null) return;
-        _ways.Expire(now);
+        if (_connections is null) return;
+        _connections.Expire(now);
         foreach (var node in _nodes.Values)
         {
-            if (node.Dialled is { IsOver: false, Place: { } place }) _ways.Ask(place, AskForRing(), now);
-            else if (node.CameIn is not null) Dial(node, now);
+            if (node.Dialled is { IsOver: false, Place: { } place }) _connections.Ask(place, NewRingRequest(), now);
+            else if (node.Inbound is not null) Dial(node, now);
         }
 
-        foreach (var node in _dirty.ToList()) Leave(node, now);
-        if (_nodes.Values.Any(static node => node.Way is not null)) ForgetTroubles();
+        foreach (var node in _dirty.ToList()) FlushNode(node, now);
+        if (_nodes.Values.Any(static node => node.Way is not null)) ClearConnectionErrors();
     }
 
-    private void TellTrouble(Place place, string why)
+    private void ReportConnectionError(Place place, string reason)
     {
-        _troubles[place.Contact.ToString()] = why;
+        _connectionErrors[place.Contact.ToString()] = reason;
         if (_nodes.Values.All(static node => node.Way is null))
-            _wiring.AbroadTrouble = string.Join(' ', _troubles.Select(static trouble => $"{trouble.Key}: {trouble.Value}."));
+            _wiring.AbroadTrouble = string.Join(' ', _connectionErrors.Select(static error => $"{error.Key}: {error.Value}."));
     }
 
-    private void ForgetTroubles()
+    private void ClearConnectionErrors()
     {
-        _troubles.Clear();
+        _connectionErrors.Clear();
         _wiring.AbroadTrouble = "";
     }
 
     /// <summary>A node of the linked cluster.</summary>
-    private sealed class FarNode
+    private sealed class RemoteNode
     {
-        /// <summary>Where its cluster says that it is; null until that has been asked.</summary>
-        public Place? Own { get; set; }
+        /// <summary>The endpoint that its cluster reports for it; null until the ring has been fetched.</summary>
+        public Place? Endpoint { get; set; }
 
-        /// <summary>The connection that was made to it; null for none.</summary>
         public ClientLine? Dialled { get; set; }
 
-        /// <summary>The connection that it has made to this node; null for none.</summary>
-        public ClientLine? CameIn { get; set; }
+        public ClientLine? Inbound { get; set; }
 
-        /// <summary>How it is reached; null when it is not.</summary>
-        public IWay? Way => Dialled is { IsOver: false } ? Dialled : CameIn is { IsOver: false } ? CameIn : null;
+        /// <summary>An open connection, preferably the outbound one; null if there is none.</summary>
+        public IWay? Way => Dialled is { IsOver: false } ? Dialled : Inbound is { IsOver: false } ? Inbound : null;
 
         public Outbox Waiting { get; } = new(WireCodec.MaxMessages);
 
-        /// <summary>Since when the first of that waits.</summary>
-        public Instant Since { get; set; }
+        /// <summary>The time at which the oldest queued message was enqueued.</summary>
+        public Instant QueuedSince { get; set; }
     }
 
     private sealed class Flush : INoSerializationVerificationNeeded

@@ -3,14 +3,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// Brings this node's replicas and those of the other owners together: Core's <see cref="SyncWorker"/>.
-/// </summary>
+/// <summary>The anti-entropy actor, which hosts <see cref="SyncWorker"/>.</summary>
 /// <remarks>
-/// One for all partitions, because a node begins one exchange at a time. The trees themselves live with their replicas,
-/// which answer its questions as they answer another node's.
-/// After a restart by the supervisor a repair that was under way is forgotten, which its progress shows: it began with
-/// no pairs.
+/// One actor serves all partitions, because a node starts one exchange at a time. The replicas own the Merkle trees and
+/// respond to it as to any other node. A supervisor restart abandons a running repair, whose progress then shows no pairs.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
 internal sealed class MerkleSyncWorker : MachineActor

@@ -8,11 +8,10 @@ namespace Dynamo.Actors;
 internal sealed record ClientOutcome(IActorRef Client, ulong Correlation, Outcome Outcome)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Takes the requests of other actor systems and sends the outcomes back, both in batches.</summary>
+/// <summary>Receives batches of requests from remote clients and sends the outcomes back in batches.</summary>
 /// <remarks>
-/// Answers are gathered per client until the mailbox has drained, as the link does for nodes. A client is whoever sent
-/// a batch, directly or through a receptionist's tunnel; nobody is watched, and answers to one that is gone are dead
-/// letters.
+/// Responses are batched per client until the mailbox has drained. A client is the sender of a batch, directly or
+/// through a receptionist's tunnel. Clients are not watched: responses to one that has stopped become dead letters.
 /// </remarks>
 internal sealed class ClientGateway : UntypedActor, IWithTimers
 {
@@ -20,7 +19,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private const long MaxReassemblyBytes = 256L << 20;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
     private readonly NodeWiring _wiring;
-    private readonly Refusals _refusals;
+    private readonly Refusals _rejections;
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly Dictionary<IActorRef, Batch> _batches = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
@@ -34,14 +33,14 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
         _wiring = wiring;
-        _refusals = new Refusals(wiring, "dynamo.client");
+        _rejections = new Refusals(wiring, "dynamo.client");
         _listings = new RemoteListings(wiring, self, Enqueue);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart() =>
-        Timers.StartPeriodicTimer(nameof(ForgetChunks), ForgetChunks.Instance, ChunkTimeout);
+        Timers.StartPeriodicTimer(nameof(ExpireChunks), ExpireChunks.Instance, ChunkTimeout);
 
     protected override void OnReceive(object message)
     {
@@ -59,12 +58,12 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             case Flush:
                 _flushing = false;
                 foreach (var (client, batch) in _batches) Send(client, batch);
-                // A table of clients would only grow: they say neither hello nor goodbye.
+                // Clients never disconnect explicitly, so retained entries would leak.
                 _batches.Clear();
                 break;
             case ClientChunk chunk:
                 _assembler.Add(Sender, chunk.Bytes.Span, _wiring.Clock.Now, out var whole, out var error);
-                if (error.Length > 0) _refusals.Note("a chunk", Sender.Path.Address.ToString(), error);
+                if (error.Length > 0) _rejections.Note("a chunk", Sender.Path.Address.ToString(), error);
                 else if (whole is not null) OnRequests(whole);
                 break;
             case RingRequest request when _wiring.View is { } view:
@@ -73,7 +72,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             case AbroadFrame frame:
                 _wiring.Abroad.Forward(frame);
                 break;
-            case ForgetChunks:
+            case ExpireChunks:
                 _assembler.Expire(_wiring.Clock.Now);
                 _listings.Expire();
                 break;
@@ -84,7 +83,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     {
         if (!ClientCodec.TryReadOwn(bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out var error))
         {
-            _refusals.Note("a batch", Sender.Path.Address.ToString(), error);
+            _rejections.Note("a batch", Sender.Path.Address.ToString(), error);
             return;
         }
 
@@ -98,9 +97,9 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             }
 
             var limiter = request is ListRequest ? null : _wiring.Requests;
-            if (limiter?.Enter() is { } refusal)
+            if (limiter?.Enter() is { } rejection)
             {
-                Enqueue(Sender, correlation, refusal);
+                Enqueue(Sender, correlation, rejection);
                 continue;
             }
 
@@ -112,7 +111,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
 
     private void Enqueue(IActorRef client, ulong correlation, Outcome outcome)
     {
-        // By itself and written once: neither is it to wait for others nor they for it.
+        // A large outcome is sent on its own, which saves a copy and does not delay the batch.
         if (BytesOf(outcome) >= Outbox.FullBytes)
         {
             Begin(1);
@@ -134,7 +133,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
 
         if (_flushing || _batches.Count == 0) return;
         _flushing = true;
-        // Behind all that waits for a thread now: much of it ends in answers as well.
+        // Runs after the work already queued on the dispatcher, much of which produces more responses.
         Context.Dispatcher.Schedule(_flush);
     }
 
@@ -152,7 +151,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         ClientCodec.WriteReplyHead(_writer, VersionOf(_wiring.View), count);
     }
 
-    // What the writer has.
+    // Sends the content of _writer.
     private void Send(IActorRef client, bool hasPages)
     {
         if (_writer.Length <= Chunks.MaxBytes)
@@ -173,7 +172,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         return bytes;
     }
 
-    // The ring that has come to its end: of one that is coming nodes may think differently, and one that is not the latest costs a hop.
+    // Reports the settled ring: nodes may disagree about a pending one, and a stale ring only costs a hop.
     private RingSnapshot Snapshot(ClusterView view, ulong? known)
     {
         var (peers, version, ring) = (_wiring.Peers, VersionOf(view), view.Rings?.Settled.Ring ?? view.Ring);
@@ -190,7 +189,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     {
         public Outbox Outcomes { get; } = new(ClientCodec.MaxEntries);
 
-        /// <summary>Whether a page of a list is among them: these keep their order.</summary>
+        /// <summary>Whether the batch contains a listing page; pages must stay in order.</summary>
         public bool HasPages { get; set; }
     }
 
@@ -199,21 +198,18 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         public static readonly Flush Instance = new();
     }
 
-    private sealed class ForgetChunks : INoSerializationVerificationNeeded
+    private sealed class ExpireChunks : INoSerializationVerificationNeeded
     {
-        public static readonly ForgetChunks Instance = new();
+        public static readonly ExpireChunks Instance = new();
     }
 }
 
-/// <summary>A page of a listing, or how it ended, on its way to the gateway.</summary>
+/// <summary>A page or the final outcome of a listing, sent to the gateway.</summary>
 internal sealed record RemotePage(RemoteListings.Reading Of, Outcome Outcome) : INoSerializationVerificationNeeded;
 
-/// <summary>Listings that are read here from outside the cluster: a page each time that one is asked for.</summary>
-/// <remarks>Part of the gateway, on whose thread all is called.</remarks>
-/// <param name="wiring">The node.</param>
-/// <param name="gateway">The gateway, which is told each <see cref="RemotePage"/>.</param>
-/// <param name="answer">Sends a client the outcome of what he asked under a number.</param>
-internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Action<IActorRef, ulong, Outcome> answer)
+/// <summary>The listings that remote clients are reading from this node, one page per request.</summary>
+/// <remarks>Runs inside the gateway actor; <c>respond</c> sends a client an outcome with a correlation id.</remarks>
+internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Action<IActorRef, ulong, Outcome> respond)
 {
     private static readonly NotReady Unknown = new(
         "The listing is not known here: the node has started anew, or nobody has read it for "
@@ -221,7 +217,7 @@ internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Actio
 
     private readonly Dictionary<ulong, Reading> _open = [];
 
-    /// <summary>A client wants a page, or none any more.</summary>
+    /// <summary>Handles a client's request to start, continue or cancel a listing.</summary>
     public void On(IActorRef client, ulong correlation, ReadListing step)
     {
         _open.TryGetValue(step.Listing, out var reading);
@@ -230,38 +226,38 @@ internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Actio
             case ListingStep.Begin:
                 if (reading is not null) Leave(step.Listing, reading);
                 _open[step.Listing] = reading = new Reading(step.Listing);
-                reading.Asks(client, correlation);
+                reading.BeginRequest(client, correlation);
                 reading.Pages = new PagesAnswer(page => gateway.Tell(new RemotePage(reading, page)));
                 var request = new ListRequest(step.Bucket) { WaitsForReader = true };
                 wiring.Coordinator.Tell(wiring.Ask(request, reading.Pages));
                 break;
             case ListingStep.GoOn when reading is not null:
-                reading.Asks(client, correlation);
-                if (reading.Ended is { } ended) End(reading, ended);
+                reading.BeginRequest(client, correlation);
+                if (reading.FinalOutcome is { } ended) End(reading, ended);
                 else wiring.Coordinator.Tell(new ReadOn(reading.Pages!));
                 break;
             case ListingStep.GoOn:
-                answer(client, correlation, Unknown);
+                respond(client, correlation, Unknown);
                 break;
             case ListingStep.Leave:
                 if (reading is not null) Leave(step.Listing, reading);
-                answer(client, correlation, new Listing(step.Bucket, [], Last: true));
+                respond(client, correlation, new Listing(step.Bucket, [], Last: true));
                 break;
         }
     }
 
-    /// <summary>The coordinator has a page.</summary>
+    /// <summary>Handles a page from the coordinator.</summary>
     public void On(RemotePage page)
     {
         var reading = page.Of;
-        // It has been left meanwhile.
+        // The listing has been cancelled in the meantime.
         if (_open.GetValueOrDefault(reading.Number) != reading) return;
-        if (page.Outcome is Listing { Last: false }) answer(reading.Client, reading.Answered(), page.Outcome);
-        else if (reading.IsAsked) End(reading, page.Outcome);
-        else reading.Ended = page.Outcome;
+        if (page.Outcome is Listing { Last: false }) respond(reading.Client, reading.CompleteRequest(), page.Outcome);
+        else if (reading.HasPendingRequest) End(reading, page.Outcome);
+        else reading.FinalOutcome = page.Outcome;
     }
 
-    /// <summary>Leaves the listings of clients that have gone without a word.</summary>
+    /// <summary>Cancels the listings of clients that have disconnected.</summary>
     public void Expire()
     {
         var left = _open.Where(static r => ClientDoor.HasGone(r.Value.Client)).ToList();
@@ -271,16 +267,16 @@ internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Actio
     private void End(Reading reading, Outcome outcome)
     {
         _open.Remove(reading.Number);
-        answer(reading.Client, reading.Answered(), outcome);
+        respond(reading.Client, reading.CompleteRequest(), outcome);
     }
 
     private void Leave(ulong number, Reading reading)
     {
         _open.Remove(number);
-        if (reading.Ended is null) wiring.Coordinator.Tell(new LeaveListing(reading.Pages!));
+        if (reading.FinalOutcome is null) wiring.Coordinator.Tell(new LeaveListing(reading.Pages!));
     }
 
-    /// <summary>One listing, and whoever reads it.</summary>
+    /// <summary>An open listing and its client.</summary>
     internal sealed class Reading(ulong number)
     {
         private ulong _correlation;
@@ -289,21 +285,21 @@ internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Actio
 
         public IActorRef Client { get; private set; } = ActorRefs.Nobody;
 
-        /// <summary>Whether a page is waited for.</summary>
-        public bool IsAsked { get; private set; }
+        /// <summary>Whether the client is waiting for a page.</summary>
+        public bool HasPendingRequest { get; private set; }
 
         public PagesAnswer? Pages { get; set; }
 
-        /// <summary>How it ended while nobody asked; null when it has not.</summary>
-        public Outcome? Ended { get; set; }
+        /// <summary>The final outcome, if it arrived while no request was pending; otherwise null.</summary>
+        public Outcome? FinalOutcome { get; set; }
 
-        public void Asks(IActorRef client, ulong correlation) =>
-            (Client, _correlation, IsAsked) = (client, correlation, true);
+        public void BeginRequest(IActorRef client, ulong correlation) =>
+            (Client, _correlation, HasPendingRequest) = (client, correlation, true);
 
-        /// <summary>The number of what is answered now.</summary>
-        public ulong Answered()
+        /// <summary>Completes the pending request and returns its correlation id.</summary>
+        public ulong CompleteRequest()
         {
-            IsAsked = false;
+            HasPendingRequest = false;
             return _correlation;
         }
     }

@@ -2,12 +2,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// All requests that this node coordinates: Core's <see cref="Coordinator"/>, and who waits for which outcome.
-/// </summary>
+/// <summary>Hosts the node's <see cref="Coordinator"/> and routes each outcome to its caller.</summary>
 /// <remarks>
-/// One actor for all of them: an actor or FSM per request costs a third of the throughput and doubles p99.
-/// Questions come and answers go by number; nothing is asked with Ask.
+/// One actor serves all requests: an actor or FSM per request costs a third of the throughput and doubles p99.
+/// Responses are correlated by request id, without Akka's Ask pattern.
 /// </remarks>
 internal sealed class CoordinatorActor : MachineActor
 {
@@ -70,7 +68,7 @@ internal sealed class CoordinatorActor : MachineActor
         _coordinator.Stop(Wiring.Clock.Now, last);
         foreach (var effect in last.List)
             if (effect is Effect.Reply reply) OnReply(reply.Request, reply.Outcome);
-        // Requests that never reached the machine.
+        // Requests that never reached the state machine.
         foreach (var answer in _answers.Values) answer.Give(new NotReady($"{Wiring.Self} is stopping."));
         base.PostStop();
     }

@@ -3,9 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// Keeps one <see cref="HintedHandoffMailbox"/> for every node that hints wait for, and passes on what concerns them.
-/// </summary>
+/// <summary>Creates a <see cref="HintedHandoffMailbox"/> for each node with pending hints, and routes to it.</summary>
 internal sealed class HandoffActor(NodeWiring wiring) : UntypedActor
 {
     protected override void PreStart()
@@ -40,12 +38,9 @@ internal sealed class HandoffActor(NodeWiring wiring) : UntypedActor
     }
 }
 
-/// <summary>
-/// Delivers the hints for one owner: Core's <see cref="HandoffSender"/> over the hints in the node's store.
-/// </summary>
+/// <summary>Delivers the stored hints for one owner by hosting a <see cref="HandoffSender"/>.</summary>
 /// <remarks>
-/// The mailbox holds nothing itself: a hint is durable in the same group commit as the records, and its removal too.
-/// Differs from a persistent actor per owner, which Akka.Persistence.Sqlite would give: a storm of 100,000 hints took that
-/// 121 s (829 a second) and the storage port 7 s on the same busy machine, durable in both.
+/// Hints are written and removed in the same group commit as records, so the actor needs no persistence of its own.
+/// For 100,000 durable hints, a persistent actor per owner on Akka.Persistence.Sqlite took 121 s and the store 7 s.
 /// </remarks>
 internal sealed class HintedHandoffMailbox(NodeWiring wiring, NodeId owner) : MachineActor(wiring, wiring.Machines.HintMailbox(owner));

@@ -14,25 +14,24 @@ namespace Dynamo.Actors;
 /// </remarks>
 internal sealed class IslandActor : UntypedActor, IWithTimers
 {
-    /// <summary>How a node's name appears among the roles of a member of Akka.Cluster.</summary>
+    /// <summary>The prefix of the Akka.Cluster role that carries a node's name.</summary>
     public const string RolePrefix = "dynamo-node-";
 
-    /// <summary>How long two islands must have seen each other before it is said: joining takes its time.</summary>
+    /// <summary>The time for which disjoint clusters must persist before they are logged; joining takes time.</summary>
     public static readonly TimeSpan IslandTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan JoinAgainAfter = TimeSpan.FromSeconds(5);
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly NodeWiring _wiring;
-    private Instant? _listensSince;
+    private Instant? _listeningSince;
     private readonly SortedDictionary<NodeId, PeerHello> _hellos = [];
     private IActorRef _reachability = ActorRefs.Nobody;
-    private Instant _joinAgain;
+    private Instant _nextJoinAt;
     private NodeId _contact;
-    private Instant? _apartSince;
-    private string _saidIsland = "";
+    private Instant? _disjointSince;
+    private string _loggedIsland = "";
 
-    /// <summary>An actor that is in no island yet.</summary>
     public IslandActor(NodeWiring wiring) => _wiring = wiring;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -91,15 +90,15 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
     {
         var island = Island();
         _wiring.Link.Tell(new Announce(Process, island));
-        // Nobody is heard before, and on a busy machine a start takes its time: who counted that would found an island of his own.
+        // Start the timeout only once peers can be heard, or a slow startup would make the node form its own cluster.
         if (_wiring.View is not { } view) return;
-        _listensSince ??= _wiring.Clock.Now;
+        _listeningSince ??= _wiring.Clock.Now;
         var peers = Peers(view, island);
-        if (island.Length == 0) SeekIsland(peers, BelongingOf(view));
-        else NoticeOthers(peers, island);
+        if (island.Length == 0) JoinOrFormCluster(peers, RoleOf(view));
+        else LogDisjointClusters(peers, island);
     }
 
-    // The oldest member names the island; a process that is not a member of it itself is in none.
+    // An island is identified by its oldest member; "" if this process has not joined one.
     private string Island()
     {
         var members = _cluster.State.Members;
@@ -110,45 +109,45 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
         return Describe(oldest!.UniqueAddress);
     }
 
-    // Hellos are a few seconds old, and an island is named anew when its oldest member goes: whoever Akka counts as a
-    // member here is in this island, whatever he said last.
+    // Hellos are a few seconds old, and an island's id changes when its oldest member leaves. A peer that Akka lists as
+    // a member is therefore in this island, whatever its last hello reported.
     private List<ClusterFormation.Peer> Peers(ClusterView view, string island)
     {
         var here = _cluster.State.Members.Select(static m => Describe(m.UniqueAddress)).ToList();
         return [.. view.Ring.Members.Where(m => m.Node != _wiring.Self).Select(m =>
         {
             var hello = _hellos.GetValueOrDefault(m.Node)?.Hello;
-            var its = hello is null ? "" : island.Length > 0 && here.Contains(hello.Process) ? island : hello.Island;
-            return new ClusterFormation.Peer(m.Node, view.IsReachable(m.Node), its);
+            var peerIsland = hello is null ? "" : island.Length > 0 && here.Contains(hello.Process) ? island : hello.Island;
+            return new ClusterFormation.Peer(m.Node, view.IsReachable(m.Node), peerIsland);
         })];
     }
 
-    private static ClusterFormation.Belonging BelongingOf(ClusterView view) =>
+    private static ClusterFormation.Belonging RoleOf(ClusterView view) =>
         view.Rings is { Next: not null } rings && !rings.Settled.HasMember(view.Self) ? ClusterFormation.Belonging.Newcomer
         : view.SelfIndex >= 0 ? ClusterFormation.Belonging.Member
         : ClusterFormation.Belonging.Stranger;
 
-    private void SeekIsland(List<ClusterFormation.Peer> peers, ClusterFormation.Belonging belonging)
+    private void JoinOrFormCluster(List<ClusterFormation.Peer> peers, ClusterFormation.Belonging belonging)
     {
         var now = _wiring.Clock.Now;
-        // Somebody has taken this process out of Akka's cluster for good: it does without.
+        // This process was permanently removed from the Akka cluster, and continues without it.
         if (_cluster.IsTerminated) return;
-        var (step, contact) = ClusterFormation.Decide(_wiring.Self, peers, now - (_listensSince ?? now), belonging);
-        if (step == ClusterFormation.Step.Wait || (contact == _contact && now < _joinAgain)) return;
-        _joinAgain = now + JoinAgainAfter;
+        var (step, contact) = ClusterFormation.Decide(_wiring.Self, peers, now - (_listeningSince ?? now), belonging);
+        if (step == ClusterFormation.Step.Wait || (contact == _contact && now < _nextJoinAt)) return;
+        _nextJoinAt = now + JoinAgainAfter;
         _contact = contact;
         _cluster.Join(step == ClusterFormation.Step.Found
             ? _cluster.SelfAddress
             : Address.Parse(_hellos[contact].Address));
     }
 
-    private void NoticeOthers(List<ClusterFormation.Peer> peers, string island)
+    private void LogDisjointClusters(List<ClusterFormation.Peer> peers, string island)
     {
         var other = peers.Find(p => p.Reachable && p.Island.Length > 0 && p.Island != island).Island ?? "";
         var now = _wiring.Clock.Now;
-        _apartSince = other.Length == 0 ? null : _apartSince ?? now;
-        if (now - (_apartSince ?? now) < IslandTimeout || _saidIsland == other) return;
-        _saidIsland = other;
+        _disjointSince = other.Length == 0 ? null : _disjointSince ?? now;
+        if (now - (_disjointSince ?? now) < IslandTimeout || _loggedIsland == other) return;
+        _loggedIsland = other;
         _wiring.Log(
             EventLevel.Info, EventNames.IslandDetected, "dynamo.islands",
             $"There are two disjoint Akka clusters, {island} here and {other}. "

@@ -3,14 +3,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>Where the other nodes are: as configured, or, for those that no configuration names, as this node last learned it.</summary>
+/// <summary>The addresses of peers: configured, or learned at run time for nodes that are not configured.</summary>
 /// <remarks>
-/// What was learned is kept in the store. Two nodes that have joined know of each other by name only; when both start again while
-/// no founding member is there to tell, neither would find the other.
+/// Learned addresses are persisted. Otherwise two nodes that joined later could not find each other after a restart
+/// while no initial member is running.
 /// </remarks>
 internal sealed class AddressBook
 {
-    /// <summary>The name of the cell that it is kept in.</summary>
+    /// <summary>The name of the store's metadata entry.</summary>
     public const string Cell = "addresses";
 
     private const int MaxAddressBytes = 500;
@@ -22,38 +22,38 @@ internal sealed class AddressBook
     public AddressBook(NodeWiring wiring, ExtendedActorSystem system)
     {
         (_wiring, _system) = (wiring, system);
-        var reader = new WireReader(wiring.Store.Cell(Cell) is { } kept ? kept.Span : default);
-        // What cannot be read is learned again from whoever is there.
+        var reader = new WireReader(wiring.Store.Cell(Cell) is { } stored ? stored.Span : default);
+        // Unreadable entries are learned again from peers.
         foreach (var (node, address) in Read(ref reader)) _learned[node] = address;
     }
 
-    /// <summary>The address of a node's actor system; null when nobody has said it.</summary>
+    /// <summary>Returns the address of a node's actor system; null if it is unknown.</summary>
     public string? AddressOf(NodeId node) => _wiring.Options.Endpoints.TryGetValue(node, out var endpoint)
         ? _system.Provider.DefaultAddress.WithHost(endpoint.Host).WithPort(endpoint.Port).ToString()
         : _learned.GetValueOrDefault(node);
 
-    /// <summary>Whether only the nodes themselves can say where a node is.</summary>
+    /// <summary>Returns whether a node has no configured address.</summary>
     public bool IsUnlisted(NodeId node) => !_wiring.Options.Endpoints.ContainsKey(node);
 
-    /// <summary>The link of the node at an address, without a uid, so that it is right for every process there.</summary>
+    /// <summary>Resolves the <see cref="LinkActor"/> at an address, without a uid so that it survives restarts.</summary>
     public IActorRef LinkAt(string address) => Address.TryParse(address, out var parsed)
         ? _system.Provider.ResolveActorRef(new RootActorPath(parsed) / "user" / "dynamo" / "link")
         : ActorRefs.Nobody;
 
-    /// <summary>A node is at an address; remembered when no configuration says it.</summary>
+    /// <summary>Records a node's address, unless one is configured.</summary>
     public void Learn(NodeId node, string address)
     {
         if (!IsUnlisted(node) || _learned.GetValueOrDefault(node) == address) return;
         _learned[node] = address;
-        Keep();
+        Persist();
     }
 
     /// <summary>Forgets all but these nodes.</summary>
     public void KeepOnly(IReadOnlyList<NodeId> nodes)
     {
-        var gone = _learned.Keys.Except(nodes).ToList();
-        foreach (var node in gone) _learned.Remove(node);
-        if (gone.Count > 0) Keep();
+        var removed = _learned.Keys.Except(nodes).ToList();
+        foreach (var node in removed) _learned.Remove(node);
+        if (removed.Count > 0) Persist();
     }
 
     /// <summary>Appends nodes and their addresses.</summary>
@@ -80,8 +80,8 @@ internal sealed class AddressBook
         return known;
     }
 
-    // When the store refuses it, it is still in memory, and goes there with the next change.
-    private void Keep()
+    // If the write fails, the addresses stay in memory and are written with the next change.
+    private void Persist()
     {
         var writer = new WireWriter();
         Write(writer, _learned);

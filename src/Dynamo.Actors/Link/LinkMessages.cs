@@ -4,18 +4,15 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// What stands before everything that one link sends to another: which cluster, which node, which process, where.
-/// </summary>
+/// <summary>The header of every message between peers, which identifies the cluster, node and process.</summary>
 /// <remarks>
 /// <code>
-///   8 bytes  cluster: a hash of the founding and of the cluster's key, see ClusterKeys
-///   8 bytes  identity of the node's data folder      8 bytes  incarnation of the process
+///   8 bytes  cluster: a hash of the cluster id and key, see ClusterKeys
+///   8 bytes  store id                                8 bytes  incarnation of the process
 ///   text     node                                    text     address of its actor system
 /// </code>
-/// It is in each frame, not in a handshake, because a connection may be made anew at any moment and by either side.
-/// Nothing in it is proof against a liar: it keeps accidents apart, the transport's TLS and the network keep strangers
-/// out.
+/// Every frame carries it, because either side may reconnect at any time. It guards against misconfiguration and is
+/// not authentication, which is left to TLS and the network.
 /// </remarks>
 internal readonly ref struct LinkHead
 {
@@ -38,10 +35,10 @@ internal readonly ref struct LinkHead
 
     public NodeId Node { get; }
 
-    /// <summary>UTF-8; made into a string only when it is not the one already known.</summary>
+    /// <summary>The address in UTF-8, decoded only if it differs from the known one.</summary>
     public ReadOnlySpan<byte> Address { get; }
 
-    /// <summary>The head of everything that this process sends.</summary>
+    /// <summary>Encodes this process's header.</summary>
     public static byte[] Make(NodeWiring wiring, string address)
     {
         var writer = new WireWriter();
@@ -53,7 +50,7 @@ internal readonly ref struct LinkHead
         return writer.ToArray();
     }
 
-    /// <summary>Reads a head; the reader fails when there is none.</summary>
+    /// <summary>Reads a header; the reader fails if it is invalid.</summary>
     public static LinkHead Read(ref WireReader from)
     {
         var cluster = from.Fixed64();
@@ -65,17 +62,13 @@ internal readonly ref struct LinkHead
     }
 }
 
-/// <summary>What a node says about itself besides who it is.</summary>
-/// <param name="Process">
-/// Its actor system, told apart from an earlier one at the same address: <c>address#uid</c>.
-/// </param>
-/// <param name="Island">The island of Akka.Cluster it is in; "" for none.</param>
-/// <param name="HttpUrl">Where it serves HTTP; "" when it does not.</param>
-/// <param name="WantsReply">Whether it asks for a hello in return.</param>
-/// <param name="HearsYou">Whether it has heard the receiver lately; see <see cref="Echo"/>.</param>
-/// <param name="Whereabouts">
-/// Where nodes are that no configuration names: two that have joined know of each other by name only, until somebody tells.
-/// </param>
+/// <summary>The periodic handshake message between peers.</summary>
+/// <param name="Process">The sender's actor system as <c>address#uid</c>.</param>
+/// <param name="Island">The id of the Akka cluster that it has joined; "" for none.</param>
+/// <param name="HttpUrl">Its HTTP URL; "" for none.</param>
+/// <param name="WantsReply">Whether it requests a hello in return.</param>
+/// <param name="HearsYou">Whether it has recently heard from the receiver; see <see cref="Echo"/>.</param>
+/// <param name="Whereabouts">The addresses of nodes that are not in the configuration.</param>
 internal sealed record Hello(
     string Process, string Island, string HttpUrl, bool WantsReply, bool HearsYou,
     IReadOnlyCollection<KeyValuePair<NodeId, string>> Whereabouts)
@@ -97,55 +90,49 @@ internal sealed record Hello(
         AddressBook.Read(ref from));
 }
 
-/// <summary>A peer said hello; for whoever looks after the islands.</summary>
-/// <param name="Node">The peer.</param>
-/// <param name="Address">Its actor system's address.</param>
-/// <param name="Hello">What it said.</param>
+/// <summary>A peer's hello and actor system address, passed to <see cref="IslandActor"/>.</summary>
 internal sealed record PeerHello(NodeId Node, string Address, Hello Hello) : INoSerializationVerificationNeeded;
 
 /// <summary>A hello was rejected from a process that had been accepted, for example after its key changed.</summary>
 internal sealed record HelloRejected(NodeId Node) : INoSerializationVerificationNeeded;
 
-/// <summary>What this node is to say from now on.</summary>
-/// <param name="Process">See <see cref="Hello"/>.</param>
-/// <param name="Island">See <see cref="Hello"/>.</param>
+/// <summary>The values that this node sends in its <see cref="Hello"/> from now on.</summary>
 internal sealed record Announce(string Process, string Island) : INoSerializationVerificationNeeded;
 
-/// <summary>A head and a frame of Core's wire codec: what travels between the links of two nodes.</summary>
+/// <summary>A header and a <see cref="WireCodec"/> frame.</summary>
 internal sealed record LinkFrame(ReadOnlyMemory<byte> Bytes);
 
-/// <summary>A head and a chunk of a frame that is too large to travel at once.</summary>
+/// <summary>A header and one chunk of a frame that is too large for a single message.</summary>
 internal sealed record LinkChunk(ReadOnlyMemory<byte> Bytes);
 
-/// <summary>A head and what a node says about itself from time to time; see <see cref="Hello"/>.</summary>
+/// <summary>A header and an encoded <see cref="Hello"/>.</summary>
 internal sealed record LinkHello(ReadOnlyMemory<byte> Bytes);
 
-/// <summary>A head and the reason why hellos of the receiver are refused: so its own log tells, and not only another node's.</summary>
+/// <summary>A header and the reason for rejecting a hello, so that the rejected node can log it too.</summary>
 internal sealed record LinkRefusal(ReadOnlyMemory<byte> Bytes);
 
-/// <summary>The link tells itself that what has gathered is to leave.</summary>
+/// <summary>The signal to send all batched messages.</summary>
 internal sealed class LinkFlush : INoSerializationVerificationNeeded
 {
     public static readonly LinkFlush Instance = new();
 }
 
-/// <summary>The link tells itself to greet everybody.</summary>
+/// <summary>The timer message for sending a hello to every peer.</summary>
 internal sealed class LinkGreeting : INoSerializationVerificationNeeded
 {
     public static readonly LinkGreeting Instance = new();
 }
 
-/// <summary>What messages between nodes are sent for.</summary>
+/// <summary>Classifies messages between nodes as request or background traffic.</summary>
 internal static class MessagePurpose
 {
-    /// <summary>
-    /// Whether a message belongs to a client's request. The room alone does not tell: handoff and anti-entropy speak to replicas, too.
-    /// </summary>
+    /// <summary>Returns whether a message serves a client request.</summary>
+    /// <remarks>The destination is not enough: handoff and anti-entropy also send to replicas.</remarks>
     public static bool IsOfRequest(this Message message) => message switch
     {
         ReplicaGet get => IsOfRequest(get.Id),
         ReplicaGetReply reply => IsOfRequest(reply.Id),
-        // Nobody but coordinators reads digests.
+        // Only coordinators read digests.
         ReplicaDigest or ReplicaDigestReply => true,
         ReplicaPut put => put.Reason is PutReason.Write or PutReason.ReadRepair,
         ReplicaPutReply reply => IsOfRequest(reply.Id),

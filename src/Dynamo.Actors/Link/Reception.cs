@@ -4,150 +4,138 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>How this node and others receive each other: whether the members take it for one of them, and whom it refuses itself.</summary>
+/// <summary>Tracks whether the members accept this node's handshakes, and which peers this node rejects.</summary>
 internal sealed class Reception(NodeWiring wiring)
 {
-    /// <summary>Why a node is refused whose settings are the cluster's but for the key.</summary>
+    /// <summary>The rejection reason for a node whose settings match except for the cluster key.</summary>
     public const string OtherKey = "its dynamo.cluster.key is another one";
 
-    private static readonly TimeSpan GreetInQuietEvery = TimeSpan.FromSeconds(30), Memory = TimeSpan.FromSeconds(40);
-    private const int MostRefused = 16;
+    private static readonly TimeSpan QuietHelloInterval = TimeSpan.FromSeconds(30), RejectionRetention = TimeSpan.FromSeconds(40);
+    private const int MaxRejectedPeers = 16;
     private readonly Acceptance _acceptance = new(wiring.Self);
-    private readonly SortedDictionary<string, (RefusedNode Node, Instant At)> _refused = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (RefusedNode Node, Instant At)> _rejected = new(StringComparer.Ordinal);
     private readonly SortedSet<NodeId> _otherKeys = [];
-    private string _told = "";
-    private Instant _greeted;
+    private string _published = "";
+    private Instant _lastHelloAt;
 
-    /// <summary>
-    /// Whether this node had better say nothing: what it says in its name breaks the connections of who has the address, and nobody answers it.
-    /// </summary>
+    /// <summary>Whether this node has stopped sending because its hellos get no response.</summary>
+    /// <remarks>If another process has this node's address, sending would break that process's connections.</remarks>
     public bool IsQuiet { get; private set; }
 
-    /// <summary>Whether it is time to greet the others; one that is quiet does so now and then, for it may be in the right by now.</summary>
+    /// <summary>Returns whether to send hellos now. A quiet node retries rarely, in case the conflict is over.</summary>
     public bool MayGreet()
     {
         var now = wiring.Clock.Now;
-        if (IsQuiet && now - _greeted < GreetInQuietEvery) return false;
-        _greeted = now;
+        if (IsQuiet && now - _lastHelloAt < QuietHelloInterval) return false;
+        _lastHelloAt = now;
         return true;
     }
 
-    /// <summary>Who counts from now on.</summary>
     public void OnMembers(IReadOnlyCollection<NodeId> others) => _acceptance.OnMembers(others);
 
-    /// <summary>A member has greeted this node.</summary>
-    public void OnGreeting(NodeId by, bool hearsUs)
+    public void OnGreeting(NodeId peer, bool hearsUs)
     {
-        _otherKeys.Remove(by);
-        _acceptance.OnGreeting(by, hearsUs, wiring.Clock.Now);
+        _otherKeys.Remove(peer);
+        _acceptance.OnGreeting(peer, hearsUs, wiring.Clock.Now);
         IsQuiet = false;
-        Tell();
+        PublishRejection();
     }
 
-    /// <summary>A member has taken a connection of this node.</summary>
+    /// <summary>Records that a member accepted a connection from this node.</summary>
     public void OnConnection(NodeId to) => _acceptance.OnConnection(to, wiring.Clock.Now);
 
-    /// <summary>A member refuses what this node says.</summary>
-    /// <param name="by">The member.</param>
-    /// <param name="why">The reason that it gives.</param>
-    /// <param name="shown">What it shows of its cluster and key.</param>
-    /// <param name="founding">The <see cref="Founding.ClusterId"/> of its cluster; "" when it does not say.</param>
-    /// <returns>The reason, as exactly as it is known.</returns>
-    public string OnRefusal(NodeId by, string why, ulong shown, string founding)
+    /// <summary>Records that a member rejected this node, and returns the most specific known reason.</summary>
+    /// <remarks><c>clusterId</c> is the member's <see cref="Founding.ClusterId"/>, or "" if it sent none.</remarks>
+    public string OnRefusal(NodeId peer, string reason, ulong clusterHash, string clusterId)
     {
-        if (shown != wiring.Keys.Shown && founding == wiring.Founding.ClusterId)
+        if (clusterHash != wiring.Keys.Shown && clusterId == wiring.Founding.ClusterId)
         {
-            why = OtherKey;
-            _otherKeys.Add(by);
+            reason = OtherKey;
+            _otherKeys.Add(peer);
         }
 
-        _acceptance.OnRefusal(by, why, isMutual: !wiring.Keys.Takes(shown), wiring.Clock.Now);
-        Tell();
-        return why;
+        _acceptance.OnRefusal(peer, reason, isMutual: !wiring.Keys.Takes(clusterHash), wiring.Clock.Now);
+        PublishRejection();
+        return reason;
     }
 
-    /// <summary>This node has refused another one's greeting.</summary>
-    public void OnStranger(NodeId node, string address, string why)
+    /// <summary>Records that this node rejected a peer's hello.</summary>
+    public void OnStranger(NodeId node, string address, string reason)
     {
         var name = $"{node} {address}";
-        if (_refused.Count < MostRefused || _refused.ContainsKey(name)) _refused[name] = (new RefusedNode(node, address, why), wiring.Clock.Now);
+        if (_rejected.Count < MaxRejectedPeers || _rejected.ContainsKey(name)) _rejected[name] = (new RefusedNode(node, address, reason), wiring.Clock.Now);
     }
 
-    /// <summary>Tells the time; true when this node is to be quiet from now on.</summary>
+    /// <summary>Expires old state. Returns true if this node has just become quiet.</summary>
     public bool Check()
     {
         var (now, wasQuiet) = (wiring.Clock.Now, IsQuiet);
         IsQuiet = _acceptance.GetsNoWord(now);
-        foreach (var (name, _) in _refused.Where(r => now - r.Value.At > Memory).ToList()) _refused.Remove(name);
-        wiring.Refused = [.. _refused.Values.Select(r => _otherKeys.Contains(r.Node.Node) ? r.Node with { Why = OtherKey } : r.Node)];
-        Tell();
+        foreach (var (name, _) in _rejected.Where(r => now - r.Value.At > RejectionRetention).ToList()) _rejected.Remove(name);
+        wiring.Refused = [.. _rejected.Values.Select(r => _otherKeys.Contains(r.Node.Node) ? r.Node with { Why = OtherKey } : r.Node)];
+        PublishRejection();
         return IsQuiet && !wasQuiet;
     }
 
-    private void Tell()
+    private void PublishRejection()
     {
-        var refusal = _acceptance.Refusal(wiring.Clock.Now);
-        if (refusal == _told) return;
-        _told = refusal;
-        wiring.RingActor.Tell(new Unaccepted(refusal), ActorRefs.NoSender);
+        var rejection = _acceptance.Refusal(wiring.Clock.Now);
+        if (rejection == _published) return;
+        _published = rejection;
+        wiring.RingActor.Tell(new Unaccepted(rejection), ActorRefs.NoSender);
     }
 }
 
-/// <summary>The members do not take this node for one of them.</summary>
-/// <param name="Refusal">See <see cref="Acceptance.Refusal"/>; "" when they do again.</param>
+/// <summary>A change in whether the members reject this node.</summary>
+/// <param name="Refusal">See <see cref="Acceptance.Refusal"/>; "" once the node is accepted again.</param>
 internal sealed record Unaccepted(string Refusal) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Counts what was refused and says each kind of refusal once, so that a stranger cannot fill the log.
-/// </summary>
+/// <summary>Counts rejected input and logs each distinct rejection once, so that peers cannot flood the log.</summary>
 internal sealed class Refusals(NodeWiring wiring, string source)
 {
     private const int MaxRemembered = 256;
-    private readonly SortedSet<string> _said = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _logged = new(StringComparer.Ordinal);
 
-    /// <summary>Notes a refusal; what was asked for is not there.</summary>
-    public T? Note<T>(string what, string whose, string why)
+    /// <summary>Records a rejection and returns null.</summary>
+    public T? Note<T>(string input, string sender, string reason)
         where T : class
     {
-        Note(what, whose, why);
+        Note(input, sender, reason);
         return null;
     }
 
-    /// <summary>Notes a refusal.</summary>
-    /// <param name="what">What was refused.</param>
-    /// <param name="whose">Who sent it.</param>
-    /// <param name="why">Why, a clause without a full stop or a sentence.</param>
-    public void Note(string what, string whose, string why)
+    /// <summary>Records a rejection. The reason may be a clause or a full sentence.</summary>
+    public void Note(string input, string sender, string reason)
     {
-        wiring.Observe(new Observation.InputRefused(whose, why));
-        if (IsNew($"{what}|{whose}|{why}"))
-            wiring.Log(EventLevel.Warning, EventNames.InputRefused, source, $"Refused {what} of {whose}: {Stopped(why)}", ("from", whose));
+        wiring.Observe(new Observation.InputRefused(sender, reason));
+        if (IsNew($"{input}|{sender}|{reason}"))
+            wiring.Log(EventLevel.Warning, EventNames.InputRefused, source, $"Refused {input} of {sender}: {WithPeriod(reason)}", ("from", sender));
     }
 
-    /// <summary>Notes that another node refuses what this one says.</summary>
-    public void NoteOwn(string by, string why)
+    /// <summary>Logs that a peer rejects this node's messages.</summary>
+    public void NoteOwn(string peer, string reason)
     {
-        if (IsNew($"own|{by}|{why}"))
-            wiring.Log(EventLevel.Warning, EventNames.NotListenedTo, source, $"{by} does not listen to this node: {Stopped(why)}", ("peer", by));
+        if (IsNew($"own|{peer}|{reason}"))
+            wiring.Log(EventLevel.Warning, EventNames.NotListenedTo, source, $"{peer} does not listen to this node: {WithPeriod(reason)}", ("peer", peer));
     }
 
-    /// <summary>Notes that another process bears this node's name, and is refused by another node.</summary>
-    public void NoteNamesake(string by)
+    /// <summary>Logs that a peer rejects another process that uses this node's name.</summary>
+    public void NoteNamesake(string peer)
     {
-        if (IsNew($"namesake|{by}"))
+        if (IsNew($"namesake|{peer}"))
             wiring.Log(EventLevel.Warning, EventNames.InputRefused, source,
-                $"Another process says that it is {wiring.Self}, and {by} refuses it: stop it, or give it a name of its own.", ("from", wiring.Self));
+                $"Another process says that it is {wiring.Self}, and {peer} refuses it: stop it, or give it a name of its own.", ("from", wiring.Self));
     }
 
-    /// <summary>Notes that not the node answers at the address that it is said to be at.</summary>
-    public void NoteAddress(NodeId node, string address, string why)
+    /// <summary>Logs that something other than the expected node is listening at an address.</summary>
+    public void NoteAddress(NodeId node, string address, string reason)
     {
-        if (IsNew($"at|{node}|{address}|{why}"))
+        if (IsNew($"at|{node}|{address}|{reason}"))
             wiring.Log(
-                EventLevel.Warning, EventNames.WrongAddress, source, $"{node} is said to be at {address}, and {Stopped(why)}", ("peer", node), ("address", address));
+                EventLevel.Warning, EventNames.WrongAddress, source, $"{node} is said to be at {address}, and {WithPeriod(reason)}", ("peer", node), ("address", address));
     }
 
-    private bool IsNew(string refusal) => _said.Count < MaxRemembered && _said.Add(refusal);
+    private bool IsNew(string rejection) => _logged.Count < MaxRemembered && _logged.Add(rejection);
 
-    private static string Stopped(string why) => why.EndsWith('.') ? why : why + ".";
+    private static string WithPeriod(string reason) => reason.EndsWith('.') ? reason : reason + ".";
 }

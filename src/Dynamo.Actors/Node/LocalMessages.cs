@@ -8,7 +8,7 @@ namespace Dynamo.Actors;
 internal sealed record ReplicaInput(PartitionId Partition, NodeId From, Message Message)
     : INoSerializationVerificationNeeded;
 
-/// <summary>A message of a node, this one included, for whichever machine takes its kind.</summary>
+/// <summary>A message from any node, including this one, for the state machine that handles its type.</summary>
 internal sealed record FromNode(NodeId From, Message Message) : INoSerializationVerificationNeeded;
 
 /// <summary>Messages of one frame for the coordinator: one mailbox entry for all of them.</summary>
@@ -17,67 +17,65 @@ internal sealed record FromNodeBatch(NodeId From, IReadOnlyList<Message> Message
 /// <summary>Messages for other nodes, in order.</summary>
 internal sealed record ToNodes(IReadOnlyList<Effect.Send> Messages) : INoSerializationVerificationNeeded;
 
-/// <summary>A request of a client of this node, and who waits for its outcome.</summary>
+/// <summary>A client request and the receiver of its outcome.</summary>
 internal sealed record Ask(ClientRequest Request, IAnswer Answer) : INoSerializationVerificationNeeded
 {
-    /// <summary>When it reached the node; null when nobody has looked.</summary>
+    /// <summary>The time of arrival at the node; null if it was not recorded.</summary>
     public Instant? At { get; init; }
 
-    /// <summary>The activity that follows it; null when nobody listens.</summary>
+    /// <summary>The request's trace activity; null without a listener.</summary>
     public Activity? Activity { get; init; }
 }
 
 /// <summary>Requests of one batch of a remote client.</summary>
 internal sealed record AskBatch(IReadOnlyList<Ask> Requests) : INoSerializationVerificationNeeded;
 
-/// <summary>Who reads a listing wants its next page.</summary>
+/// <summary>A request for the next page of a listing.</summary>
 internal sealed record ReadOn(PagesAnswer Listing) : INoSerializationVerificationNeeded;
 
-/// <summary>Nobody reads a listing any more.</summary>
+/// <summary>The cancellation of a listing.</summary>
 internal sealed record LeaveListing(PagesAnswer Listing) : INoSerializationVerificationNeeded;
 
-/// <summary>A write that a machine waited for has ended.</summary>
-/// <remarks>
-/// Owner is the actor instance that asked: after a restart its successor must not take it for a write of its own.
-/// </remarks>
+/// <summary>The completion of a state machine's write.</summary>
+/// <remarks><c>Owner</c> is the actor instance that issued it, so that a restarted actor can ignore it.</remarks>
 internal sealed record Written(object Owner, WriteId Id, WriteResult Result) : INoSerializationVerificationNeeded;
 
 /// <summary>A hint was stored here for <paramref name="Owner"/>.</summary>
 internal sealed record HintWaits(NodeId Owner) : INoSerializationVerificationNeeded;
 
-/// <summary>A node spoke.</summary>
+/// <summary>A notice to the failure detector that a message arrived from a node.</summary>
 internal sealed record Heard(NodeId Node) : INoSerializationVerificationNeeded;
 
 /// <summary>Akka.Cluster's verdict on a node.</summary>
 internal sealed record ClusterVerdict(NodeId Node, PeerVerdict Verdict) : INoSerializationVerificationNeeded;
 
-/// <summary>Sets a bucket's properties; the source ends with "" or one sentence.</summary>
+/// <summary>A request to set a bucket's properties; <c>Done</c> completes with "" or an error message.</summary>
 internal sealed record SetProperties(string Bucket, BucketProperties? Properties, TaskCompletionSource<string> Done)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Compare everything with everybody now; the answer is given once that is under way.</summary>
+/// <summary>A request to start a full repair; the response is sent once it has started.</summary>
 internal sealed record Repair(ProgressAnswer Begun) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the node's telemetry how far a linked cluster is behind.</summary>
+/// <summary>The signal to update the linked cluster's replication lag in the node's telemetry.</summary>
 internal sealed class CheckLink : INoSerializationVerificationNeeded
 {
     public static readonly CheckLink Instance = new();
 }
 
-/// <summary>Asks what anti-entropy has done here, and what is left of a repair.</summary>
+/// <summary>A query for the progress of anti-entropy and of any repair.</summary>
 internal sealed record RepairProgress(ProgressAnswer Answer) : INoSerializationVerificationNeeded;
 
-/// <summary>Where the outcome of a request goes; for a listing it is given one page after the other.</summary>
+/// <summary>The receiver of a request's outcome; a listing delivers one outcome per page.</summary>
 internal interface IAnswer
 {
     void Give(Outcome outcome);
 }
 
 /// <summary>A caller in this process that awaits one outcome.</summary>
-/// <param name="ended">Told when the outcome is there; null when nobody wants to know.</param>
+/// <param name="ended">An optional callback, invoked once the outcome is set.</param>
 internal sealed class TaskAnswer(Action<IAnswer>? ended = null) : IAnswer
 {
-    // The caller goes on elsewhere: the coordinator's thread is not his.
+    // Keeps the caller's continuation off the coordinator's thread.
     private readonly TaskCompletionSource<Outcome> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<Outcome> Task => _source.Task;
@@ -88,20 +86,20 @@ internal sealed class TaskAnswer(Action<IAnswer>? ended = null) : IAnswer
     }
 }
 
-/// <summary>Somebody who reads the pages of a listing.</summary>
-/// <param name="take">Is given each page on the coordinator's thread, and must not keep it.</param>
+/// <summary>The receiver of a listing's pages.</summary>
+/// <param name="take">Called with each page on the coordinator's thread, which it must not block.</param>
 internal sealed class PagesAnswer(Action<Outcome> take) : IAnswer
 {
-    /// <summary>The coordinator's number for it, known to the coordinator alone.</summary>
+    /// <summary>The request id; accessed only by the coordinator.</summary>
     public RequestId Request { get; set; }
 
     public void Give(Outcome outcome) => take(outcome);
 }
 
-/// <summary>A caller in this process that wants to know what anti-entropy has done here.</summary>
+/// <summary>A caller in this process that awaits the progress of anti-entropy.</summary>
 internal sealed class ProgressAnswer
 {
-    // The caller goes on elsewhere: the worker's thread is not his.
+    // Keeps the caller's continuation off the worker's thread.
     private readonly TaskCompletionSource<SyncProgress> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<SyncProgress> Task => _source.Task;
@@ -109,11 +107,8 @@ internal sealed class ProgressAnswer
     public void Give(SyncProgress progress) => _source.TrySetResult(progress);
 }
 
-/// <summary>A remote client, by way of the gateway.</summary>
-/// <param name="gateway">The gateway.</param>
-/// <param name="client">Who asked.</param>
-/// <param name="correlation">The client's number for it.</param>
-/// <param name="limiter">The door that the request came in by; null for a listing, which takes none.</param>
+/// <summary>Returns an outcome to a remote client through the gateway, and releases its admission slot.</summary>
+/// <remarks><c>limiter</c> is null for a listing, which holds no slot.</remarks>
 internal sealed class GatewayAnswer(IActorRef gateway, IActorRef client, ulong correlation, RequestLimiter? limiter) : IAnswer
 {
     public void Give(Outcome outcome)

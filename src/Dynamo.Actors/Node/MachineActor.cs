@@ -4,47 +4,42 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// An actor around a machine of Core: feeds it, carries out its effects in order, and wakes it at its deadline.
-/// </summary>
+/// <summary>Hosts a state machine: passes it inputs, applies its effects in order and schedules its timer.</summary>
 /// <remarks>
-/// The whole shell: what comes in is one input with the time, what comes out is a list of effects. Messages to other
-/// nodes leave together at the end of the input, so that the link sees them as one batch.
-/// After a restart by the supervisor there is a new machine, which is told the view as the first one was.
+/// Messages for other nodes are sent as one batch after each input. A supervisor restart creates a new state
+/// machine, which is given the current view.
 /// </remarks>
-/// <param name="wiring">What the actors of the node share.</param>
-/// <param name="machine">The machine, made for this actor.</param>
-/// <param name="isOneOfMany">Whether there are hundreds of its kind.</param>
+/// <param name="wiring">The state shared by the node's actors.</param>
+/// <param name="machine">The state machine, owned by this actor.</param>
+/// <param name="isOneOfMany">Whether hundreds of such actors exist, which then share per-thread buffers.</param>
 internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneOfMany = false) : UntypedActor
 {
-    private const double ShortestSleep = 1, LongestSleep = 24 * 60 * 60 * 1_000;
-    private readonly MachineScratch? _own = isOneOfMany ? null : new MachineScratch();
-    private Timer? _alarm;
-    private Instant _alarmAt = Instant.Never;
-    private long _asOf;
+    private const double MinDelayMs = 1, MaxDelayMs = 24 * 60 * 60 * 1_000;
+    private readonly MachineScratch? _ownScratch = isOneOfMany ? null : new MachineScratch();
+    private Timer? _timer;
+    private Instant _timerDeadline = Instant.Never;
+    private long _failuresBeforeInput;
 
-    /// <summary>What the actors of the node share.</summary>
     protected NodeWiring Wiring { get; } = wiring;
 
-    private MachineScratch Scratch => _own ?? MachineScratch.Shared;
+    private MachineScratch Scratch => _ownScratch ?? MachineScratch.Shared;
 
-    /// <summary>What the machines want done.</summary>
     protected Effects Effects => Scratch.Effects;
 
-    /// <summary>Feeds what only this machine is told; false when it is nothing for it.</summary>
+    /// <summary>Handles a message specific to the subclass; returns false if it is not recognised.</summary>
     protected virtual bool OnInput(object message, Instant now) => false;
 
-    /// <summary>The machine has taken an input: whoever else wants to know something of it is told here.</summary>
+    /// <summary>Called after each input, to publish state that others read.</summary>
     protected virtual void OnStep()
     {
     }
 
-    /// <summary>Hands an outcome to whoever asked for it.</summary>
+    /// <summary>Delivers an outcome to its caller.</summary>
     protected virtual void OnReply(RequestId request, Outcome outcome)
     {
     }
 
-    /// <summary>The machine could not begin, since the store failed.</summary>
+    /// <summary>Called when a store failure prevents the state machine from starting.</summary>
     protected virtual void OnStartFailed(StoreFailedException fault)
     {
         Effects.Clear();
@@ -52,25 +47,25 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
         if (Wiring.View is { } view) Self.Tell(view);
     }
 
-    /// <summary>The node must end, and begin again over an empty store that holds this.</summary>
+    /// <summary>Called when the node must restart with an empty store that holds only the given changes.</summary>
     protected virtual void OnStartOver(IReadOnlyList<StoreChange> first)
     {
     }
 
-    // It must end with Written.
+    // Every write must be completed with a call to OnWritten.
     private void Write(WriteId id, IReadOnlyList<StoreChange> changes)
     {
         if (Wiring.Store.IsImmediate)
         {
-            // It answers before Enqueue returns, and a trip through the mailbox would be for nothing.
+            // The callback runs before Enqueue returns, so the mailbox can be skipped.
             var scratch = Scratch;
             scratch.Writing = id;
-            Wiring.Store.Enqueue(changes, scratch.KeepWritten, _asOf);
+            Wiring.Store.Enqueue(changes, scratch.RecordWriteResult, _failuresBeforeInput);
             return;
         }
 
         var self = Self;
-        Wiring.Store.Enqueue(changes, result => self.Tell(new Written(this, id, result)), _asOf);
+        Wiring.Store.Enqueue(changes, result => self.Tell(new Written(this, id, result)), _failuresBeforeInput);
     }
 
     /// <inheritdoc/>
@@ -82,15 +77,15 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
         {
             switch (message)
             {
-                case FromNode said:
-                    machine.OnMessage(said.From, said.Message, now, Effects);
+                case FromNode input:
+                    machine.OnMessage(input.From, input.Message, now, Effects);
                     break;
                 case Written written:
                     if (!ReferenceEquals(written.Owner, this)) return;
                     machine.OnWritten(written.Id, written.Result, now, Effects);
                     break;
-                case Alarm:
-                    _alarmAt = Instant.Never;
+                case TimerFired:
+                    _timerDeadline = Instant.Never;
                     machine.OnTime(now, Effects);
                     break;
                 case ClusterView view:
@@ -135,41 +130,41 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
     /// <inheritdoc/>
     protected override void PostStop()
     {
-        _alarm?.Dispose();
+        _timer?.Dispose();
         base.PostStop();
     }
 
     private void Prepare()
     {
-        _asOf = Wiring.Store.FailedTransactions;
-        // Another one may have failed over it, on this thread.
-        if (_own is null) Scratch.Clear();
+        _failuresBeforeInput = Wiring.Store.FailedTransactions;
+        // Another actor on this thread may have thrown and left the shared buffers dirty.
+        if (_ownScratch is null) Scratch.Clear();
     }
 
     private void Finish(Instant now)
     {
         OnStep();
-        CarryOut(now);
-        SetAlarm(now);
+        ApplyEffects(now);
+        ScheduleTimer(now);
     }
 
-    // Until the machine wants nothing more.
-    private void CarryOut(Instant now)
+    // Loops because writes that complete synchronously can produce more effects.
+    private void ApplyEffects(Instant now)
     {
         var scratch = Scratch;
         while (scratch.Effects.List.Count > 0)
         {
-            for (var i = 0; i < scratch.Effects.List.Count; i++) CarryOut(scratch.Effects.List[i], scratch.Out);
+            for (var i = 0; i < scratch.Effects.List.Count; i++) ApplyEffects(scratch.Effects.List[i], scratch.Outgoing);
             scratch.Effects.Clear();
             while (scratch.Written.TryDequeue(out var written)) machine.OnWritten(written.Id, written.Result, now, scratch.Effects);
         }
 
-        if (scratch.Out.Count == 0) return;
-        Wiring.Link.Tell(new ToNodes(scratch.Out.ToArray()));
-        scratch.Out.Clear();
+        if (scratch.Outgoing.Count == 0) return;
+        Wiring.Link.Tell(new ToNodes(scratch.Outgoing.ToArray()));
+        scratch.Outgoing.Clear();
     }
 
-    private void CarryOut(Effect effect, List<Effect.Send> toOthers)
+    private void ApplyEffects(Effect effect, List<Effect.Send> toOthers)
     {
         switch (effect)
         {
@@ -197,74 +192,72 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
         }
     }
 
-    // One timer for all: it is set to the earliest deadline, and one that has become needless does nothing when it rings. It is .NET's, to the
-    // millisecond; Akka's looks twenty times a second whether anything is due, which is enough for all that Akka does by it.
-    private void SetAlarm(Instant now)
+    // A single timer tracks the earliest deadline; firing needlessly is harmless. It is a .NET timer with millisecond
+    // resolution, because Akka's scheduler ticks only every 50 ms.
+    private void ScheduleTimer(Instant now)
     {
         var deadline = machine.Deadline;
-        if (deadline >= _alarmAt) return;
-        _alarmAt = deadline;
+        if (deadline >= _timerDeadline) return;
+        _timerDeadline = deadline;
         if (deadline == default)
         {
-            // It would go on at once, and lets others who wait go first.
-            Self.Tell(Alarm.Instance, ActorRefs.NoSender);
+            // The state machine is ready to continue at once, but yields to the messages already in the mailbox.
+            Self.Tell(TimerFired.Instance, ActorRefs.NoSender);
             return;
         }
 
-        _alarm ??= new Timer(Ring, Self, Timeout.Infinite, Timeout.Infinite);
-        // Upwards, so that it does not ring in vain.
-        _alarm.Change((long)Math.Ceiling(Math.Clamp((deadline - now).TotalMilliseconds, ShortestSleep, LongestSleep)), Timeout.Infinite);
+        _timer ??= new Timer(OnTimer, Self, Timeout.Infinite, Timeout.Infinite);
+        // Rounds up so that the timer does not fire before the deadline.
+        _timer.Change((long)Math.Ceiling(Math.Clamp((deadline - now).TotalMilliseconds, MinDelayMs, MaxDelayMs)), Timeout.Infinite);
     }
 
-    private static void Ring(object? self)
+    private static void OnTimer(object? self)
     {
         try
         {
-            ((IActorRef)self!).Tell(Alarm.Instance, ActorRefs.NoSender);
+            ((IActorRef)self!).Tell(TimerFired.Instance, ActorRefs.NoSender);
         }
         catch (RejectedExecutionException)
         {
-            // The system has ended just now.
+            // The actor system has just terminated.
         }
     }
 
-    private sealed class Alarm : INoSerializationVerificationNeeded
+    private sealed class TimerFired : INoSerializationVerificationNeeded
     {
-        public static readonly Alarm Instance = new();
+        public static readonly TimerFired Instance = new();
     }
 }
 
-/// <summary>What a machine's input leaves to be done: empty again when it has been done.</summary>
+/// <summary>Reusable buffers for the effects of one input; empty between inputs.</summary>
 internal sealed class MachineScratch
 {
     [ThreadStatic]
     private static MachineScratch? t_shared;
 
-    public MachineScratch() => KeepWritten = result => Written.Enqueue((Writing, result));
+    public MachineScratch() => RecordWriteResult = result => Written.Enqueue((Writing, result));
 
-    /// <summary>The calling thread's own, for actors of which there are hundreds: one of their own each would be in nobody's cache.</summary>
+    /// <summary>The calling thread's instance, shared by numerous actors for CPU cache locality.</summary>
     public static MachineScratch Shared => t_shared ??= new MachineScratch();
 
-    /// <summary>What the machines want done.</summary>
     public Effects Effects { get; } = new();
 
     /// <summary>Messages for other nodes.</summary>
-    public List<Effect.Send> Out { get; } = [];
+    public List<Effect.Send> Outgoing { get; } = [];
 
-    /// <summary>Writes that have ended already.</summary>
+    /// <summary>Writes that completed synchronously.</summary>
     public Queue<(WriteId Id, WriteResult Result)> Written { get; } = new();
 
-    /// <summary>The write that is being handed over.</summary>
+    /// <summary>The write that is being enqueued.</summary>
     public WriteId Writing { get; set; }
 
-    /// <summary>Notes how <see cref="Writing"/> has ended.</summary>
-    public Action<WriteResult> KeepWritten { get; }
+    /// <summary>The callback that records the result of <see cref="Writing"/>.</summary>
+    public Action<WriteResult> RecordWriteResult { get; }
 
-    /// <summary>Forgets what somebody who failed has left.</summary>
     public void Clear()
     {
         Effects.Clear();
-        Out.Clear();
+        Outgoing.Clear();
         Written.Clear();
     }
 }

@@ -4,57 +4,51 @@ using Dynamo.Storage;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// Who this process is under its node's name: the identity of its data folder and the number of its start.
-/// </summary>
+/// <summary>Distinguishes processes that use the same node name, by store id and incarnation.</summary>
 /// <param name="Identity">The store id (<see cref="StoreInfo"/>), generated at random for an empty store.</param>
-/// <param name="Incarnation">Higher with each start over the same folder.</param>
+/// <param name="Incarnation">A number that increases with each start on the same data directory.</param>
 internal sealed record NodeIdentity(ulong Identity, ulong Incarnation)
 {
-    private const string FoundingCell = "founding";
+    private const string BootstrapEntry = "founding";
 
-    /// <summary>Reads the identity out of the store, or draws one, and makes the new incarnation durable.</summary>
-    /// <param name="store">The node's store.</param>
-    /// <param name="founding">The cluster that the node is to start in; its store belongs to that one from then on.</param>
-    /// <param name="now">The time.</param>
-    /// <exception cref="StoreFailedException">The store refuses the write.</exception>
+    /// <summary>Reads or generates the store id, persists a new incarnation and binds the store to a cluster.</summary>
+    /// <exception cref="StoreFailedException">The write fails.</exception>
     /// <exception cref="DynamoStartException">The store belongs to another cluster.</exception>
     public static async Task<NodeIdentity> Take(IStorageEngine store, Founding founding, Instant now)
     {
-        CheckFounding(store, founding);
-        var reader = new WireReader(store.Cell(StoreInfo.IdCell) is { } cell ? cell.Span : default);
+        CheckClusterMatches(store, founding);
+        var reader = new WireReader(store.Cell(StoreInfo.IdCell) is { } entry ? entry.Span : default);
         var identity = reader.Fixed64();
         var last = reader.Fixed64();
         if (reader.Failed) (identity, last) = (NodeWiring.Entropy(), 0);
-        // The clock alone would do but for clocks that are set back; the counter alone would do but for lost folders.
-        var taken = new NodeIdentity(identity, Math.Max((ulong)now.Microseconds, last + 1));
+        // The counter guards against a clock that was set back, and the clock against a lost data directory.
+        var next = new NodeIdentity(identity, Math.Max((ulong)now.Microseconds, last + 1));
         var written = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var cluster = new WireWriter();
         founding.Write(cluster);
         store.Enqueue(
-            [StoreInfo.Assign(taken.Identity, taken.Incarnation), new StoreChange.PutCell(FoundingCell, cluster.ToArray())],
+            [StoreInfo.Assign(next.Identity, next.Incarnation), new StoreChange.PutCell(BootstrapEntry, cluster.ToArray())],
             written.SetResult);
         var result = await written.Task.ConfigureAwait(false);
-        return result.Ok ? taken : throw new StoreFailedException(result.Error!);
+        return result.Ok ? next : throw new StoreFailedException(result.Error!);
     }
 
-    // Two clusters of one name would otherwise mix by a slip in a configuration.
-    private static void CheckFounding(IStorageEngine store, Founding founding)
+    // Prevents a configuration mistake from mixing the data of two clusters with the same name.
+    private static void CheckClusterMatches(IStorageEngine store, Founding founding)
     {
-        if (store.Cell(FoundingCell) is not { } cell) return;
-        var reader = new WireReader(cell.Span);
-        if (Founding.Read(ref reader) is not { } founded)
+        if (store.Cell(BootstrapEntry) is not { } entry) return;
+        var reader = new WireReader(entry.Span);
+        if (Founding.Read(ref reader) is not { } stored)
             throw new DynamoStartException($"The store does not say soundly which cluster it belongs to: {reader.Error}");
-        if (founded != founding)
+        if (stored != founding)
             throw new DynamoStartException(
-                $"This node belongs to the cluster {founded.ClusterName} with the id {founded.ClusterId}, and the "
+                $"This node belongs to the cluster {stored.ClusterName} with the id {stored.ClusterId}, and the "
                 + $"configuration describes another one with the id {founding.ClusterId}: its name, partitions, "
                 + "target-n-val or first members differ.");
     }
 }
 
-/// <summary>The time by which a node works: <see cref="SteadyClock"/>.</summary>
-/// <param name="time">The machine's clocks.</param>
+/// <summary>The node's time source, based on <see cref="SteadyClock"/>.</summary>
 internal sealed class NodeClock(TimeProvider time)
 {
     private readonly SteadyClock _clock = new(time);

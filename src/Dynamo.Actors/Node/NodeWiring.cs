@@ -7,20 +7,18 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>What the actors of one node share: who is where, and where a message for this node goes.</summary>
-/// <remarks>
-/// Made before the actors; <see cref="DynamoRoot"/> fills the references in before any of them gets a message.
-/// </remarks>
+/// <summary>The state and actor references shared by a node's actors; routes local messages.</summary>
+/// <remarks><see cref="DynamoRoot"/> sets the references before any actor receives a message.</remarks>
 internal sealed class NodeWiring : IMailboxes
 {
-    private readonly Ring _founded;
+    private readonly Ring _initialRing;
     private volatile ClusterView? _view;
     private volatile ImmutableSortedDictionary<NodeId, PeerFacts> _peers =
         ImmutableSortedDictionary<NodeId, PeerFacts>.Empty;
 
     private volatile ClusterKeys _keys = null!;
-    private volatile string _httpUrl = "", _abroadTrouble = "";
-    private volatile IReadOnlyList<RefusedNode> _refused = [];
+    private volatile string _httpUrl = "", _remoteClusterError = "";
+    private volatile IReadOnlyList<RefusedNode> _rejected = [];
     private volatile RestoreProgress? _restore;
     private double _backgroundShare = 1;
 
@@ -35,8 +33,8 @@ internal sealed class NodeWiring : IMailboxes
         Store = store;
         Clock = clock;
         Identity = identity;
-        _founded = options.Founding.ToRing();
-        Replicas = new ReplicaDirectory(_founded.PartitionCount);
+        _initialRing = options.Founding.ToRing();
+        Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
         Keys = new ClusterKeys(options.Founding, [options.ClusterKey, .. options.OtherClusterKeys]);
         Requests = new RequestLimiter(this);
         Machines = new NodeMachines(options.Self, options.Founding, store, options.Settings, Entropy) { View = () => View, Share = () => BackgroundShare };
@@ -48,7 +46,7 @@ internal sealed class NodeWiring : IMailboxes
 
     public Founding Founding => Options.Founding;
 
-    /// <summary>The cluster's keys as they are now; the link and the coordinator are told when they change.</summary>
+    /// <summary>The current cluster keys; the link and coordinator actors are notified of changes.</summary>
     public ClusterKeys Keys
     {
         get => _keys;
@@ -57,31 +55,30 @@ internal sealed class NodeWiring : IMailboxes
 
     public NodeSettings Settings => Options.Settings;
 
-    /// <summary>The ring to read by: the founding's until the first view is out.</summary>
-    public Ring Ring => View?.Ring ?? _founded;
+    /// <summary>The ring used for reads; the initial ring until the first view is published.</summary>
+    public Ring Ring => View?.Ring ?? _initialRing;
 
     public IStorageEngine Store { get; }
 
     public NodeClock Clock { get; }
 
-    /// <summary>What the node tells of itself.</summary>
     public NodeTelemetry Telemetry { get; }
 
     public NodeIdentity Identity { get; }
 
     public ReplicaDirectory Replicas { get; }
 
-    /// <summary>Where clients' requests come in.</summary>
+    /// <summary>Admission control for client requests.</summary>
     public RequestLimiter Requests { get; }
 
-    /// <summary>What the clients' requests leave to background work, by the coordinator's word.</summary>
+    /// <summary>The share of capacity left for background work, as published by the coordinator.</summary>
     public double BackgroundShare
     {
         get => Volatile.Read(ref _backgroundShare);
         set => Volatile.Write(ref _backgroundShare, value);
     }
 
-    /// <summary>What the actors' machines are made by, and who of them is told what.</summary>
+    /// <summary>The factory and message router for the node's state machines.</summary>
     public NodeMachines Machines { get; }
 
     public IActorRef Link { get; set; } = ActorRefs.Nobody;
@@ -104,11 +101,11 @@ internal sealed class NodeWiring : IMailboxes
 
     public IActorRef Abroad { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>Ends with what the emptied store is to hold, when the node must begin again over one.</summary>
+    /// <summary>Completes with the store's initial content when the node must restart with an empty store.</summary>
     public TaskCompletionSource<IReadOnlyList<StoreChange>> StartsOver { get; } =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The cluster as last published; null until the first view is out.</summary>
+    /// <summary>The last published cluster view; null before the first.</summary>
     public ClusterView? View
     {
         get => _view;
@@ -119,7 +116,7 @@ internal sealed class NodeWiring : IMailboxes
         }
     }
 
-    /// <summary>Where the other nodes are, as the link knows it.</summary>
+    /// <summary>The nodes' addresses, as known to <see cref="LinkActor"/>.</summary>
     public ImmutableSortedDictionary<NodeId, PeerFacts> Peers
     {
         get => _peers;
@@ -129,10 +126,9 @@ internal sealed class NodeWiring : IMailboxes
     /// <summary>The backup that the node is being restored from; null for none.</summary>
     public IStorageEngine? Backup { get; private set; }
 
-    /// <summary>Ends when nothing reads the backup any more.</summary>
+    /// <summary>Completes when the backup is no longer being read.</summary>
     public TaskCompletionSource Restored { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>How far it has come with that.</summary>
     public RestoreProgress? Restore
     {
         get => _restore;
@@ -145,25 +141,25 @@ internal sealed class NodeWiring : IMailboxes
         }
     }
 
-    /// <summary>Where this node serves HTTP; "" while it does not.</summary>
+    /// <summary>This node's advertised HTTP URL; "" for none.</summary>
     public string HttpUrl
     {
         get => _httpUrl;
         set => _httpUrl = value;
     }
 
-    /// <summary>Why no node of the linked cluster can be reached, in sentences; "" when one can, or there is nothing to say.</summary>
+    /// <summary>The connection errors while no node of the linked cluster is reachable; otherwise "".</summary>
     public string AbroadTrouble
     {
-        get => _abroadTrouble;
-        set => _abroadTrouble = value;
+        get => _remoteClusterError;
+        set => _remoteClusterError = value;
     }
 
-    /// <summary>Whom the link has refused lately.</summary>
+    /// <summary>The peers whose handshakes were recently rejected.</summary>
     public IReadOnlyList<RefusedNode> Refused
     {
-        get => _refused;
-        set => _refused = value;
+        get => _rejected;
+        set => _rejected = value;
     }
 
     /// <summary>Requests being coordinated here.</summary>
@@ -173,13 +169,13 @@ internal sealed class NodeWiring : IMailboxes
         set => Telemetry.RequestsInFlight = value;
     }
 
-    /// <summary>A number that differs in each run.</summary>
+    /// <summary>Returns a random number.</summary>
     public static ulong Entropy() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
 
-    /// <summary>Hands a message for this node to the actor whose machine takes it.</summary>
+    /// <summary>Routes a message for this node to the actor that handles it.</summary>
     public void Deliver(NodeId from, Message message) => Machines.Deliver(from, message, this);
 
-    /// <summary>Tells everybody here how the node sees its cluster.</summary>
+    /// <summary>Publishes a cluster view to the node's actors.</summary>
     public void Publish(ClusterView view)
     {
         View = view;
@@ -188,14 +184,13 @@ internal sealed class NodeWiring : IMailboxes
         Abroad.Tell(view);
     }
 
-    /// <summary>Counts and logs what a machine observed.</summary>
+    /// <summary>Counts and logs a state machine's observation.</summary>
     public void Observe(Observation observation)
     {
         Telemetry.Observe(observation);
         NodeMachines.OnObserved(observation, this);
     }
 
-    /// <summary>The same for all that is among some effects.</summary>
     public void Observe(Effects effects)
     {
         foreach (var effect in effects.List)
@@ -222,29 +217,26 @@ internal sealed class NodeWiring : IMailboxes
         _ => Lister,
     };
 
-    /// <summary>Writes an event to the node's log; every event says of which node it is.</summary>
-    public void Log(EventLevel level, string name, string source, string sentence, params (string, object)[] fields) =>
-        Telemetry.Say(new NodeEvent(level, name, source, sentence, [("node", Self), .. fields]));
+    /// <summary>Logs an event, adding the node's name as a field.</summary>
+    public void Log(EventLevel level, string name, string source, string message, params (string, object)[] fields) =>
+        Telemetry.Say(new NodeEvent(level, name, source, message, [("node", Self), .. fields]));
 
-    /// <summary>Says that a file with a secret has changed.</summary>
-    /// <param name="file">The file.</param>
-    /// <param name="fault">Why it cannot be used, a clause; "" when what it holds has been taken.</param>
-    /// <param name="taken">What follows from that, a sentence.</param>
-    public void LogRenewed(string file, string fault, string taken)
+    /// <summary>Logs the reload of a file that holds a secret.</summary>
+    /// <remarks><c>fault</c> is "" on success, or a clause that follows "it", such as "is empty".</remarks>
+    public void LogRenewed(string file, string fault, string successMessage)
     {
-        if (fault.Length == 0) Log(EventLevel.Info, EventNames.SecretTaken, "dynamo.node", taken, ("file", file));
+        if (fault.Length == 0) Log(EventLevel.Info, EventNames.SecretTaken, "dynamo.node", successMessage, ("file", file));
         else Log(EventLevel.Warning, EventNames.SecretRefused, "dynamo.node", $"The node goes on with what {file} held before: it {fault}.", ("file", file));
     }
 
-    /// <summary>Every counter and its value.</summary>
     public ImmutableSortedDictionary<string, long> Counters() => Telemetry.Counters();
 
-    /// <summary>A request that has just reached the node.</summary>
+    /// <summary>Wraps a newly arrived request with its arrival time and trace activity.</summary>
     public Ask Ask(ClientRequest request, IAnswer answer) =>
         new(request, answer) { At = Clock.Now, Activity = Telemetry.Arrived(request) };
 }
 
-/// <summary>Where another node is.</summary>
+/// <summary>A node's addresses.</summary>
 /// <param name="Address">Its actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</param>
 /// <param name="HttpUrl">Its HTTP address, "" when not known.</param>
 internal sealed record PeerFacts(string Address, string HttpUrl);

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>Does nothing. Programs may still name it.</summary>
+/// <summary>A no-op, kept for compatibility.</summary>
 [Obsolete("It does nothing: a node is no quicker for it.")]
 public sealed class Rehearsal
 {
@@ -15,13 +15,13 @@ public sealed class Rehearsal
     public static RehearsalReport Run(string? folder) => new(0, 0, -1);
 }
 
-/// <summary>What <see cref="Rehearsal"/> says.</summary>
+/// <summary>The constant result of <see cref="Rehearsal"/>.</summary>
 /// <param name="Answers">0.</param>
 /// <param name="HintsDelivered">0.</param>
 /// <param name="Ring">-1.</param>
 public sealed record RehearsalReport(int Answers, int HintsDelivered, int Ring);
 
-/// <summary>Does nothing. Programs may still name it.</summary>
+/// <summary>A no-op, kept for compatibility.</summary>
 [Obsolete("It does nothing: a node is no quicker for it.")]
 public sealed class JoinRehearsal
 {
@@ -35,11 +35,11 @@ public sealed class JoinRehearsal
     {
     }
 
-    /// <summary>Does nothing; null when it is not wanted.</summary>
+    /// <summary>Returns an empty report, or null if <paramref name="isWanted"/> returns false.</summary>
     /// <param name="folder">Of no effect.</param>
     /// <param name="requests">Of no effect.</param>
-    /// <param name="join">Is not called.</param>
-    /// <param name="isWanted">Asked.</param>
+    /// <param name="join">Never called.</param>
+    /// <param name="isWanted">Called once.</param>
     public static Task<JoinRehearsalReport?> Run(string? folder, int requests, Func<DynamoSystem, NodeId, Task> join, Func<bool> isWanted)
     {
         ArgumentNullException.ThrowIfNull(isWanted);
@@ -47,7 +47,7 @@ public sealed class JoinRehearsal
     }
 }
 
-/// <summary>What <see cref="JoinRehearsal"/> says.</summary>
+/// <summary>The constant result of <see cref="JoinRehearsal"/>.</summary>
 /// <param name="Answers">0.</param>
 /// <param name="Keys">0.</param>
 public sealed record JoinRehearsalReport(int Answers, long Keys);

@@ -2,40 +2,39 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>Counts the requests that clients have under way here, from any thread, and turns away what is too much.</summary>
+/// <summary>Limits the number of client requests in flight. Thread-safe.</summary>
 /// <remarks>
-/// The limit is Core's (<see cref="AdmissionControl"/>) as the coordinator last published it. It is asked here, before the
-/// coordinator's mailbox: a refusal that waited its turn there would come as late as an answer.
+/// The coordinator publishes the limit from <see cref="AdmissionControl"/>. It is enforced before the coordinator's
+/// mailbox, because a rejection that had to queue there would be as slow as a response.
 /// </remarks>
 internal sealed class RequestLimiter(NodeWiring wiring)
 {
-    private readonly Overloaded _refusal = AdmissionControl.Refusal(wiring.Self);
+    private readonly Overloaded _rejection = AdmissionControl.Refusal(wiring.Self);
     private int _limit = wiring.Settings.MaxRequestsInFlight;
-    private int _open;
+    private int _inFlight;
 
-    /// <summary>How many may be inside.</summary>
     public int Limit
     {
         set => Volatile.Write(ref _limit, value);
     }
 
-    /// <summary>Why a request that came now would be turned away, which is counted; null when it would be let in.</summary>
-    public Overloaded? Refusal() => Volatile.Read(ref _open) < Volatile.Read(ref _limit) ? null : Refuse();
+    /// <summary>Returns and counts the rejection that a request would get now; null if it would be admitted.</summary>
+    public Overloaded? Refusal() => Volatile.Read(ref _inFlight) < Volatile.Read(ref _limit) ? null : Reject();
 
-    /// <summary>Lets a request in, which must <see cref="Leave"/>; null when it is in, else why it is not.</summary>
+    /// <summary>Returns a rejection, or null if the request is admitted and must call <see cref="Leave"/>.</summary>
     public Overloaded? Enter()
     {
-        if (Interlocked.Increment(ref _open) <= Volatile.Read(ref _limit)) return null;
+        if (Interlocked.Increment(ref _inFlight) <= Volatile.Read(ref _limit)) return null;
         Leave();
-        return Refuse();
+        return Reject();
     }
 
-    /// <summary>A request that was let in has its outcome.</summary>
-    public void Leave() => Interlocked.Decrement(ref _open);
+    /// <summary>Releases the slot of a completed request.</summary>
+    public void Leave() => Interlocked.Decrement(ref _inFlight);
 
-    private Overloaded Refuse()
+    private Overloaded Reject()
     {
         wiring.Observe(new Observation.Shed(ShedPlace.Door));
-        return _refusal;
+        return _rejection;
     }
 }

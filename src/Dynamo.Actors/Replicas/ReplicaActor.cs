@@ -3,12 +3,8 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// One partition replica: Core's <see cref="Replica"/> over the node's store, writes through its group commit.
-/// </summary>
-/// <remarks>
-/// Reads happen on the actor's thread: they are a few microseconds, and a change of the same key waits for them anyway.
-/// </remarks>
+/// <summary>Hosts the <see cref="Replica"/> of one partition, which writes through the store's group commit.</summary>
+/// <remarks>Reads run on the actor's thread: they take microseconds, and writes to the key wait for them anyway.</remarks>
 internal sealed class ReplicaActor : MachineActor
 {
     private readonly Replica _replica;
@@ -28,8 +24,8 @@ internal sealed class ReplicaActor : MachineActor
         return true;
     }
 
-    // The store is closed after all actors have stopped, so the seal is the last word of this partition; after a restart by
-    // the supervisor the next write takes it away again. A buffer that fails in between has lost what the seal would vouch for.
+    // The store closes after all actors stop, so the seal is the partition's last write; after a supervisor restart the
+    // next write removes it. The failure count voids the seal if the write buffer loses data in the meantime.
     protected override void PostStop()
     {
         var asOf = Wiring.Store.FailedTransactions;
@@ -38,35 +34,29 @@ internal sealed class ReplicaActor : MachineActor
     }
 }
 
-/// <summary>
-/// Finds the actor of a partition replica without asking anybody: one array read on the way of every message.
-/// </summary>
-/// <param name="partitions">Q.</param>
+/// <summary>Maps each partition to its replica actor with a single array read.</summary>
 internal sealed class ReplicaDirectory(int partitions)
 {
     private readonly IActorRef?[] _replicas = new IActorRef?[partitions];
 
-    /// <summary>Q.</summary>
+    /// <summary>The number of partitions, Q.</summary>
     public int Count => _replicas.Length;
 
-    /// <summary>Creates the actors that are missing.</summary>
+    /// <summary>The <see cref="ReplicaRouter"/>, which receives messages for partitions without an actor.</summary>
     public IActorRef Router { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>
-    /// Hands a message to its partition's replica; one for a partition that the ring does not have is dropped.
-    /// </summary>
+    /// <summary>Sends a message to its partition's replica, or drops it if the partition is out of range.</summary>
     public void Tell(ReplicaInput input)
     {
         if (input.Partition.Index >= _replicas.Length) return;
         (Volatile.Read(ref _replicas[input.Partition.Index]) ?? Router).Tell(input);
     }
 
-    /// <summary>From now on messages for the partition go straight to its actor.</summary>
     public void Add(PartitionId partition, IActorRef replica) =>
         Volatile.Write(ref _replicas[partition.Index], replica);
 }
 
-/// <summary>Creates the actor of a partition replica when its first message comes, and those of which the store holds rows at once.</summary>
+/// <summary>Creates replica actors: at startup for partitions with stored data, otherwise on first use.</summary>
 internal sealed class ReplicaRouter(NodeWiring wiring) : UntypedActor
 {
     protected override void PreStart()
@@ -79,7 +69,7 @@ internal sealed class ReplicaRouter(NodeWiring wiring) : UntypedActor
 
     protected override void PreRestart(Exception reason, object message)
     {
-        // The replicas go on: the directory leads straight to them, and this actor holds nothing that they need.
+        // Overrides the default, which stops the children: the replicas do not depend on this actor's state.
     }
 
     protected override void OnReceive(object message)

@@ -5,18 +5,17 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>What this node knows of its cluster, and everybody's view of it: Core's <see cref="RingKeeper"/>.</summary>
+/// <summary>Hosts <see cref="RingKeeper"/>, which maintains the membership and publishes the cluster view.</summary>
 internal sealed class RingActor : MachineActor
 {
     private readonly RingKeeper _ring;
     private readonly TaskCompletionSource _ready;
-    private readonly Dictionary<RequestId, TaskCompletionSource<string>> _setting = [];
+    private readonly Dictionary<RequestId, TaskCompletionSource<string>> _pendingUpdates = [];
 
-    /// <summary>A ring as the node's store remembers it.</summary>
-    /// <param name="wiring">The node.</param>
-    /// <param name="ready">Ends when the first view is out, or with <see cref="DynamoStartException"/>.</param>
+    /// <summary>Loads the ring from the store.</summary>
+    /// <remarks><c>ready</c> completes with the first view, or fails with <see cref="DynamoStartException"/>.</remarks>
     public RingActor(NodeWiring wiring, TaskCompletionSource ready)
-        : this(wiring, ready, Recall(wiring, ready))
+        : this(wiring, ready, LoadRing(wiring, ready))
     {
     }
 
@@ -25,13 +24,13 @@ internal sealed class RingActor : MachineActor
 
     protected override void PreStart()
     {
-        // The membership may have something to say to this very node, before whoever makes this actor knows its reference.
+        // Starting may send a message to this actor before its parent has stored the reference.
         Wiring.RingActor = Self;
         base.PreStart();
         _ready.TrySetResult();
     }
 
-    protected override void OnStartFailed(StoreFailedException fault) => GiveUp(_ready, fault);
+    protected override void OnStartFailed(StoreFailedException fault) => FailStartup(_ready, fault);
 
     protected override bool OnInput(object message, Instant now)
     {
@@ -47,7 +46,7 @@ internal sealed class RingActor : MachineActor
                 OnRefusal(unaccepted.Refusal);
                 return true;
             case SetProperties set:
-                _setting.Add(_ring.Set(set.Bucket, set.Properties), set.Done);
+                _pendingUpdates.Add(_ring.Set(set.Bucket, set.Properties), set.Done);
                 return true;
             case AskMembership ask:
                 ask.Answer(_ring, Effects);
@@ -59,7 +58,7 @@ internal sealed class RingActor : MachineActor
 
     protected override void OnReply(RequestId request, Outcome outcome)
     {
-        if (_setting.Remove(request, out var done)) done.TrySetResult(outcome is NotReady { Reason: var why } ? why : "");
+        if (_pendingUpdates.Remove(request, out var done)) done.TrySetResult(outcome is NotReady { Reason: var reason } ? reason : "");
     }
 
     protected override void OnStartOver(IReadOnlyList<StoreChange> first)
@@ -68,7 +67,7 @@ internal sealed class RingActor : MachineActor
         Wiring.StartsOver.TrySetResult(first);
     }
 
-    private static RingKeeper Recall(NodeWiring wiring, TaskCompletionSource ready)
+    private static RingKeeper LoadRing(NodeWiring wiring, TaskCompletionSource ready)
     {
         try
         {
@@ -76,34 +75,32 @@ internal sealed class RingActor : MachineActor
         }
         catch (StoreFailedException fault)
         {
-            GiveUp(ready, fault);
+            FailStartup(ready, fault);
             throw;
         }
     }
 
-    // Whoever waits for the start would wait for ever.
-    private static void GiveUp(TaskCompletionSource ready, StoreFailedException fault) =>
+    private static void FailStartup(TaskCompletionSource ready, StoreFailedException fault) =>
         ready.TrySetException(new DynamoStartException($"The store cannot be read: {fault.Message}"));
 
-    private void OnRefusal(string refusal)
+    private void OnRefusal(string rejection)
     {
         var before = _ring.Refusal;
-        _ring.OnRefusal(refusal, Effects);
-        if (_ring.Membership.State.Absence.Length > 0 || (refusal.Length > 0) == (before.Length > 0)) return;
-        if (refusal.Length > 0) Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", $"{refusal} It takes no requests.");
+        _ring.OnRefusal(rejection, Effects);
+        if (_ring.Membership.State.Absence.Length > 0 || (rejection.Length > 0) == (before.Length > 0)) return;
+        if (rejection.Length > 0) Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", $"{rejection} It takes no requests.");
         else Wiring.Log(EventLevel.Info, EventNames.NotAccepted, "dynamo.ring", $"{Wiring.Self} is accepted, and takes requests again.");
     }
 }
 
-/// <summary>A question about the membership, asked on the ring actor's thread.</summary>
-/// <param name="Answer">Looks and acts.</param>
+/// <summary>A callback that reads or changes the membership on the ring actor's thread.</summary>
 internal sealed record AskMembership(Action<RingKeeper, Effects> Answer) : INoSerializationVerificationNeeded;
 
-/// <summary>The membership as one node knows it at one moment.</summary>
-/// <param name="History">Everything ever committed.</param>
-/// <param name="Rings">Which rings the node works by.</param>
-/// <param name="Standings">How far each node has come, as far as this one knows.</param>
-/// <param name="Staged">What was asked for at this node and not committed yet.</param>
+/// <summary>A snapshot of one node's view of the membership.</summary>
+/// <param name="History">All committed changes.</param>
+/// <param name="Rings">The settled ring and any pending one.</param>
+/// <param name="Standings">The last known status of each member.</param>
+/// <param name="Staged">The changes staged on this node and not yet committed.</param>
 public sealed record MembershipNow(
     MembershipHistory History, RingState Rings, ImmutableArray<Standing> Standings, ImmutableArray<MembershipChange> Staged)
 {

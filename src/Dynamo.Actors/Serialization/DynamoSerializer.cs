@@ -7,20 +7,15 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>
-/// The serializer of what travels between links, and of nothing else.
-/// </summary>
-/// <remarks>
-/// Each class has a manifest of one letter, given once and never to another class; the bytes begin with a version or a
-/// head. F, P, M and S were events of a history that nodes kept with it.
-/// </remarks>
+/// <summary>The serializer for messages between nodes.</summary>
+/// <remarks>Manifests are single letters that must never be reused. F, P, M and S are reserved by earlier releases.</remarks>
 /// <param name="system">The actor system.</param>
 public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>The number that Akka knows the serializer by; it never changes.</summary>
+    /// <summary>The Akka serializer id, which must never change.</summary>
     public const int Id = 7301;
 
-    private const string Frame = "f", Chunk = "k", Hello = "h", Refusal = "r";
+    private const string Frame = "f", Chunk = "k", Hello = "h", Rejection = "r";
 
     /// <inheritdoc/>
     public override int Identifier => Id;
@@ -31,8 +26,8 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
         LinkFrame => Frame,
         LinkChunk => Chunk,
         LinkHello => Hello,
-        LinkRefusal => Refusal,
-        _ => throw Foreign(o),
+        LinkRefusal => Rejection,
+        _ => throw UnsupportedType(o),
     };
 
     /// <inheritdoc/>
@@ -42,7 +37,7 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
         LinkChunk m => ArrayOf(m.Bytes),
         LinkHello m => ArrayOf(m.Bytes),
         LinkRefusal m => ArrayOf(m.Bytes),
-        _ => throw Foreign(obj),
+        _ => throw UnsupportedType(obj),
     };
 
     /// <inheritdoc/>
@@ -51,28 +46,25 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
         Frame => new LinkFrame(bytes),
         Chunk => new LinkChunk(bytes),
         Hello => new LinkHello(bytes),
-        Refusal => new LinkRefusal(bytes),
+        Rejection => new LinkRefusal(bytes),
         _ => throw new SerializationException($"No message of nodes has the manifest {manifest}."),
     };
 
-    // A frame is made once and not touched again, so its array itself can go.
+    // Frames are never modified, so the underlying array needs no copy.
     private static byte[] ArrayOf(ReadOnlyMemory<byte> bytes) =>
         MemoryMarshal.TryGetArray(bytes, out var segment) && segment.Array is { } array && array.Length == bytes.Length
             ? array
             : bytes.ToArray();
 
-    private static SerializationException Foreign(object o) =>
+    private static SerializationException UnsupportedType(object o) =>
         new($"{o.GetType().Name} is no message between nodes.");
 }
 
-/// <summary>
-/// Akka.Cluster's own serializer, without the commands that nodes give themselves and that a stranger might send: to leave, to be
-/// down, and routers.
-/// </summary>
+/// <summary>Akka.Cluster's serializer, restricted to reject remote Leave, Down and router messages.</summary>
 /// <param name="system">The actor system.</param>
 public sealed class AkkaClusterMessages(ExtendedActorSystem system) : ClusterMessageSerializer(system)
 {
-    private static readonly string[] Refused =
+    private static readonly string[] RejectedManifests =
     [
         "Akka.Cluster.ClusterUserAction+Leave, Akka.Cluster",
         "Akka.Cluster.ClusterUserAction+Down, Akka.Cluster",
@@ -83,7 +75,7 @@ public sealed class AkkaClusterMessages(ExtendedActorSystem system) : ClusterMes
     public override int Identifier => 5;
 
     /// <inheritdoc/>
-    public override object FromBinary(byte[] bytes, string manifest) => Array.IndexOf(Refused, manifest) < 0
+    public override object FromBinary(byte[] bytes, string manifest) => Array.IndexOf(RejectedManifests, manifest) < 0
         ? base.FromBinary(bytes, manifest)
         : throw new SerializationException($"Akka.Cluster's {manifest} is refused from afar.");
 }

@@ -12,7 +12,7 @@ namespace Dynamo.Actors;
 /// field   :=  name { . name } ( group | ( = | : | += ) value )
 /// value   :=  { group | [ values ] | "text" | """text""" | ${name} | $NAME | text }    on one line
 /// </code>
-/// Akka's own parser takes unbalanced brackets in silence, never ends for some texts, and says where it stopped in no terms of a file.
+/// Akka's parser accepts unbalanced brackets, loops forever on some input, and does not report line numbers.
 /// Source: github.com/lightbend/config, HOCON.md.
 /// Differs: comments may be /* … */; a text without quotes may hold : and \ and other signs, so that addresses and paths need none.
 /// </remarks>
@@ -22,8 +22,8 @@ namespace Dynamo.Actors;
 /// <param name="depth">How many groups and lists it is in already.</param>
 internal sealed partial class HoconParser(HoconSource source, Action<HoconParser, string, int, HoconObject>? include, int depth = 0)
 {
-    /// <summary>How many groups and lists may stand in each other; whoever reads them calls itself for each.</summary>
-    private const int Deepest = 100;
+    /// <summary>The nesting limit for objects and lists, which bounds recursion.</summary>
+    private const int MaxDepth = 100;
 
     private readonly string _text = source.Text;
     private readonly bool _resolves = include is not null;
@@ -43,7 +43,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         var hasBraces = Take("{");
         Fields(group, hasBraces ? _at - 1 : -1);
         SkipSpace();
-        if (hasBraces && _at < _text.Length) throw Wrong(_at, "nothing may follow the brace that closes the file.");
+        if (hasBraces && _at < _text.Length) throw SyntaxError(_at, "nothing may follow the brace that closes the file.");
     }
 
     /// <summary>Reads all of it as one value.</summary>
@@ -52,7 +52,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
     {
         Value(setting);
         SkipSpace();
-        if (_at < _text.Length) throw Wrong(_at, "nothing may follow here.");
+        if (_at < _text.Length) throw SyntaxError(_at, "nothing may follow here.");
     }
 
     [GeneratedRegex("""\Ginclude\s+(?:(?<kind>\w+)\s*\(\s*)*(?<quote>")""")]
@@ -67,8 +67,8 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         {
             SkipSpace(alsoCommas: true);
             if (_at == _text.Length && openedAt < 0) return;
-            if (_at == _text.Length) throw Wrong(openedAt, "{ is never closed.");
-            if (_text[_at] == '}' && openedAt < 0) throw Wrong(_at, "} closes nothing.");
+            if (_at == _text.Length) throw SyntaxError(openedAt, "{ is never closed.");
+            if (_text[_at] == '}' && openedAt < 0) throw SyntaxError(_at, "} closes nothing.");
             if (Take("}")) return;
             if (Include().Match(_text, _at) is { Success: true } match) IncludeFile(match, group);
             else Field(group);
@@ -79,16 +79,16 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
     {
         var start = _at;
         foreach (Capture kind in match.Groups["kind"].Captures)
-            if (kind.Value is not ("required" or "file")) throw Wrong(kind.Index, $"{kind.Value}(…) cannot be included; a file can.");
+            if (kind.Value is not ("required" or "file")) throw SyntaxError(kind.Index, $"{kind.Value}(…) cannot be included; a file can.");
         _at = match.Groups["quote"].Index;
         Quoted(out var file);
         for (var i = match.Groups["kind"].Captures.Count; i > 0; i--)
         {
             SkipSpace();
-            if (!Take(")")) throw Wrong(start, "( is never closed.");
+            if (!Take(")")) throw SyntaxError(start, "( is never closed.");
         }
 
-        if (include is null) throw Wrong(start, "nothing can be included here.");
+        if (include is null) throw SyntaxError(start, "nothing can be included here.");
         include(this, file, start, group);
     }
 
@@ -102,7 +102,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
             (setting.Source, setting.At) = (source, start);
             SkipSpace();
             if (!Take(".")) break;
-            Deepen(start);
+            EnterLevel(start);
             levels++;
             group = setting.AsGroup();
             SkipSpace();
@@ -111,7 +111,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         if (_at < _text.Length && _text[_at] == '{') Value(setting);
         else if (Take("+=")) Append(setting, start);
         else if (Take("=") || Take(":")) Value(setting);
-        else throw Wrong(start, $"= or {{ is missing behind {Shown(start)}.");
+        else throw SyntaxError(start, $"= or {{ is missing behind {Excerpt(start)}.");
         Depth -= levels;
     }
 
@@ -124,7 +124,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         }
 
         if (PlainName().Match(_text, _at) is not { Success: true } name)
-            throw Wrong(_at, _at < _text.Length ? $"{_text[_at]} stands where a setting's name belongs." : "a setting's name is missing.");
+            throw SyntaxError(_at, _at < _text.Length ? $"{_text[_at]} stands where a setting's name belongs." : "a setting's name is missing.");
         _at += name.Length;
         return name.Value;
     }
@@ -173,7 +173,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
 
     private HoconObject ReadGroup(HoconObject group)
     {
-        Deepen(_at);
+        EnterLevel(_at);
         Fields(group, _at++);
         Depth--;
         return group;
@@ -181,14 +181,14 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
 
     private HoconArray ReadList()
     {
-        Deepen(_at);
+        EnterLevel(_at);
         var (start, list) = (_at++, new HoconArray());
         while (true)
         {
             SkipSpace(alsoCommas: true);
-            if (_at == _text.Length) throw Wrong(start, "[ is never closed.");
+            if (_at == _text.Length) throw SyntaxError(start, "[ is never closed.");
             if (Take("]")) break;
-            if (_text[_at] == '}') throw Wrong(_at, "} closes nothing.");
+            if (_text[_at] == '}') throw SyntaxError(_at, "} closes nothing.");
             var entry = new Setting { Source = source, At = _at };
             Value(entry, isEntry: true);
             list.Add(entry);
@@ -198,14 +198,14 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         return list;
     }
 
-    private void Deepen(int at)
+    private void EnterLevel(int at)
     {
-        if (++Depth > Deepest) throw Wrong(at, $"groups and lists are more than {Deepest} deep.");
+        if (++Depth > MaxDepth) throw SyntaxError(at, $"groups and lists are more than {MaxDepth} deep.");
     }
 
-    private HoconException Wrong(int at, string sentence) => new(source.Blame(at, sentence));
+    private HoconException SyntaxError(int at, string message) => new(source.Blame(at, message));
 
-    private string Shown(int start)
+    private string Excerpt(int start)
     {
         var shown = _text[start..Math.Min(_at, start + 40)].Trim();
         return shown.Split('\n')[0].TrimEnd();
@@ -213,7 +213,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
 
     // Blanks, comments, and texts with and without quotes.
 
-    // An address of another machine's folder, or one with a drive, whose backslashes are no escapes: a doubled one would be.
+    // A Windows drive or UNC path. Its backslashes are literal unless they are doubled.
     [GeneratedRegex("""\G(?:[A-Za-z]:\\(?!\\)|\\\\[^\\"\s]+\\(?!\\))[^"\r\n]*""")]
     private static partial Regex WindowsPath();
 
@@ -233,7 +233,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         return true;
     }
 
-    private bool Sees(string sign) => string.CompareOrdinal(_text, _at, sign, 0, sign.Length) == 0;
+    private bool StartsWith(string sign) => string.CompareOrdinal(_text, _at, sign, 0, sign.Length) == 0;
 
     // Blanks, ends of lines and comments; commas too, where there may be any number.
     private void SkipSpace(bool alsoCommas = false)
@@ -241,7 +241,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         while (_at < _text.Length)
         {
             if (IsSpace(_text[_at]) || (alsoCommas && _text[_at] == ',')) _at++;
-            else if (_text[_at] == '#' || Sees("//")) SkipLine();
+            else if (_text[_at] == '#' || StartsWith("//")) SkipLine();
             else if (!SkipInnerComment()) return;
         }
     }
@@ -263,14 +263,14 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
 
     private bool SkipInnerComment()
     {
-        if (!Sees("/*")) return false;
+        if (!StartsWith("/*")) return false;
         var end = _text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
-        if (end < 0) throw Wrong(_at, "/* is never closed.");
+        if (end < 0) throw SyntaxError(_at, "/* is never closed.");
         _at = end + 2;
         return true;
     }
 
-    private bool AtEndOfValue() => _at == _text.Length || _text[_at] is '\r' or '\n' or ',' or '}' or ']' or '#' || Sees("//");
+    private bool AtEndOfValue() => _at == _text.Length || _text[_at] is '\r' or '\n' or ',' or '}' or ']' or '#' || StartsWith("//");
 
     private HoconReference? Reference()
     {
@@ -284,9 +284,9 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
     private HoconLiteral Plain(int noValueAt)
     {
         var start = _at;
-        if (_resolves && Sees("${")) throw Wrong(_at, "${...} must name a setting or a variable, and nothing else.");
-        if (_text[_at] is '\u201c' or '\u201d' or '\u201e') throw Wrong(_at, $"{_text[_at]} is no quotation mark here; \" is.");
-        while (!AtEndOfValue() && !IsSpace(_text[_at]) && _text[_at] is not ('{' or '[' or '"') && !(_resolves && Sees("${")))
+        if (_resolves && StartsWith("${")) throw SyntaxError(_at, "${...} must name a setting or a variable, and nothing else.");
+        if (_text[_at] is '\u201c' or '\u201d' or '\u201e') throw SyntaxError(_at, $"{_text[_at]} is no quotation mark here; \" is.");
+        while (!AtEndOfValue() && !IsSpace(_text[_at]) && _text[_at] is not ('{' or '[' or '"') && !(_resolves && StartsWith("${")))
         {
             if (Padding().Match(_text, _at) is { Success: true } padding && _at > start)
             {
@@ -294,17 +294,17 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
                 break;
             }
 
-            // What means something else in a text of HOCON: most likely a comma or the end of a line is missing before.
+            // These characters are HOCON syntax, so a comma or line break is probably missing.
             if (_text[_at] == '=' || (_text[_at] == ':' && (_at + 1 == _text.Length || IsSpace(_text[_at + 1]))))
-                throw noValueAt >= 0 ? Wrong(noValueAt, "a value is missing.") : Wrong(_at, $"{_text[_at]} cannot stand in a text without quotes.");
+                throw noValueAt >= 0 ? SyntaxError(noValueAt, "a value is missing.") : SyntaxError(_at, $"{_text[_at]} cannot stand in a text without quotes.");
             _at++;
         }
 
         if (_at < _text.Length && _text[_at] is '{' or '[')
-            throw Wrong(_at, $"{_text[_at]} cannot stand in a text without quotes.");
-        if (_at > start && _text[_at - 1] == ':' && Sees("//")) throw Wrong(_at, "// begins a comment; an address with // needs quotes.");
+            throw SyntaxError(_at, $"{_text[_at]} cannot stand in a text without quotes.");
+        if (_at > start && _text[_at - 1] == ':' && StartsWith("//")) throw SyntaxError(_at, "// begins a comment; an address with // needs quotes.");
         var text = _text[start.._at];
-        RefuseUnreadable(start, text);
+        RejectInvalidUtf8(start, text);
         return text == "null" ? new HoconNull() : new HoconLiteral { Value = text };
     }
 
@@ -315,14 +315,14 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         return pieces;
     }
 
-    // A text in quotes. ${...} in simple ones is what it is outside, which everybody means; three quotes keep it as it stands.
+    // Reads a quoted string. Unlike standard HOCON, ${...} is substituted, except in triple quotes.
     private List<IHoconElement> Quoted(out string literally)
     {
         var start = _at;
         if (Take("\"\"\""))
         {
             var end = _text.IndexOf("\"\"\"", _at, StringComparison.Ordinal);
-            if (end < 0) throw Wrong(start, "a text in quotes is never closed.");
+            if (end < 0) throw SyntaxError(start, "a text in quotes is never closed.");
             literally = _text[_at..end];
             _at = end + 3;
             return [new HoconLiteral { Value = literally }];
@@ -340,9 +340,9 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         var (text, all) = (new StringBuilder(), new StringBuilder());
         while (true)
         {
-            if (_at == _text.Length || _text[_at] is '\r' or '\n') throw Wrong(start, "a text in quotes is never closed.");
+            if (_at == _text.Length || _text[_at] is '\r' or '\n') throw SyntaxError(start, "a text in quotes is never closed.");
             if (Take("\"")) break;
-            if (Sees("${") && Reference() is { } reference)
+            if (StartsWith("${") && Reference() is { } reference)
             {
                 if (text.Length > 0) pieces.Add(new HoconLiteral { Value = text.ToString() });
                 all.Append(_text, reference.At, _at - reference.At);
@@ -357,7 +357,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         }
 
         literally = all.ToString();
-        RefuseUnreadable(start, literally);
+        RejectInvalidUtf8(start, literally);
         if (text.Length > 0 || pieces.Count == 0) pieces.Add(new HoconLiteral { Value = text.ToString() });
         return pieces;
     }
@@ -379,13 +379,13 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
                 && ushort.TryParse(_text.AsSpan(_at, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code):
                 _at += 4;
                 return (char)code;
-            default: throw Wrong(start, $"\\{sign} means nothing; a backslash in quotes is written \\\\, and / does for it in a path.");
+            default: throw SyntaxError(start, $"\\{sign} means nothing; a backslash in quotes is written \\\\, and / does for it in a path.");
         }
     }
 
-    private void RefuseUnreadable(int start, string text)
+    private void RejectInvalidUtf8(int start, string text)
     {
-        if (text.Contains('\ufffd', StringComparison.Ordinal)) throw Wrong(start, "this is not UTF-8; save the file as UTF-8.");
+        if (text.Contains('\ufffd', StringComparison.Ordinal)) throw SyntaxError(start, "this is not UTF-8; save the file as UTF-8.");
     }
 }
 

@@ -15,23 +15,23 @@ internal sealed partial class HoconReader(List<string> errors)
     /// <summary>The most mistakes that are shown with their places, each of which has to be counted out.</summary>
     public const int MostErrors = 50;
 
-    private const int DeepestInclude = 16;
+    private const int MaxIncludeDepth = 16;
     private readonly HoconObject _root = new();
     private readonly Stack<string> _including = new();
     private int _left = Longest;
 
     /// <summary>Adds a text.</summary>
-    public void Add(HoconSource source) => Trying(() => Add(source, _root, 0));
+    public void Add(HoconSource source) => CollectErrors(() => Add(source, _root, 0));
 
     /// <summary>Adds a file.</summary>
-    public void AddFile(string path) => Trying(() =>
+    public void AddFile(string path) => CollectErrors(() =>
     {
         if (Read(path, out var error) is not { } text) throw new HoconException($"The configuration file {path} cannot be read: {error}");
         Add(text, _root, 0);
     });
 
     /// <summary>Adds a setting from the command line, such as <c>dynamo.http.port=8098</c>: a text as it stands, unless it is a list, a group or in quotes.</summary>
-    public void AddAssignment(string assignment) => Trying(() =>
+    public void AddAssignment(string assignment) => CollectErrors(() =>
     {
         var at = assignment.IndexOf('=', StringComparison.Ordinal);
         var (key, value) = (assignment[..Math.Max(at, 0)].Trim(), assignment[(at + 1)..]);
@@ -68,7 +68,7 @@ internal sealed partial class HoconReader(List<string> errors)
     [GeneratedRegex(@"^""([^""\\\n]|\\.)*""\z")]
     private static partial Regex QuotedPattern();
 
-    private void Trying(Action read)
+    private void CollectErrors(Action read)
     {
         try
         {
@@ -84,9 +84,9 @@ internal sealed partial class HoconReader(List<string> errors)
 
     private void Include(HoconParser from, string file, int at, HoconObject group)
     {
-        var path = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(from.Source.Name)) ?? "", PathSetting.Read(file, file, out var wrong));
-        if (wrong.Length > 0) throw new HoconException(from.Source.Blame(at, $"the file {wrong}"));
-        if (_including.Count == DeepestInclude) throw new HoconException(from.Source.Blame(at, $"files include each other more than {DeepestInclude} deep."));
+        var path = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(from.Source.Name)) ?? "", PathSetting.Read(file, file, out var pathError));
+        if (pathError.Length > 0) throw new HoconException(from.Source.Blame(at, $"the file {pathError}"));
+        if (_including.Count == MaxIncludeDepth) throw new HoconException(from.Source.Blame(at, $"files include each other more than {MaxIncludeDepth} deep."));
         if (Read(path, out var error) is not { } text) throw new HoconException(from.Source.Blame(at, $"{path} cannot be read: {error}"));
         _including.Push(path);
         Add(text, group, from.Depth);
@@ -179,11 +179,11 @@ internal sealed class HoconReference(string path, bool isOptional, HoconSource s
 internal sealed class HoconReferences(HoconObject root, List<string> errors)
 {
     // A few references that double each other fill any memory.
-    private const int LongestText = 1 << 20;
-    private const int LongestList = 10_000;
+    private const int MaxStringLength = 1 << 20;
+    private const int MaxListLength = 10_000;
 
     // Whoever resolves one calls itself for each that it leads to.
-    private const int LongestWay = 500;
+    private const int MaxReferenceDepth = 500;
 
     private readonly HashSet<HoconValue> _open = new(ReferenceEqualityComparer.Instance), _done = new(ReferenceEqualityComparer.Instance);
 
@@ -203,12 +203,12 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
     private void Resolve(HoconValue value)
     {
         if (_done.Contains(value) || !_open.Add(value)) return;
-        List<IHoconElement> said = [];
+        List<IHoconElement> resolved = [];
         var elements = value.Values.ToArray();
         foreach (var element in elements)
         {
             if (element is HoconReference reference)
-                said.AddRange(ValueOf(reference, value, isWhole: elements.Length == 1));
+                resolved.AddRange(ValueOf(reference, value, isWhole: elements.Length == 1));
             else
             {
                 if (element is HoconObject group) ResolveGroup(group);
@@ -218,12 +218,12 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
                     list.RemoveAll(static entry => entry.Values.Count == 0);
                 }
 
-                said.Add(element);
+                resolved.Add(element);
             }
         }
 
         value.Clear();
-        if (said.Count > 0) value.AppendValue(said.Count == 1 ? said[0] : Joined(said, value));
+        if (resolved.Count > 0) value.AppendValue(resolved.Count == 1 ? resolved[0] : Joined(resolved, value));
         _open.Remove(value);
         _done.Add(value);
     }
@@ -233,9 +233,9 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
         var target = Find(reference);
         // What refers to itself means what it was before.
         if (ReferenceEquals(target, of)) target = Before();
-        if (target is not null && (_open.Contains(target) || _open.Count > LongestWay))
+        if (target is not null && (_open.Contains(target) || _open.Count > MaxReferenceDepth))
         {
-            Wrong(reference.Source, reference.At, $"${{{reference.Path}}} leads {(_open.Contains(target) ? "back to itself" : "from one to the next too often")}.");
+            AddError(reference.Source, reference.At, $"${{{reference.Path}}} leads {(_open.Contains(target) ? "back to itself" : "from one to the next too often")}.");
             return [];
         }
 
@@ -247,7 +247,7 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
 
         if (Environment.GetEnvironmentVariable(reference.Path) is { } set) return [new HoconLiteral { Value = set }];
         if (!reference.IsOptional)
-            Wrong(reference.Source, reference.At, reference.Path.Any(char.IsLower)
+            AddError(reference.Source, reference.At, reference.Path.Any(char.IsLower)
                 ? $"there is no setting {reference.Path}."
                 : $"the environment variable {reference.Path} is not set.");
         if (!isWhole || Before() is not { } kept) return [];
@@ -279,8 +279,8 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
         if (pieces.TrueForAll(static piece => piece is HoconObject)) return pieces.Cast<HoconObject>().Aggregate(new HoconObject(), Merged);
         var lists = pieces.OfType<HoconArray>().ToList();
         var texts = pieces.OfType<HoconLiteral>().ToList();
-        if (lists.Sum(static list => list.Count) > LongestList || texts.Sum(static text => (long)text.Value.Length) > LongestText)
-            Wrong(value, "this grows too long.");
+        if (lists.Sum(static list => list.Count) > MaxListLength || texts.Sum(static text => (long)text.Value.Length) > MaxStringLength)
+            AddError(value, "this grows too long.");
         else if (texts.Count == pieces.Count)
             return new HoconLiteral { Value = string.Concat(texts.Select(static text => text.Value)) };
         else if (lists.Count == pieces.Count)
@@ -290,20 +290,20 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
             return all;
         }
         else
-            Wrong(value, "texts, lists and groups cannot be joined; is a text to be in quotes?");
+            AddError(value, "texts, lists and groups cannot be joined; is a text to be in quotes?");
 
         return pieces[0];
     }
 
-    private void Wrong(HoconValue value, string sentence)
+    private void AddError(HoconValue value, string message)
     {
-        if (value is Setting { Source: { } source } setting) Wrong(source, setting.At, sentence);
-        else errors.Add(sentence);
+        if (value is Setting { Source: { } source } setting) AddError(source, setting.At, message);
+        else errors.Add(message);
     }
 
-    private void Wrong(HoconSource source, int at, string sentence)
+    private void AddError(HoconSource source, int at, string message)
     {
-        if (errors.Count < HoconReader.MostErrors) errors.Add(source.Blame(at, sentence));
+        if (errors.Count < HoconReader.MostErrors) errors.Add(source.Blame(at, message));
     }
 
     // A group on top of another: what both say is said by the second.
@@ -332,8 +332,8 @@ internal sealed partial record HoconSource(string Name, string Text)
 
     /// <summary>The sentence behind file, line and column, and the line below it with a mark under the column.</summary>
     /// <param name="at">Where in the text it is.</param>
-    /// <param name="sentence">What is wrong.</param>
-    public string Blame(int at, string sentence)
+    /// <param name="message">What is wrong.</param>
+    public string Blame(int at, string message)
     {
         at = Math.Min(at, Text.Length);
         var start = at;
@@ -343,7 +343,7 @@ internal sealed partial record HoconSource(string Name, string Text)
         var line = 1;
         for (var i = 0; i < start; i++)
             if (EndsLine(i)) line++;
-        var where = $"{Name}, line {line}, column {at - start + 1}: {sentence}";
+        var where = $"{Name}, line {line}, column {at - start + 1}: {message}";
         var shown = (From: Math.Max(start, at - ShownAround), To: Math.Min(end, at + ShownAround));
         var text = Text[shown.From..shown.To].Replace('\t', ' ').TrimEnd();
         // A log is no place for a secret.
@@ -368,5 +368,5 @@ internal sealed partial record HoconSource(string Name, string Text)
 }
 
 /// <summary>A configuration cannot be read any further.</summary>
-/// <param name="sentence">Where and why.</param>
-internal sealed class HoconException(string sentence) : Exception(sentence);
+/// <param name="message">Where and why.</param>
+internal sealed class HoconException(string message) : Exception(message);

@@ -11,7 +11,7 @@ namespace Dynamo.Actors;
 internal sealed class SettingsReader(Config config, List<string> errors)
 {
     private static readonly string[] On = ["on", "true", "yes", "1"], Off = ["off", "false", "no", "0"];
-    private readonly List<string> _broken = [];
+    private readonly List<string> _invalidGroups = [];
 
     /// <summary>Warnings about the token files that were read.</summary>
     public List<TokenFileWarning> TokenFileWarnings { get; } = [];
@@ -19,26 +19,26 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     /// <summary>A text; "" when it is empty. Blanks and quotes around it are taken off: a variable often brings some along.</summary>
     public string Text(string key)
     {
-        var text = Whole(key).Trim();
+        var text = RawText(key).Trim();
         return text is ['"', .., '"'] or ['\'', .., '\''] && text.Length > 1 ? text[1..^1].Trim() : text;
     }
 
     /// <summary>A text of which every character counts, but for the end of a line behind it.</summary>
-    public string Secret(string key) => Whole(key).TrimEnd('\r', '\n');
+    public string Secret(string key) => RawText(key).TrimEnd('\r', '\n');
 
     /// <summary>A text that must not be empty.</summary>
     public string Required(string key)
     {
         var text = Text(key);
-        if (text.Length == 0) Complain(key, $"{key} is not set.");
+        if (text.Length == 0) AddError(key, $"{key} is not set.");
         return text;
     }
 
     /// <summary>A file or folder; "" when none is set.</summary>
     public string File(string key)
     {
-        var path = PathSetting.Read(Text(key), (config.GetValue(key) as Setting)?.Quoted ?? Whole(key).Trim(), out var error);
-        if (error.Length > 0) Complain(key, $"{key} {error}");
+        var path = PathSetting.Read(Text(key), (config.GetValue(key) as Setting)?.Quoted ?? RawText(key).Trim(), out var error);
+        if (error.Length > 0) AddError(key, $"{key} {error}");
         return path;
     }
 
@@ -56,7 +56,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     private long Number(string key, string text, long min, long max, string or)
     {
         if (Quantity.TryNumber(text, out var number) && number >= min && number <= max) return number;
-        Complain(key, $"{key} is {Shown(text)}; it must be {or}a whole number from {min} to {max}.");
+        AddError(key, $"{key} is {Shown(text)}; it must be {or}a whole number from {min} to {max}.");
         return min;
     }
 
@@ -81,7 +81,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     {
         if (Quantity.TrySize(text, out var bytes) && bytes >= min && bytes <= max) return bytes;
         var range = $"from {Quantity.ShownSize(min)} to {Quantity.ShownSize(max)}";
-        Complain(key, $"{key} is {Shown(text)}; it must be {or}a size such as 512KiB or 1MiB, {range}.");
+        AddError(key, $"{key} is {Shown(text)}; it must be {or}a size such as 512KiB or 1MiB, {range}.");
         return min;
     }
 
@@ -99,7 +99,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     {
         if (Quantity.TryTime(text, out var time) && time >= min && time <= max) return time;
         var range = $"from {Quantity.ShownTime(min)} to {Quantity.ShownTime(max)}";
-        Complain(key, $"{key} is {Shown(text)}; it must be {or}a duration such as 500ms or 10s, {range}.");
+        AddError(key, $"{key} is {Shown(text)}; it must be {or}a duration such as 500ms or 10s, {range}.");
         return min;
     }
 
@@ -114,7 +114,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
             return word;
         }
 
-        Complain(key, $"{key} is {Shown(text)}; it must be {string.Join(", ", words[..^1])} or {words[^1]}.");
+        AddError(key, $"{key} is {Shown(text)}; it must be {string.Join(", ", words[..^1])} or {words[^1]}.");
         return words[0];
     }
 
@@ -123,7 +123,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     {
         var text = Text(key);
         if (On.Any(word => Is(text, word))) return true;
-        if (!Off.Any(word => Is(text, word))) Complain(key, $"{key} is {Shown(text)}; it must be on or off.");
+        if (!Off.Any(word => Is(text, word))) AddError(key, $"{key} is {Shown(text)}; it must be on or off.");
         return false;
     }
 
@@ -131,7 +131,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     public IReadOnlyList<HoconValue> Entries(string key)
     {
         var value = config.GetValue(key);
-        if (value?.GetObject() is not null) Complain(key, $"{key} must be a list, such as [\"a\", \"b\"].");
+        if (value?.GetObject() is not null) AddError(key, $"{key} must be a list, such as [\"a\", \"b\"].");
         IReadOnlyList<HoconValue> entries = value?.Values switch
         {
             [HoconArray list] => list,
@@ -147,11 +147,11 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     public void CheckKeys(string root, Config reference) =>
         CheckKeys(root, config.GetValue(root), reference.GetValue(root));
 
-    private string Whole(string key)
+    private string RawText(string key)
     {
         var value = config.GetValue(key);
         if (value?.Values is [HoconLiteral text]) return text is HoconNull ? "" : text.Value;
-        if (value is not null) Complain(key, $"{key} must be a text.");
+        if (value is not null) AddError(key, $"{key} must be a text.");
         return "";
     }
 
@@ -167,23 +167,23 @@ internal sealed class SettingsReader(Config config, List<string> errors)
         }
         catch (HoconException fault)
         {
-            Complain(key, fault.Message);
+            AddError(key, fault.Message);
             return [];
         }
     }
 
     // Where a group is none, its settings have nothing to be blamed for.
-    private void Complain(string key, string sentence)
+    private void AddError(string key, string message)
     {
-        if (_broken.Exists(path => key.StartsWith(path, StringComparison.Ordinal))) return;
-        Blame(config.GetValue(key), sentence);
+        if (_invalidGroups.Exists(path => key.StartsWith(path, StringComparison.Ordinal))) return;
+        Blame(config.GetValue(key), message);
     }
 
-    private void Blame(HoconValue? value, string sentence)
+    private void Blame(HoconValue? value, string message)
     {
         if (errors.Count >= HoconReader.MostErrors) return;
-        if (value is Setting { Source: { } source } setting) sentence = source.Blame(setting.At, sentence);
-        if (!errors.Contains(sentence)) errors.Add(sentence);
+        if (value is Setting { Source: { } source } setting) message = source.Blame(setting.At, message);
+        if (!errors.Contains(message)) errors.Add(message);
     }
 
     private void CheckKeys(string path, HoconValue? actual, HoconValue known)
@@ -192,7 +192,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
         if (!actual.IsObject())
         {
             Blame(actual, $"{path} must be a group of settings.");
-            _broken.Add(path + ".");
+            _invalidGroups.Add(path + ".");
             return;
         }
 
