@@ -1,6 +1,6 @@
 namespace Dynamo.Build.Tests;
 
-/// <summary>What is read from project files, and what is made of a failed restore.</summary>
+/// <summary>Reading project files and classifying restore failures.</summary>
 public sealed class ProjectTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("dynamo-build-").FullName;
@@ -32,7 +32,7 @@ public sealed class ProjectTests : IDisposable
     }
 
     [Fact]
-    public void What_is_missing_of_the_multi_node_test_kit_is_told()
+    public void Missing_multi_node_test_kit_packages_are_reported()
     {
         var missing = ProjectBuild.MissingPackages(new DotNetRun(1,
         [
@@ -48,7 +48,7 @@ public sealed class ProjectTests : IDisposable
     [InlineData("NU1101: Unable to find package xunit. No packages exist with this id in source(s): feed")]
     [InlineData("NU1102: Unable to find package Akka with version (>= 9.9.9)")]
     [InlineData("NU1301: Unable to load the service index for source https://packages.example/v3/index.json.")]
-    public void Any_other_failure_excuses_nothing(string error)
+    public void Other_restore_failures_are_not_treated_as_missing_packages(string error)
     {
         var build = new DotNetRun(1, [NotFound("Akka.Remote.TestKit"), $"/r/A.csproj : error {error}"]);
 
@@ -56,17 +56,17 @@ public sealed class ProjectTests : IDisposable
     }
 
     [Fact]
-    public void A_build_that_succeeds_misses_nothing() => Assert.Empty(ProjectBuild.MissingPackages(new DotNetRun(0, [])));
+    public void A_successful_build_has_no_missing_packages() => Assert.Empty(ProjectBuild.MissingPackages(new DotNetRun(0, [])));
 
     [Fact]
     public void Every_project_that_restores_from_the_ordinary_feed_is_in_the_solution()
     {
-        var there = new[] { "src", "tests", "samples" }
+        var onDisk = new[] { "src", "tests", "samples" }
             .SelectMany(static folder => Directory.GetDirectories(Repository.At(folder)))
             .SelectMany(static folder => Directory.GetFiles(folder, "*.csproj"))
             .Where(static path => !path.Contains("MultiNode", StringComparison.Ordinal));
 
-        Assert.Empty(there.Except(Project.InSolution().Select(static project => project.Path)));
+        Assert.Empty(onDisk.Except(Project.InSolution().Select(static project => project.Path)));
     }
 
     private static string NotFound(string package) =>

@@ -6,7 +6,7 @@ namespace Dynamo.Build.Tests;
 public sealed class TrxTests
 {
     [Fact]
-    public void Passed_and_failed_results_are_counted_and_failures_say_what_they_said()
+    public void Results_are_counted_and_failures_keep_their_messages()
     {
         var counts = Read("""
             <UnitTestResult testId="1" testName="A.Works" outcome="Passed" />
@@ -37,7 +37,7 @@ public sealed class TrxTests
     }
 
     [Fact]
-    public void A_test_that_cannot_run_here_is_counted_as_skipped_with_what_it_needs()
+    public void A_test_with_a_missing_prerequisite_is_counted_as_skipped()
     {
         var counts = Read("""
             <UnitTestResult testId="1" testName="A.Later" outcome="NotExecuted">

@@ -22,11 +22,11 @@ public sealed class BackupSafetyTests : IDisposable
     [InlineData(3, 3, true)]
     [InlineData(1, 2, true)]
     [InlineData(1, 1, false)]
-    public async Task A_wiped_cluster_is_backed_up_only_when_forced(int founders, int members, bool manifestHasId)
+    public async Task A_wiped_cluster_is_backed_up_only_when_forced(int initialMembers, int members, bool manifestHasId)
     {
-        await using (var cluster = await Start(founders, "data"))
+        await using (var cluster = await Start(initialMembers, "data"))
         {
-            if (members > founders) await cluster.Join("node2");
+            if (members > initialMembers) await cluster.Join("node2");
             await cluster.WhenSettled();
             await Write(cluster, Keys);
             await BackUp(cluster);
@@ -34,11 +34,11 @@ public sealed class BackupSafetyTests : IDisposable
 
         if (!manifestHasId) RemoveStoreId("node1");
         var good = Contents(Backups);
-        await using var wiped = await Start(founders, "wiped");
+        await using var wiped = await Start(initialMembers, "wiped");
 
-        var refused = await Run(wiped);
-        Assert.Equal((1, ""), (refused.ExitCode, refused.Text));
-        Assert.Contains("No member that responded still has the store id", refused.Error);
+        var rejected = await Run(wiped);
+        Assert.Equal((1, ""), (rejected.ExitCode, rejected.Text));
+        Assert.Contains("No member that responded still has the store id", rejected.Error);
         Assert.Equal(good, Contents(Backups));
 
         var forced = await BackUp(wiped, "--force");

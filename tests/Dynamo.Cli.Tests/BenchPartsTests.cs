@@ -2,7 +2,7 @@ using Dynamo.Cli.Bench;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>What a benchmark's numbers rest on: percentiles, the choice of keys, and stretches.</summary>
+/// <summary>The benchmark's building blocks: percentiles, key distributions and load phases.</summary>
 public sealed class BenchPartsTests
 {
     [Theory]
@@ -11,41 +11,41 @@ public sealed class BenchPartsTests
     [InlineData(3, 100_000)]
     [InlineData(4, 50_000_000)]
     [InlineData(5, 60_000_000_000)]
-    public void Percentiles_are_at_most_one_in_128_above_the_exact_ones(int seed, long most)
+    public void Percentiles_are_at_most_one_in_128_above_the_exact_ones(int seed, long max)
     {
         var random = new Random(seed);
         for (var round = 0; round < 50; round++)
         {
             var histogram = new LatencyHistogram();
-            // Small ones as often as large ones, as latencies are.
-            var values = Enumerable.Range(0, 1 + random.Next(2_000)).Select(_ => (long)Math.Pow(most, random.NextDouble())).ToList();
+            // Log-uniform values, like real latencies.
+            var values = Enumerable.Range(0, 1 + random.Next(2_000)).Select(_ => (long)Math.Pow(max, random.NextDouble())).ToList();
             foreach (var value in values) histogram.Record(TimeSpan.FromMicroseconds(value));
             values.Sort();
             Assert.Equal(((long)values.Count, values[^1]), (histogram.Count, (long)histogram.Max.TotalMicroseconds));
-            foreach (var share in (double[])[0.001, 0.5, 0.9, 0.99, 0.999, 1])
+            foreach (var fraction in (double[])[0.001, 0.5, 0.9, 0.99, 0.999, 1])
             {
-                var exact = values[Math.Max(1, (int)Math.Ceiling(share * values.Count)) - 1];
-                Assert.InRange(histogram.Percentile(share).TotalMicroseconds, exact, exact + (exact / 128));
+                var exact = values[Math.Max(1, (int)Math.Ceiling(fraction * values.Count)) - 1];
+                Assert.InRange(histogram.Percentile(fraction).TotalMicroseconds, exact, exact + (exact / 128));
             }
         }
     }
 
     [Fact]
-    public void What_is_added_together_is_what_had_been_recorded_together()
+    public void Merging_histograms_equals_recording_into_one()
     {
         var (one, two, both) = (new LatencyHistogram(), new LatencyHistogram(), new LatencyHistogram());
         var random = new Random(7);
         for (var i = 0; i < 5_000; i++)
         {
-            var took = TimeSpan.FromMicroseconds(random.NextInt64(1, 1L << random.Next(1, 40)));
-            (i % 3 == 0 ? one : two).Record(took);
-            both.Record(took);
+            var latency = TimeSpan.FromMicroseconds(random.NextInt64(1, 1L << random.Next(1, 40)));
+            (i % 3 == 0 ? one : two).Record(latency);
+            both.Record(latency);
         }
 
         one.Add(two);
         Assert.Equal((both.Count, both.Max, both.Mean), (one.Count, one.Max, one.Mean));
-        for (var share = 0.01; share <= 1; share += 0.01) Assert.Equal(both.Percentile(share), one.Percentile(share));
-        // Beyond what is told apart, and before the beginning.
+        for (var fraction = 0.01; fraction <= 1; fraction += 0.01) Assert.Equal(both.Percentile(fraction), one.Percentile(fraction));
+        // Values outside the histogram's range.
         one.Record(TimeSpan.FromDays(30));
         one.Record(TimeSpan.FromDays(-1));
         Assert.Equal(LatencyHistogram.MaxMicroseconds, (long)one.Max.TotalMicroseconds);
@@ -53,24 +53,24 @@ public sealed class BenchPartsTests
     }
 
     [Fact]
-    public void Popular_keys_are_as_popular_as_they_are_said_to_be()
+    public void Key_distributions_have_the_expected_skew()
     {
-        const int keys = 1_000, draws = 200_000;
+        const int keys = 1_000, samples = 200_000;
         var zeta = Enumerable.Range(1, keys).Sum(static k => Math.Pow(k, -0.99));
         foreach (var name in (string[])["zipfian", "latest"])
         {
-            var counts = Draw(name, keys, draws);
-            Assert.InRange(counts.Max(), draws / zeta * 0.95, draws / zeta * 1.1);
-            Assert.InRange(counts.OrderDescending().Take(100).Sum(), draws * 0.6, draws * 0.8);
+            var counts = Sample(name, keys, samples);
+            Assert.InRange(counts.Max(), samples / zeta * 0.95, samples / zeta * 1.1);
+            Assert.InRange(counts.OrderDescending().Take(100).Sum(), samples * 0.6, samples * 0.8);
         }
 
-        Assert.Equal(Draw("latest", keys, draws).Max(), Draw("latest", keys, draws)[^1]);
-        Assert.InRange(Draw("uniform", keys, draws).Max(), draws / keys, draws / keys * 2);
-        Assert.Equal([100], Draw("zipfian", 1, 100));
+        Assert.Equal(Sample("latest", keys, samples).Max(), Sample("latest", keys, samples)[^1]);
+        Assert.InRange(Sample("uniform", keys, samples).Max(), samples / keys, samples / keys * 2);
+        Assert.Equal([100], Sample("zipfian", 1, 100));
     }
 
     [Fact]
-    public void Mixes_hold_their_shares()
+    public void Workloads_have_the_specified_read_ratio()
     {
         var random = new Random(3);
         foreach (var mix in Mix.All)
@@ -81,17 +81,17 @@ public sealed class BenchPartsTests
     }
 
     [Fact]
-    public async Task Who_is_turned_away_does_not_come_again_at_once()
+    public async Task A_client_backs_off_after_a_rejection_or_failure()
     {
-        foreach (var ending in (Ending[])[Ending.Refused, Ending.Failed])
+        foreach (var result in (Ending[])[Ending.Refused, Ending.Failed])
         {
-            var run = new BenchRun(new Fake(() => Task.FromResult(ending)), new BenchPlan
+            var run = new BenchRun(new FakeTarget(() => Task.FromResult(result)), new BenchPlan
             {
                 Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = 2, Timeout = TimeSpan.FromSeconds(5),
                 Stretches = [new Stretch(0, TimeSpan.FromSeconds(1))],
             });
             await run.CarryOut(static (_, _, _) => { }, CancellationToken.None);
-            // Each of both a hundred times a second at most, and once before the first wait.
+            // Each of the two clients sends at most 100 requests per second, plus one before its first wait.
             Assert.InRange(run.Seconds.Sum(static s => s.All), 2, 2 * 101);
         }
     }
@@ -99,20 +99,21 @@ public sealed class BenchPartsTests
     [Fact]
     public async Task An_open_loop_begins_each_operation_once_and_counts_its_wait_for_a_connection()
     {
-        // Each takes 20 ms and one is due every 5, so the only connection falls behind by 15 ms with each: 750 at half time.
-        var (slow, stretch) = Begin(seconds: 0.5);
+        // Operations take 20 ms and are due every 5 ms, so the only connection falls behind by 15 ms per operation,
+        // or 750 ms at the median.
+        var (slow, phase) = Begin(seconds: 0.5);
         await Run(slow, clients: 1);
-        Assert.Equal((100, 1), (stretch.Tally.All, slow.Used));
-        Assert.InRange(stretch.Tally.Accepted.Percentile(0.5), TimeSpan.FromMilliseconds(600), TimeSpan.FromMinutes(1));
+        Assert.Equal((100, 1), (phase.Tally.All, slow.Used));
+        Assert.InRange(phase.Tally.Accepted.Percentile(0.5), TimeSpan.FromMilliseconds(600), TimeSpan.FromMinutes(1));
 
-        // Where there are enough, each begins beside those that are under way. Four or five overlap, more where the machine stalls, and the rest
-        // of the connections are not used.
-        (slow, stretch) = Begin(seconds: 2);
+        // With enough connections, operations do not queue. Four or five overlap (more if the machine stalls), and
+        // the other connections stay unused.
+        (slow, phase) = Begin(seconds: 2);
         await Run(slow, clients: 1000);
-        Assert.Equal(400, stretch.Tally.All);
+        Assert.Equal(400, phase.Tally.All);
         Assert.InRange(slow.Used, 2, 200);
 
-        static (Fake Target, Stretch Stretch) Begin(double seconds) => (new Fake(static async () =>
+        static (FakeTarget Target, Stretch Stretch) Begin(double seconds) => (new FakeTarget(static async () =>
         {
             await Task.Delay(20);
             return Ending.Ok;
@@ -120,44 +121,44 @@ public sealed class BenchPartsTests
 
         Task Run(IBenchTarget target, int clients) => new BenchRun(target, new BenchPlan
         {
-            Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = clients, Timeout = TimeSpan.FromMinutes(1), Stretches = [stretch],
+            Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = clients, Timeout = TimeSpan.FromMinutes(1), Stretches = [phase],
         }).CarryOut(static (_, _, _) => { }, CancellationToken.None);
     }
 
     [Fact]
-    public void Stretches_are_read_from_their_text()
+    public void Load_phases_are_parsed()
     {
-        var stretches = StretchText.Parse("2000:10,8000.5:60,2000", 30, 5, out var wrong);
-        Assert.Equal("", wrong);
-        (double, double, bool)[] asked = [(2000, 5, true), (2000, 10, false), (8000.5, 60, false), (2000, 30, false)];
+        var phases = StretchText.Parse("2000:10,8000.5:60,2000", 30, 5, out var error);
+        Assert.Equal("", error);
+        (double, double, bool)[] expected = [(2000, 5, true), (2000, 10, false), (8000.5, 60, false), (2000, 30, false)];
         Assert.Equal(
-            asked,
-            stretches.Select(static s => (s.Rate, s.Length.TotalSeconds, s.IsWarmUp)));
+            expected,
+            phases.Select(static s => (s.Rate, s.Length.TotalSeconds, s.IsWarmUp)));
         foreach (var text in (string[])["", "x", "0", "-1", "1:", "1:0", "1:x", "1,,2", "2000000", "1:2:3"])
         {
-            Assert.Empty(StretchText.Parse(text, 30, 5, out wrong));
-            Assert.Contains("is no rate", wrong);
+            Assert.Empty(StretchText.Parse(text, 30, 5, out error));
+            Assert.Contains("is no rate", error);
         }
     }
 
-    private static int[] Draw(string name, int keys, int draws)
+    private static int[] Sample(string name, int keys, int samples)
     {
         var (choice, random, counts) = (KeyChoice.Of(name, keys), new Random(5), new int[keys]);
-        for (var i = 0; i < draws; i++) counts[choice.Next(random)]++;
+        for (var i = 0; i < samples; i++) counts[choice.Next(random)]++;
         return counts;
     }
 
-    private sealed class Fake(Func<Task<Ending>> carryOut) : IBenchTarget
+    private sealed class FakeTarget(Func<Task<Ending>> execute) : IBenchTarget
     {
-        private readonly Func<Task<Ending>> _carryOut = carryOut;
+        private readonly Func<Task<Ending>> _execute = execute;
         private int _used;
 
-        /// <summary>How many of its connections have carried anything.</summary>
+        /// <summary>The number of connections that have been used.</summary>
         public int Used => _used;
 
-        public IBenchConnection Connect(int number) => new Way(this);
+        public IBenchConnection Connect(int number) => new Connection(this);
 
-        private sealed class Way(Fake target) : IBenchConnection
+        private sealed class Connection(FakeTarget target) : IBenchConnection
         {
             private bool _isUsed;
 
@@ -167,7 +168,7 @@ public sealed class BenchPartsTests
             {
                 if (!_isUsed) Interlocked.Increment(ref target._used);
                 _isUsed = true;
-                return await target._carryOut();
+                return await target._execute();
             }
 
             public void GiveUp(long before)

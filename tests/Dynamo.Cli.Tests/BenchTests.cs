@@ -3,14 +3,14 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo bench</c> against real nodes, and against one that refuses.</summary>
+/// <summary><c>dynamo bench</c> against real nodes and against a node that rejects requests.</summary>
 public sealed class BenchTests
 {
     [Theory]
     [InlineData("--mix", "a", "--clients", "4")]
     [InlineData("--mix", "f", "--key-choice", "zipfian", "--clients", "4")]
     [InlineData("--mix", "b", "--key-choice", "latest", "--rate", "200", "--clients", "50")]
-    public async Task It_measures_a_cluster_and_all_of_its_operations_end(params string[] workload)
+    public async Task Every_operation_against_a_healthy_cluster_succeeds(params string[] workload)
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { HttpPort = 0 });
         var urls = string.Join(',', cluster.Nodes.Select(static n => n.Url));
@@ -19,14 +19,14 @@ public sealed class BenchTests
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         var report = JsonDocument.Parse(run.Text).RootElement;
-        var ended = Assert.Single(report.GetProperty("stretches").EnumerateArray()).GetProperty("outcomes");
-        var ok = ended.GetProperty("ok").GetInt64();
+        var outcomes = Assert.Single(report.GetProperty("stretches").EnumerateArray()).GetProperty("outcomes");
+        var ok = outcomes.GetProperty("ok").GetInt64();
         foreach (var other in (string[])["not_found", "refused", "unavailable", "timed_out", "failed"])
-            Assert.Equal(0, ended.GetProperty(other).GetInt64());
+            Assert.Equal(0, outcomes.GetProperty(other).GetInt64());
         if (workload.Contains("--rate")) Assert.Equal(400, ok);
         else Assert.True(ok > 0);
-        Assert.True(ended.GetProperty("accepted").GetProperty("p999").GetDouble() >= ended.GetProperty("accepted").GetProperty("p50").GetDouble());
-        Assert.True(ended.GetProperty("time_to_refuse").ValueKind == JsonValueKind.Null);
+        Assert.True(outcomes.GetProperty("accepted").GetProperty("p999").GetDouble() >= outcomes.GetProperty("accepted").GetProperty("p50").GetDouble());
+        Assert.True(outcomes.GetProperty("time_to_refuse").ValueKind == JsonValueKind.Null);
         var timeline = report.GetProperty("timeline").EnumerateArray().ToList();
         Assert.True(timeline.Sum(static s => s.GetProperty("outcomes").GetProperty("ok").GetInt64()) >= ok);
         Assert.All(timeline, static second => Assert.True(second.GetProperty("node_mebibytes").EnumerateArray().Single().GetDouble() > 1));
@@ -35,19 +35,19 @@ public sealed class BenchTests
     [Theory]
     [InlineData("--mix", "f", "--clients", "4")]
     [InlineData("--mix", "a", "--rate", "200", "--clients", "50")]
-    public async Task A_cluster_inside_the_tool_is_measured_likewise(params string[] workload)
+    public async Task The_embedded_target_can_be_benchmarked(params string[] workload)
     {
         var run = await ToolRun.Of(["bench", "--target", "embedded", "--keys", "50", "--seconds", "1", "--warm-up", "0", "--json", .. workload]);
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        var ended = JsonDocument.Parse(run.Text).RootElement.GetProperty("stretches")[0].GetProperty("outcomes");
+        var outcomes = JsonDocument.Parse(run.Text).RootElement.GetProperty("stretches")[0].GetProperty("outcomes");
         foreach (var other in (string[])["not_found", "refused", "unavailable", "timed_out", "failed"])
-            Assert.Equal(0, ended.GetProperty(other).GetInt64());
-        Assert.True(ended.GetProperty("ok").GetInt64() > 0);
+            Assert.Equal(0, outcomes.GetProperty(other).GetInt64());
+        Assert.True(outcomes.GetProperty("ok").GetInt64() > 0);
     }
 
     [Fact]
-    public async Task For_people_the_distribution_is_drawn()
+    public async Task Text_output_includes_a_latency_chart()
     {
         var run = await ToolRun.Of(["bench", "--target", "embedded", "--keys", "50", "--seconds", "1", "--warm-up", "0", "--clients", "4"]);
 
@@ -68,15 +68,15 @@ public sealed class BenchTests
         Assert.Equal((0, 0), (text.ExitCode, json.ExitCode));
         Assert.Contains("7 ops/s", text.Text, StringComparison.Ordinal);
         Assert.Contains(text.Text.Split('\n'), static line => line.StartsWith("p99.9", StringComparison.Ordinal));
-        var said = JsonDocument.Parse(json.Text).RootElement.GetProperty("arguments").GetString()!;
-        Assert.Contains("--contacts 127.0.0.1:18098,127.0.0.1:18099", said, StringComparison.Ordinal);
-        Assert.Contains("--rate 5 ", said, StringComparison.Ordinal);
+        var arguments = JsonDocument.Parse(json.Text).RootElement.GetProperty("arguments").GetString()!;
+        Assert.Contains("--contacts 127.0.0.1:18098,127.0.0.1:18099", arguments, StringComparison.Ordinal);
+        Assert.Contains("--rate 5 ", arguments, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("1", "refused")]
     [InlineData(null, "unavailable")]
-    public async Task What_a_node_refuses_is_told_apart_from_what_it_cannot_do(string? retryAfter, string kind)
+    public async Task Load_shedding_is_counted_separately_from_unavailability(string? retryAfter, string kind)
     {
         await using var node = await FakeNode.Start();
         node.On("PUT /buckets/bench/props", 204, "");
@@ -87,9 +87,9 @@ public sealed class BenchTests
             "bench", "--no-load", "--keys", "1", "--mix", "get", "--rate", "100", "--seconds", "1", "--warm-up", "0", "--json");
 
         Assert.Equal(1, run.ExitCode);
-        var ended = JsonDocument.Parse(run.Text).RootElement.GetProperty("stretches")[0].GetProperty("outcomes");
-        Assert.Equal((0L, 100L), (ended.GetProperty("ok").GetInt64(), ended.GetProperty(kind).GetInt64()));
-        Assert.Equal(kind == "refused" ? JsonValueKind.Object : JsonValueKind.Null, ended.GetProperty("time_to_refuse").ValueKind);
+        var outcomes = JsonDocument.Parse(run.Text).RootElement.GetProperty("stretches")[0].GetProperty("outcomes");
+        Assert.Equal((0L, 100L), (outcomes.GetProperty("ok").GetInt64(), outcomes.GetProperty(kind).GetInt64()));
+        Assert.Equal(kind == "refused" ? JsonValueKind.Object : JsonValueKind.Null, outcomes.GetProperty("time_to_refuse").ValueKind);
     }
 
     [Theory]
@@ -103,9 +103,9 @@ public sealed class BenchTests
     [InlineData("--target", "moon")]
     [InlineData("--target", "client", "--rate", "10:5")]
     [InlineData("--target", "client", "--load-program", "/none")]
-    public async Task What_it_cannot_do_it_says_before_it_asks_anybody(params string[] wrong)
+    public async Task Invalid_options_are_usage_errors(params string[] options)
     {
-        var run = await ToolRun.Of(["bench", .. wrong]);
+        var run = await ToolRun.Of(["bench", .. options]);
         Assert.Equal((2, ""), (run.ExitCode, run.Text));
         Assert.NotEqual("", run.Error);
     }

@@ -1,6 +1,6 @@
 namespace Dynamo.Cli.Tests;
 
-/// <summary>bucket-type, in Riak's form and in ours, and --type.</summary>
+/// <summary><c>dynamo bucket-type</c>, with Riak's JSON or NAME=VALUE pairs, and the <c>--type</c> option.</summary>
 public sealed class BucketTypeCommandTests : IAsyncLifetime
 {
     private const string Types = """
@@ -31,11 +31,11 @@ public sealed class BucketTypeCommandTests : IAsyncLifetime
     [InlineData("The properties are no JSON object", "create", "kv", "{\"props\":")]
     [InlineData("The properties are no JSON object", "create", "kv", "{\"props\":3}")]
     [InlineData("Required argument missing", "update", "kv")]
-    public async Task What_makes_no_sense_is_not_sent(string says, params string[] words)
+    public async Task Invalid_properties_are_rejected_without_a_request(string message, params string[] args)
     {
-        var run = await _node.Run(["bucket-type", .. words]);
+        var run = await _node.Run(["bucket-type", .. args]);
         Assert.Equal(2, run.ExitCode);
-        Assert.Contains(says, run.Error, StringComparison.Ordinal);
+        Assert.Contains(message, run.Error, StringComparison.Ordinal);
         Assert.Empty(_node.Requests);
     }
 
@@ -57,9 +57,9 @@ public sealed class BucketTypeCommandTests : IAsyncLifetime
     [InlineData("/types/a%20type/buckets?buckets=stream", "buckets")]
     [InlineData("/types/a%20type/buckets/b/props", "props", "get", "b")]
     [InlineData("/admin/preflist/b/k?type=a%20type", "preflist", "b", "k")]
-    public async Task Whatever_names_a_bucket_takes_its_type(string path, params string[] words)
+    public async Task Commands_that_take_a_bucket_accept_a_type(string path, params string[] args)
     {
-        await _node.Run([.. words, "--type", "a type"]);
+        await _node.Run([.. args, "--type", "a type"]);
         Assert.Equal(path, _node.Requests.Single().Target);
     }
 }

@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>What asks about the cluster, its buckets and lists.</summary>
+/// <summary>Commands that query the cluster's status, ring, settings, buckets and keys.</summary>
 public sealed class ClusterCommandTests : IAsyncLifetime
 {
     private FakeNode _node = null!;
@@ -13,10 +13,10 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     public async Task DisposeAsync() => await _node.DisposeAsync();
 
     [Fact]
-    public async Task Status_asks_every_node_and_survives_one_that_does_not_answer()
+    public async Task Status_queries_every_node_and_tolerates_an_unresponsive_one()
     {
-        var gone = $"http://127.0.0.1:{FreePorts.NextRow(1)}";
-        OnCluster(gone, node2IsReachable: true);
+        var closedUrl = $"http://127.0.0.1:{FreePorts.NextRow(1)}";
+        OnCluster(closedUrl, node2IsReachable: true);
 
         var run = await _node.Run("status");
 
@@ -26,11 +26,11 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Matches(
             @"node1 +│ yes +│ http://127\.0\.0\.1:\d+ +│ embedded +│ 128 +│ 7 +│ 1 +│ 5 for node2 +│ sqlite", run.Text);
         Assert.Matches(@"node2 +│ yes +│ http://127\.0\.0\.1:\d+ +│ - ", run.Text);
-        Assert.StartsWith($"node2: No node answers at {gone}", run.Error);
+        Assert.StartsWith($"node2: No node answers at {closedUrl}", run.Error);
     }
 
     [Fact]
-    public async Task Status_says_nothing_more_about_a_node_that_is_known_to_be_away()
+    public async Task Status_prints_no_request_error_for_a_node_known_to_be_unreachable()
     {
         OnCluster($"http://127.0.0.1:{FreePorts.NextRow(1)}");
 
@@ -44,7 +44,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_is_to_join_and_was_never_started_is_shown_with_what_to_do()
+    public async Task A_joining_node_that_was_never_started_is_reported_with_a_remedy()
     {
         _node.On("GET /admin/node", 200, """{"name":"node1","runtime":"akka","keys":7,"tombstones":0,"hints":{},"storage":{"engine":"sqlite","error":null}}""");
         _node.On("GET /admin/cluster", 200, $$$"""
@@ -64,7 +64,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Zones_and_distances_have_columns_where_there_are_any()
+    public async Task Zone_and_round_trip_columns_appear_only_when_there_are_values()
     {
         OnCluster(_node.Url, node2IsReachable: true);
         Assert.DoesNotContain("round trip", (await _node.Run("status")).Text);
@@ -77,7 +77,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_nodes_figures_are_not_shown_and_who_is_refused_need_not_be_started()
+    public async Task Status_ignores_a_response_from_the_wrong_node_and_does_not_call_a_rejected_node_unreachable()
     {
         OnCluster(_node.Url, node2IsReachable: true);
         var run = await _node.Run("status");
@@ -93,10 +93,10 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_wrong_clock_is_one_thing_to_do_whoever_speaks_of_it()
+    public async Task Clock_skew_is_reported_once()
     {
-        const string doubt = "node1's clock is 60 min ahead of most members'.";
-        _node.On("GET /admin/node", 200, $$$"""{"name":"node1","absence":"{{{doubt}}}","clock_doubt":"{{{doubt}}}"}""");
+        const string skew = "node1's clock is 60 min ahead of most members'.";
+        _node.On("GET /admin/node", 200, $$$"""{"name":"node1","absence":"{{{skew}}}","clock_doubt":"{{{skew}}}"}""");
         _node.On("GET /admin/cluster", 200, $$$"""
             {"name":"demo","id":"abc","self":"node1","members":[{"name":"node1","weight":1,"zone":"","share":8,"reachable":true,"url":"{{{_node.Url}}}"},
             {"name":"node2","weight":1,"zone":"","share":8,"reachable":true,"url":""}]}
@@ -105,26 +105,26 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var run = await _node.Run("status");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains($"1. {doubt} Have a time service set the clocks, then start the nodes again that were off.\n", run.Text);
+        Assert.Contains($"1. {skew} Have a time service set the clocks, then start the nodes again that were off.\n", run.Text);
         Assert.DoesNotContain("2. ", run.Text);
     }
 
     [Fact]
-    public async Task Status_as_JSON_holds_each_nodes_own_account()
+    public async Task Status_as_JSON_includes_each_nodes_own_report()
     {
         OnCluster("");
 
         var run = await _node.Run("status", "--json");
 
-        var answer = JsonDocument.Parse(run.Text).RootElement;
-        Assert.Equal("abc", answer.GetProperty("id").GetString());
-        Assert.Equal(7, answer.GetProperty("nodes")[0].GetProperty("status").GetProperty("keys").GetInt32());
-        Assert.False(answer.GetProperty("nodes")[1].GetProperty("reachable").GetBoolean());
-        Assert.Equal(JsonValueKind.Null, answer.GetProperty("nodes")[1].GetProperty("status").ValueKind);
+        var response = JsonDocument.Parse(run.Text).RootElement;
+        Assert.Equal("abc", response.GetProperty("id").GetString());
+        Assert.Equal(7, response.GetProperty("nodes")[0].GetProperty("status").GetProperty("keys").GetInt32());
+        Assert.False(response.GetProperty("nodes")[1].GetProperty("reachable").GetBoolean());
+        Assert.Equal(JsonValueKind.Null, response.GetProperty("nodes")[1].GetProperty("status").ValueKind);
     }
 
     [Fact]
-    public async Task Ring_draws_every_partition_and_says_the_shares()
+    public async Task Ring_shows_every_partition_and_each_nodes_share()
     {
         _node.On("GET /admin/ring", 200, """{"partitions":8,"owners":["b","a","c","a","b","a","c","a"]}""");
 
@@ -162,7 +162,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_list_that_breaks_off_is_not_a_success()
+    public async Task An_incomplete_listing_is_a_failure()
     {
         _node.On("GET /buckets?buckets=stream", 200, """{"buckets":["a"]}{"error":"request timed out"}""");
 
@@ -172,7 +172,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Props_are_set_as_numbers_flags_and_words()
+    public async Task Props_are_sent_as_numbers_booleans_and_strings()
     {
         _node.On("PUT /buckets/b/props", 204);
 
@@ -183,14 +183,14 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Properties_are_named_as_people_type_them_and_slips_are_refused()
+    public async Task Property_names_are_normalized_and_typos_are_rejected()
     {
         _node.On("PUT /buckets/b/props", 204);
         Assert.Equal(0, (await _node.Run("props", "set", "b", "nval=5", "Allow_Mult=OFF", "w=ALL")).ExitCode);
         Assert.Equal("""{"props":{"n_val":5,"allow_mult":false,"w":"all"}}""", _node.Requests.Single().Text);
 
-        var slip = await _node.Run("props", "set", "b", "allow_mutl=false", "n_val=5");
-        Assert.Equal((2, "'allow_mutl' is not a property; did you mean allow_mult?"), (slip.ExitCode, slip.Error.Split('\n')[0]));
+        var typo = await _node.Run("props", "set", "b", "allow_mutl=false", "n_val=5");
+        Assert.Equal((2, "'allow_mutl' is not a property; did you mean allow_mult?"), (typo.ExitCode, typo.Error.Split('\n')[0]));
         var unknown = await _node.Run("props", "set", "b", "colour=red");
         Assert.StartsWith("'colour' is not a property; there are n_val, r, ", unknown.Error, StringComparison.Ordinal);
         Assert.Single(_node.Requests);
@@ -203,8 +203,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Equal("plus_in_keys=literal\n", (await _node.Run("settings", "get")).Text);
         Assert.Equal(0, (await _node.Run("settings", "set", "Plus-In-Keys=Blank")).ExitCode);
         Assert.Equal("""{"plus_in_keys":"blank"}""", _node.Requests[^1].Text);
-        var slip = await _node.Run("settings", "set", "plus_in_keys=space");
-        Assert.StartsWith("'plus_in_keys=space' is no setting; there are plus_in_keys=blank and plus_in_keys=literal.", slip.Error, StringComparison.Ordinal);
+        var typo = await _node.Run("settings", "set", "plus_in_keys=space");
+        Assert.StartsWith("'plus_in_keys=space' is no setting; there are plus_in_keys=blank and plus_in_keys=literal.", typo.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -221,7 +221,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("<html>")]
     [InlineData("""{"partitions":"many"}""")]
-    public async Task An_answer_in_another_shape_is_a_sentence(string body)
+    public async Task A_malformed_response_is_reported_with_its_URL(string body)
     {
         _node.On("GET /admin/ring", 200, body);
 

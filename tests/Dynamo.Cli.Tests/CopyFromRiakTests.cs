@@ -6,36 +6,36 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo copy</c> out of a Riak that answers as a real one has.</summary>
+/// <summary><c>dynamo copy</c> from a server that replays responses recorded from a real Riak node.</summary>
 public sealed class CopyFromRiakTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();
     private readonly RecordedRiak _riak = new();
-    private EmbeddedCluster _here = null!;
+    private EmbeddedCluster _target = null!;
 
-    private EmbeddedMember Node => _here["node1"];
+    private EmbeddedMember Node => _target["node1"];
 
-    public async Task InitializeAsync() => _here = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, HttpPort = 0 });
+    public async Task InitializeAsync() => _target = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, HttpPort = 0 });
 
     public async Task DisposeAsync()
     {
-        await _here.DisposeAsync();
+        await _target.DisposeAsync();
         await _riak.DisposeAsync();
         _folder.Dispose();
     }
 
     [Fact]
-    public async Task Values_come_with_all_that_is_kept_with_them_and_again_only_when_they_have_changed()
+    public async Task Values_are_copied_with_their_metadata_and_again_only_when_changed()
     {
-        _riak.Show("/buckets?buckets=stream", "stream buckets")
-            .Show("/buckets/demo/keys?keys=stream", "stream keys").Show("/buckets/demo/props", "get props")
-            .Show("/buckets/demo/keys/a", "GET").Show("/buckets/demo/keys/meta", "GET with meta").Show("/buckets/demo/keys/empty", "GET empty body")
-            .Show("/buckets/demo/keys/a%2Fb%20c", "GET url-encoded key").Show("/buckets/demo/keys/oldkey", "PUT old style /riak/bucket/key returnbody")
-            .List("/buckets/demomult/keys?keys=stream", "keys", "s", "c").Show("/buckets/demomult/props", "get after")
-            .Show("/buckets/demomult/keys/s", "GET allow_mult default type multipart")
-            .Show("/buckets/demomult/keys/c", "plain GET of a counter").Show("/buckets/demomult/counters/c", "1.4 counter get");
+        _riak.Replay("/buckets?buckets=stream", "stream buckets")
+            .Replay("/buckets/demo/keys?keys=stream", "stream keys").Replay("/buckets/demo/props", "get props")
+            .Replay("/buckets/demo/keys/a", "GET").Replay("/buckets/demo/keys/meta", "GET with meta").Replay("/buckets/demo/keys/empty", "GET empty body")
+            .Replay("/buckets/demo/keys/a%2Fb%20c", "GET url-encoded key").Replay("/buckets/demo/keys/oldkey", "PUT old style /riak/bucket/key returnbody")
+            .List("/buckets/demomult/keys?keys=stream", "keys", "s", "c").Replay("/buckets/demomult/props", "get after")
+            .Replay("/buckets/demomult/keys/s", "GET allow_mult default type multipart")
+            .Replay("/buckets/demomult/keys/c", "plain GET of a counter").Replay("/buckets/demomult/counters/c", "1.4 counter get");
         foreach (var bucket in (string[])["fx", "fxmult", "exch", "exchmult"])
-            _riak.Show($"/buckets/{bucket}/keys?keys=stream", "stream keys of an empty bucket").Show($"/buckets/{bucket}/props", "get props");
+            _riak.Replay($"/buckets/{bucket}/keys?keys=stream", "stream keys of an empty bucket").Replay($"/buckets/{bucket}/props", "get props");
 
         // The recorded listing has five more keys, which were not recorded themselves and so return 404.
         var run = await Copy();
@@ -59,36 +59,36 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         Assert.Contains("""</buckets/demo/keys/a>; riaktag="friend" """.Trim(), string.Join(", ", meta.Headers.GetValues("Link")));
         Assert.Equal(new DateTimeOffset(2026, 11, 20, 7, 40, 10, TimeSpan.Zero), meta.Content.Headers.LastModified);
 
-        // Clients write here, and one value changes there.
+        // Clients write to the target, and one value changes in the source.
         await Node.Increment("demomult", "c", 10);
         Assert.IsType<Stored>(await Node.Delete("demo", "oldkey"));
         await Node.Put("demo", "empty", "mine", ContextOf(await Node.Get("demo", "empty")));
-        _riak.Asked.Clear();
+        _riak.Requests.Clear();
         _riak.List("/buckets/demo/keys?keys=stream", "keys", "a", "meta", "empty", "a/b c", "oldkey");
-        _riak.Show("/buckets/demo/keys/a", "If-None-Match different (200)");
+        _riak.Replay("/buckets/demo/keys/a", "If-None-Match different (200)");
         run = await Copy();
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.EndsWith("7 keys in 2 buckets: 1 brought, 0 not taken.\n", run.Text);
-        Assert.Contains("GET /buckets/demo/keys/meta?notfound_ok=false \"2PXfV9z6V3uuoKi21P9sLF\"", _riak.Asked);
+        Assert.Contains("GET /buckets/demo/keys/meta?notfound_ok=false \"2PXfV9z6V3uuoKi21P9sLF\"", _riak.Requests);
         Assert.Equal(("v3", "mine"), (await Text("demo", "a"), await Text("demo", "empty")));
         Assert.IsType<NotFound>(await Node.Get("demo", "oldkey"));
         Assert.Equal(13, Counter.ValueOf(await Found("demomult", "c")));
     }
 
     [Fact]
-    public async Task Types_come_with_their_siblings_and_data_types_field_by_field()
+    public async Task Bucket_types_siblings_and_CRDTs_are_copied()
     {
         foreach (var (type, kind) in ((string, string)[])[("sets", "set"), ("maps", "map"), ("counters", "counter"), ("hlls", "hll"), ("gsets", "gset")])
-            _riak.Tell($"/types/{type}/props", $$$"""{"props":{"allow_mult":true,"datatype":"{{{kind}}}","n_val":3,"precommit":[{"mod":"m","fun":"f"}]}}""")
-                .List($"/types/{type}/buckets?buckets=stream", "buckets", "demo").Tell($"/types/{type}/buckets/demo/props", """{"props":{"allow_mult":true}}""")
-                .List($"/types/{type}/buckets/demo/keys?keys=stream", "keys", "k").Show($"/types/{type}/buckets/demo/keys/k", "plain GET of a counter");
-        _riak.Show("/types/kv/props", "type props").List("/types/kv/buckets?buckets=stream", "buckets", "demo")
-            .Show("/types/kv/buckets/demo/props", "typed bucket props").List("/types/kv/buckets/demo/keys?keys=stream", "keys", "s", "d2")
-            .Show("/types/kv/buckets/demo/keys/s", "GET siblings multipart/mixed")
-            .Show("/types/kv/buckets/demo/keys/d2", "GET siblings with tombstone multipart")
-            .Show("/types/sets/buckets/demo/datatypes/k", "set get").Show("/types/maps/buckets/demo/datatypes/k", "map get")
-            .Show("/types/counters/buckets/demo/datatypes/k", "crdt counter increment integer, returnbody")
-            .Show("/types/hlls/buckets/demo/datatypes/k", "hll add").Show("/types/gsets/buckets/demo/datatypes/k", "gset add");
+            _riak.ServeJson($"/types/{type}/props", $$$"""{"props":{"allow_mult":true,"datatype":"{{{kind}}}","n_val":3,"precommit":[{"mod":"m","fun":"f"}]}}""")
+                .List($"/types/{type}/buckets?buckets=stream", "buckets", "demo").ServeJson($"/types/{type}/buckets/demo/props", """{"props":{"allow_mult":true}}""")
+                .List($"/types/{type}/buckets/demo/keys?keys=stream", "keys", "k").Replay($"/types/{type}/buckets/demo/keys/k", "plain GET of a counter");
+        _riak.Replay("/types/kv/props", "type props").List("/types/kv/buckets?buckets=stream", "buckets", "demo")
+            .Replay("/types/kv/buckets/demo/props", "typed bucket props").List("/types/kv/buckets/demo/keys?keys=stream", "keys", "s", "d2")
+            .Replay("/types/kv/buckets/demo/keys/s", "GET siblings multipart/mixed")
+            .Replay("/types/kv/buckets/demo/keys/d2", "GET siblings with tombstone multipart")
+            .Replay("/types/sets/buckets/demo/datatypes/k", "set get").Replay("/types/maps/buckets/demo/datatypes/k", "map get")
+            .Replay("/types/counters/buckets/demo/datatypes/k", "crdt counter increment integer, returnbody")
+            .Replay("/types/hlls/buckets/demo/datatypes/k", "hll add").Replay("/types/gsets/buckets/demo/datatypes/k", "gset add");
 
         string[] types = ["--type", "kv", "--type", "sets", "--type", "maps", "--type", "counters", "--type", "hlls", "--type", "gsets"];
         var run = await Copy(types);
@@ -102,11 +102,11 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         Assert.Equal("""{"c_counter":2,"f_flag":true,"m_map":{"r_register":"in"},"n_register":"v","s_set":["a","b"]}""", (await Data("maps"))["value"]!.ToJsonString());
         Assert.Equal(("10", """["a"]"""), ((await Data("counters"))["value"]!.ToJsonString(), (await Data("gsets"))["value"]!.ToJsonString()));
 
-        // Resolved there, x removed there, m added here; the counter was counted on at both.
+        // The source resolves the siblings and removes x, the target adds m, and both update the counter.
         await Change("sets", """{"add":"m"}""");
         await Change("counters", "5");
-        _riak.Show("/types/kv/buckets/demo/keys/s", "GET after resolution")
-            .Show("/types/sets/buckets/demo/datatypes/k", "set remove with context").Show("/types/counters/buckets/demo/datatypes/k", "get", "http-datatypes");
+        _riak.Replay("/types/kv/buckets/demo/keys/s", "GET after resolution")
+            .Replay("/types/sets/buckets/demo/datatypes/k", "set remove with context").Replay("/types/counters/buckets/demo/datatypes/k", "get", "http-datatypes");
         foreach (var type in (string[])["sets", "counters"]) _riak.Change($"/types/{type}/buckets/demo/keys/k");
         run = await Copy(types);
         Assert.Equal(["resolved"], (await Found("kv", "demo", "s")).Select(TextOf));
@@ -115,12 +115,12 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_gone_there_goes_here_when_that_is_asked_for()
+    public async Task Deletes_are_propagated_only_on_request()
     {
-        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a", "q").Show("/buckets/demo/props", "get props")
-            .Show("/buckets/demo/keys/a", "GET").Show("/buckets/demo/keys/q", "GET r=0");
+        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a", "q").Replay("/buckets/demo/props", "get props")
+            .Replay("/buckets/demo/keys/a", "GET").Replay("/buckets/demo/keys/q", "GET r=0");
         Assert.Equal(0, (await Copy("--bucket", "demo")).ExitCode);
-        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a").Show("/buckets/demo/keys/q", "GET right after delete");
+        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a").Replay("/buckets/demo/keys/q", "GET right after delete");
         var run = await Copy("--bucket", "demo");
         Assert.Contains("default/demo: 1 key, 0 brought, 1 unchanged; 1 gone there and left here (--deletes takes them along)\n", run.Text);
         Assert.Equal("q", await Text("demo", "q"));
@@ -131,10 +131,10 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_cannot_be_taken_is_named_and_the_rest_comes()
+    public async Task Keys_that_cannot_be_copied_are_reported_and_the_rest_are_copied()
     {
-        _riak.List("/buckets/demo/keys?keys=stream", "keys", "big", "a", "bad").Show("/buckets/demo/props", "get props").Show("/buckets/demo/keys/a", "GET")
-            .Tell("/buckets/demo/keys/big", new string('x', (1 << 20) + 1)).Show("/buckets/demo/keys/bad", "PUT bad vclock, not base64");
+        _riak.List("/buckets/demo/keys?keys=stream", "keys", "big", "a", "bad").Replay("/buckets/demo/props", "get props").Replay("/buckets/demo/keys/a", "GET")
+            .ServeJson("/buckets/demo/keys/big", new string('x', (1 << 20) + 1)).Replay("/buckets/demo/keys/bad", "PUT bad vclock, not base64");
         var run = await Copy("--bucket", "demo");
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("demo/big: not taken. The value has 1048577 bytes; at most 1048576 are allowed.\n", run.Error);
@@ -144,15 +144,15 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_dry_run_writes_nothing_and_notes_are_of_one_copy()
+    public async Task A_dry_run_writes_nothing_and_a_checkpoint_is_bound_to_one_copy()
     {
-        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a").Show("/buckets/demo/props", "get props").Show("/buckets/demo/keys/a", "GET");
+        _riak.List("/buckets/demo/keys?keys=stream", "keys", "a").Replay("/buckets/demo/props", "get props").Replay("/buckets/demo/keys/a", "GET");
         var run = await Copy("--bucket", "demo", "--dry-run");
         Assert.EndsWith("1 key in 1 bucket. Nothing was written.\n", run.Text);
         Assert.IsType<NotFound>(await Node.Get("demo", "a"));
         Assert.Empty(Directory.EnumerateFiles(_folder.Path));
         Assert.Equal(0, (await Copy("--bucket", "demo")).ExitCode);
-        _riak.Hide("/stats");
+        _riak.Remove("/stats");
         run = await Copy("--bucket", "demo");
         Assert.Equal(2, run.ExitCode);
         Assert.Contains("has the notes of another copy, riak dev1@127.0.0.1 > dynamo ", run.Error);
@@ -161,7 +161,7 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_source_with_users_gets_a_user_and_his_password()
+    public async Task A_secured_source_receives_basic_authentication()
     {
         await using var riak = await FakeNode.Start();
         riak.On("GET /stats", 401);
@@ -201,7 +201,7 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
     {
         using var http = new HttpClient();
         using var body = new StringContent(operation, Encoding.UTF8, "application/json");
-        using var answer = await http.PostAsync(new Uri($"{Node.Url}/types/{type}/buckets/demo/datatypes/k"), body);
-        answer.EnsureSuccessStatusCode();
+        using var response = await http.PostAsync(new Uri($"{Node.Url}/types/{type}/buckets/demo/datatypes/k"), body);
+        response.EnsureSuccessStatusCode();
     }
 }

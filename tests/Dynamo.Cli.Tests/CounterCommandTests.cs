@@ -1,6 +1,6 @@
 namespace Dynamo.Cli.Tests;
 
-/// <summary>counter against a node that answers in Riak's dialect.</summary>
+/// <summary><c>dynamo counter</c> against a fake node that speaks Riak's HTTP API.</summary>
 public sealed class CounterCommandTests : IAsyncLifetime
 {
     private FakeNode _node = null!;
@@ -22,7 +22,7 @@ public sealed class CounterCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("5")]
     [InlineData("-12")]
-    public async Task Adding_prints_what_it_comes_to(string delta)
+    public async Task Incrementing_prints_the_new_value(string delta)
     {
         _node.On("POST /buckets/b/counters/k?w=all&returnvalue=true", 200, "93");
         var run = await _node.Run("counter", "b", "k", "--add", delta, "--w", "all");
@@ -32,7 +32,7 @@ public sealed class CounterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Where_there_is_none_it_is_exit_code_1()
+    public async Task A_missing_counter_is_exit_code_1()
     {
         var run = await _node.Run("counter", "b", "k");
         Assert.Equal((1, "", "b/k is not found.\n"), (run.ExitCode, run.Text, run.Error));
@@ -40,7 +40,7 @@ public sealed class CounterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_is_the_nodes_own_sentence()
+    public async Task A_rejection_prints_the_nodes_error_message()
     {
         _node.On("POST /buckets/b/counters/k?returnvalue=true", 409, "Counters require siblings.\n");
         var run = await _node.Run("counter", "b", "k", "--add", "1");

@@ -2,7 +2,7 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>set and map against a cluster.</summary>
+/// <summary><c>dynamo set</c> and <c>dynamo map</c> against an embedded cluster.</summary>
 public sealed class DataCommandTests : IAsyncLifetime
 {
     private EmbeddedCluster _cluster = null!;
@@ -26,7 +26,7 @@ public sealed class DataCommandTests : IAsyncLifetime
         Assert.StartsWith(
             "{\"type\":\"set\",\"value\":[\"Käse\",\"bread\"],\"context\":\"",
             (await Run("set get carts bob --json")).Text, StringComparison.Ordinal);
-        // A map of the same name is another thing.
+        // A map with the same key is a separate object.
         Assert.Equal((1, "", "carts/bob is not found.\n"), await Run("map get carts bob"));
         Assert.Equal(0, (await Run("map update carts bob vip_flag=on")).Code);
         Assert.Equal((0, "Käse\nbread\n", ""), await Run("set get carts bob"));
@@ -36,7 +36,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_the_context_of_a_get_what_came_after_it_stays()
+    public async Task Removing_with_a_context_preserves_later_updates()
     {
         var file = Path.GetTempFileName();
         await Run("set add carts ann milk bread");
@@ -61,7 +61,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     [InlineData("t_set+=a t_set-=a", "")]
     [InlineData("t_set-=a t_set+=a", "a")]
     [InlineData("t_set+=a t_set+=b t_set-=b t_set+=b", "a, b")]
-    public async Task Of_one_element_the_last_word_counts(string changes, string left)
+    public async Task The_last_operation_on_an_element_wins(string changes, string left)
     {
         Assert.Equal((0, "", ""), await Run("map update people last t_set+=a"));
         Assert.Equal((0, "", ""), await Run($"map update people last {changes}"));
@@ -94,15 +94,15 @@ public sealed class DataCommandTests : IAsyncLifetime
     [InlineData("name=Ann", "'name' names no field: its name ends with _register, _flag")]
     [InlineData("home/city_register=Oslo", "'home/city_register=Oslo' names no field: ")]
     [InlineData("name_register", "'name_register' is no change such as name_register=Ann or visits_counter+=1.")]
-    public async Task What_cannot_be_is_said_before_a_node_is_asked(string change, string sentence)
+    public async Task An_invalid_map_update_is_a_usage_error(string change, string message)
     {
         var (code, _, error) = await Run($"map update people ann {change}");
         Assert.Equal(2, code);
-        Assert.Contains(sentence, error, StringComparison.Ordinal);
+        Assert.Contains(message, error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_bucket_type_says_what_it_holds()
+    public async Task A_bucket_type_determines_the_data_type()
     {
         Assert.Equal(0, (await Run("bucket-type create visitors datatype=hll")).Code);
         Assert.Equal(0, (await Run("bucket-type activate visitors")).Code);
@@ -110,14 +110,14 @@ public sealed class DataCommandTests : IAsyncLifetime
             static n => n.Port.BucketTypes.GetValueOrDefault("visitors") is { IsActive: true })) await Task.Delay(5);
         Assert.Equal((0, "", ""), await Run("set add --type visitors web monday ann bob ann"));
         Assert.Equal((0, "2\n", ""), await Run("set get --type visitors web monday"));
-        var refused = await Run("map update --type visitors web monday vip_flag=on");
-        Assert.Equal(1, refused.Code);
-        Assert.Contains("hll", refused.Error, StringComparison.Ordinal);
+        var rejected = await Run("map update --type visitors web monday vip_flag=on");
+        Assert.Equal(1, rejected.Code);
+        Assert.Contains("hll", rejected.Error, StringComparison.Ordinal);
     }
 
-    private async Task<(int Code, string Text, string Error)> Run(string words)
+    private async Task<(int Code, string Text, string Error)> Run(string commandLine)
     {
-        var run = await ToolRun.Of([.. words.Split(' '), "--url", _cluster["node2"].Url]);
+        var run = await ToolRun.Of([.. commandLine.Split(' '), "--url", _cluster["node2"].Url]);
         return (run.ExitCode, run.Text, run.Error);
     }
 }

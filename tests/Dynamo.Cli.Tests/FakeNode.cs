@@ -7,24 +7,24 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>A request as a node saw it.</summary>
+/// <summary>A request that a <see cref="FakeNode"/> received.</summary>
 internal sealed record SeenRequest(string Method, string Target, IHeaderDictionary Headers, byte[] Body)
 {
     public string Text => Encoding.UTF8.GetString(Body);
 }
 
-/// <summary>An HTTP server that answers as it is told and remembers what it was asked.</summary>
+/// <summary>An HTTP server that returns canned responses and records requests.</summary>
 internal sealed class FakeNode : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private readonly Dictionary<string, Func<HttpResponse, Task>> _answers = [];
+    private readonly Dictionary<string, Func<HttpResponse, Task>> _handlers = [];
 
     private FakeNode(WebApplication app) => _app = app;
 
     /// <summary>Every request, in order.</summary>
     public List<SeenRequest> Requests { get; } = [];
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The base URL.</summary>
     public string Url { get; private set; } = "";
 
     public static async Task<FakeNode> Start()
@@ -38,11 +38,11 @@ internal sealed class FakeNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Answers a method and a target, path and query as they are sent.</summary>
+    /// <summary>Sets the response for a method and a raw request target (path and query).</summary>
     public FakeNode On(
         string methodAndTarget, int status, string body = "", params (string Name, string Value)[] headers)
     {
-        _answers[methodAndTarget] = async response =>
+        _handlers[methodAndTarget] = async response =>
         {
             response.StatusCode = status;
             foreach (var (name, value) in headers) response.Headers[name] = value;
@@ -51,11 +51,11 @@ internal sealed class FakeNode : IAsyncDisposable
         return this;
     }
 
-    /// <summary>Answers a method and a target with one body after the other; the last one stays.</summary>
+    /// <summary>Returns the bodies in turn for a method and target, then repeats the last one.</summary>
     public FakeNode OnEach(string methodAndTarget, params string[] bodies)
     {
         var next = 0;
-        _answers[methodAndTarget] = async response =>
+        _handlers[methodAndTarget] = async response =>
         {
             response.StatusCode = 200;
             var body = bodies[Math.Min(Interlocked.Increment(ref next), bodies.Length) - 1];
@@ -74,22 +74,22 @@ internal sealed class FakeNode : IAsyncDisposable
         var target = http.Features.Get<IHttpRequestFeature>()!.RawTarget;
         using var body = new MemoryStream();
         await http.Request.Body.CopyToAsync(body);
-        // The server uses its own collection for the next request again.
+        // Kestrel reuses its header collection for the next request.
         var headers = new HeaderDictionary(http.Request.Headers.ToDictionary(h => h.Key, h => h.Value, StringComparer.OrdinalIgnoreCase));
         Requests.Add(new SeenRequest(http.Request.Method, target, headers, body.ToArray()));
-        if (_answers.TryGetValue($"{http.Request.Method} {target}", out var answer)) await answer(http.Response);
+        if (_handlers.TryGetValue($"{http.Request.Method} {target}", out var handler)) await handler(http.Response);
         else http.Response.StatusCode = 404;
     }
 }
 
-/// <summary>What one run of the tool printed, and its exit code.</summary>
+/// <summary>The exit code and output of one run of the tool.</summary>
 internal sealed record ToolRun(int ExitCode, byte[] Output, string Error)
 {
     public string Text => Encoding.UTF8.GetString(Output);
 
     public static Task<ToolRun> Of(params string[] args) => With([], args);
 
-    /// <summary>A run where variables of the environment say something else.</summary>
+    /// <summary>Runs the tool with some environment variables overridden.</summary>
     public static async Task<ToolRun> With(Dictionary<string, string> variables, params string[] args)
     {
         using var output = new MemoryStream();

@@ -7,16 +7,16 @@ using Microsoft.Extensions.Hosting;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>What this assembly is when it is started as a node program.</summary>
+/// <summary>This assembly's entry point, which stands in for the node program.</summary>
 /// <remarks>
-/// It answers /ping and /admin/cluster, stops on SIGTERM with exit code 0, and does as the files in its folder say:
-/// <c>refuse</c> ends it at once with exit code 6 and the file's text on standard error, <c>stubborn</c> makes it
-/// ignore SIGTERM. <c>POST /die</c> ends it with exit code 7.
+/// It serves /ping and /admin/cluster, and exits with code 0 on SIGTERM. Files in its data directory control it:
+/// <c>refuse</c> makes it print the file to standard error and exit with code 6, and <c>stubborn</c> makes it ignore
+/// SIGTERM. <c>POST /die</c> makes it exit with code 7.
 /// </remarks>
 internal static class FakeNodeProgram
 {
-    // A load over the client library, as dynamo bench knows one.
-    private static int PretendToMeasure(string[] args)
+    // Stands in for the load generator of 'dynamo bench --target client'.
+    private static int PrintFakeReport(string[] args)
     {
         Console.WriteLine("measuring");
         Console.WriteLine($$$"""
@@ -27,7 +27,7 @@ internal static class FakeNodeProgram
 
     public static async Task<int> Main(string[] args)
     {
-        if (args[0] == "client-bench") return PretendToMeasure(args);
+        if (args[0] == "client-bench") return PrintFakeReport(args);
         string Setting(string name) =>
             args.Single(a => a.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..];
         var folder = Setting("dynamo.storage.folder");
@@ -46,7 +46,7 @@ internal static class FakeNodeProgram
         Console.WriteLine($"{Setting("dynamo.node.name")} is up");
         Console.WriteLine("2026-11-20T10:00:00.000Z ERROR dynamo.node: something to know");
         Console.WriteLine("2026-11-20T10:00:00.000Z INFO  dynamo.node: nobody needs this");
-        using var stop = new StopOn(ignore: File.Exists(Path.Combine(folder, "stubborn")));
+        using var stop = new SigtermListener(ignore: File.Exists(Path.Combine(folder, "stubborn")));
         await stop.Requested;
         await app.StopAsync();
         Console.WriteLine("stopped cleanly");
@@ -62,12 +62,12 @@ internal static class FakeNodeProgram
         return http.Response.WriteAsync($$"""{"name":"fake","id":"1","members":[{{string.Join(',', rows)}}]}""");
     }
 
-    private sealed class StopOn : IDisposable
+    private sealed class SigtermListener : IDisposable
     {
         private readonly System.Runtime.InteropServices.PosixSignalRegistration _registration;
         private readonly TaskCompletionSource _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public StopOn(bool ignore) => _registration = System.Runtime.InteropServices.PosixSignalRegistration.Create(
+        public SigtermListener(bool ignore) => _registration = System.Runtime.InteropServices.PosixSignalRegistration.Create(
             System.Runtime.InteropServices.PosixSignal.SIGTERM,
             context =>
             {

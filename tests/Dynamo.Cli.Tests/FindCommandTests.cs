@@ -3,7 +3,7 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>find, and the index fields of put and get, against a node that answers as Riak does.</summary>
+/// <summary><c>dynamo find</c>, and secondary index terms in <c>put</c> and <c>get</c>.</summary>
 public sealed class FindCommandTests : IAsyncLifetime
 {
     private FakeNode _node = null!;
@@ -13,7 +13,7 @@ public sealed class FindCommandTests : IAsyncLifetime
     public async Task DisposeAsync() => await _node.DisposeAsync();
 
     [Fact]
-    public async Task Keys_are_printed_page_by_page_until_nothing_follows()
+    public async Task Continuations_are_followed_to_the_last_page()
     {
         const string path = "GET /buckets/people/index/age_int/-5/40?max_results=1000";
         _node.On(path, 200, """{"keys":["bob","ann"],"continuation":"g2g+/=="}""", Json)
@@ -25,7 +25,7 @@ public sealed class FindCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_more_is_asked_for_than_is_wanted()
+    public async Task The_limit_caps_the_page_size()
     {
         const string path = "GET /buckets/b/index/$key/a/z?max_results=";
         _node.On(path.Replace("$", "%24") + "2", 200, """{"keys":["a","b"],"continuation":"x"}""", Json);
@@ -37,23 +37,23 @@ public sealed class FindCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Terms_and_a_regular_expression_in_a_bucket_of_a_type()
+    public async Task Terms_and_a_regular_expression_work_in_a_typed_bucket()
     {
         _node.On(
             "GET /types/t%2Fu/buckets/b/index/name_bin/A%2FB/%C3%A4?max_results=1000&return_terms=true&term_regex=%5ES.%2Bn%24", 200,
             """{"results":[{"Simon":"k1"},{"Son":"k2"}]}""", Json);
-        string[] words = ["find", "b", "name_bin", "A/B", "ä", "--terms", "--regex", "^S.+n$", "--type", "t/u"];
+        string[] args = ["find", "b", "name_bin", "A/B", "ä", "--terms", "--regex", "^S.+n$", "--type", "t/u"];
 
-        Assert.Equal("Simon\tk1\nSon\tk2\n", (await _node.Run(words)).Text);
+        Assert.Equal("Simon\tk1\nSon\tk2\n", (await _node.Run(args)).Text);
         Assert.Equal(
             """{"bucket":"b","field":"name_bin","matches":[{"term":"Simon","key":"k1"},{"term":"Son","key":"k2"}]}""" + "\n",
-            (await _node.Run([.. words, "--json"])).Text);
+            (await _node.Run([.. args, "--json"])).Text);
     }
 
     [Theory]
     [InlineData("name_bin", "ann", "ann\tk\n")]
     [InlineData("$key", "a", "k\tk\n")]
-    public async Task A_term_that_the_node_need_not_tell_is_printed_all_the_same(string field, string term, string printed)
+    public async Task Terms_are_printed_even_if_the_response_omits_them(string field, string term, string printed)
     {
         _node.On($"GET /buckets/b/index/{Uri.EscapeDataString(field)}/{term}?max_results=1000&return_terms=true", 200, """{"keys":["k"]}""", Json);
 
@@ -63,7 +63,7 @@ public sealed class FindCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_page_that_cannot_be_had_is_a_failure_after_what_was_found()
+    public async Task A_failed_page_is_an_error_after_the_earlier_results()
     {
         const string path = "GET /buckets/b/index/name_bin/a/z?max_results=1000";
         _node.On(path, 200, """{"keys":["a"],"continuation":"x"}""", Json).On($"{path}&continuation=x", 503, "No owner of 3 partitions can be asked.");
@@ -74,7 +74,7 @@ public sealed class FindCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Put_sends_each_field_once_and_terms_with_commas_whole()
+    public async Task Put_sends_one_header_per_field_and_escapes_terms_with_commas()
     {
         _node.On("PUT /buckets/b/keys/k", 204);
 
@@ -102,7 +102,7 @@ public sealed class FindCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_put_stores_a_cluster_finds()
+    public async Task Find_returns_the_keys_that_put_indexed()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 8, HttpPort = 0 });
         for (var i = 0; i < 12; i++)
@@ -118,9 +118,9 @@ public sealed class FindCommandTests : IAsyncLifetime
         Assert.Equal((1, ""), (code, text));
         Assert.Contains("look-around", error, StringComparison.Ordinal);
 
-        async Task<(int, string, string)> Run(params string[] words)
+        async Task<(int, string, string)> Run(params string[] args)
         {
-            var run = await ToolRun.Of([.. words, "--url", cluster["node2"].Url!]);
+            var run = await ToolRun.Of([.. args, "--url", cluster["node2"].Url!]);
             return (run.ExitCode, run.Text, run.Error);
         }
     }

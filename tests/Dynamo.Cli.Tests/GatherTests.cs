@@ -5,7 +5,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo backup --all</c>, and what can be done with it.</summary>
+/// <summary><c>dynamo backup --all</c>, and restoring or copying from its result.</summary>
 public sealed class GatherTests : IDisposable
 {
     private const int Keys = 600;
@@ -16,14 +16,14 @@ public sealed class GatherTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task All_nodes_are_gathered_then_only_what_is_new_and_all_comes_back()
+    public async Task Full_and_incremental_backups_can_be_copied_and_restored()
     {
         var data = _folder.File("data");
         await using (var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 3, DataFolder = data, HttpPort = 0, Partitions = 16 }))
         {
             await cluster.WhenConnected();
             await Parallel.ForAsync(0, Keys, async (i, _) => Assert.IsType<Stored>(await cluster["node1"].Put("notes", $"k{i}", new string('x', 2_000))));
-            var first = await Gather(cluster["node2"]);
+            var first = await BackUpAll(cluster["node2"]);
             Assert.All(first, static node => Assert.InRange((long)node["bytes_sent"]!, 1_000_000, long.MaxValue));
 
             Assert.IsType<Stored>(await cluster["node1"].Put("notes", "new", "n"));
@@ -33,7 +33,7 @@ public sealed class GatherTests : IDisposable
             await cluster["node1"].Set("sets", "carts", "ann").Remove("milk");
             await cluster["node2"].Increment("visits", "home", 5);
             await cluster["node3"].Increment("visits", "home", 2);
-            var second = await Gather(cluster["node3"]);
+            var second = await BackUpAll(cluster["node3"]);
             Assert.All(second, static node => Assert.InRange((long)node["bytes_sent"]!, 1, (long)node["bytes"]! / 2));
             Assert.Equal(["cluster.json", "node1", "node2", "node3"], Directory.GetFileSystemEntries(Backups).Select(Path.GetFileName).Order());
 
@@ -77,7 +77,7 @@ public sealed class GatherTests : IDisposable
     }
 
     [Fact]
-    public async Task What_was_deleted_comes_back_out_of_a_backup()
+    public async Task Deleted_keys_are_recovered_from_a_backup()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
         {
@@ -89,12 +89,12 @@ public sealed class GatherTests : IDisposable
         });
         var node = cluster["node1"];
         foreach (var key in (string[])["deleted", "replaced", "kept"]) Assert.IsType<Stored>(await node.Put("notes", key, "old"));
-        await Gather(node);
+        await BackUpAll(node);
         Assert.IsType<Stored>(await node.Delete("notes", "deleted"));
         Assert.IsType<Stored>(await node.Put("notes", "replaced", "new", Assert.IsType<Found>(await node.Get("notes", "replaced")).Context));
         await node.Port.SetProperties("notes", BucketProperties.Standard with { AllowMult = false });
 
-        // As long as the tombstone is there, the key stays deleted.
+        // The key stays deleted as long as its tombstone exists.
         while (await node.Get("notes", "deleted") is not Found) Assert.Contains("notes: 3 keys, 1 brought, 2 unchanged\n", await Copy());
         Assert.Contains("notes: 3 keys, 0 brought, 3 unchanged\n", await Copy());
         var replaced = Assert.Single(Assert.IsType<Found>(await node.Get("notes", "replaced")).Siblings);
@@ -109,7 +109,7 @@ public sealed class GatherTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_has_the_backups_of_one_cluster()
+    public async Task A_backup_directory_belongs_to_one_cluster()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, HttpPort = 0 });
         var run = await ToolRun.Of("backup", "--all", "--to", Backups, "--url", cluster["node1"].Url);
@@ -121,9 +121,9 @@ public sealed class GatherTests : IDisposable
         Assert.StartsWith("Name a node, or say --all.\n", run.Error);
     }
 
-    private async Task<JsonNode[]> Gather(EmbeddedMember asked)
+    private async Task<JsonNode[]> BackUpAll(EmbeddedMember contact)
     {
-        var run = await ToolRun.Of("backup", "--all", "--to", Backups, "--url", asked.Url, "--json", "--rate", "1000");
+        var run = await ToolRun.Of("backup", "--all", "--to", Backups, "--url", contact.Url, "--json", "--rate", "1000");
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         return [.. run.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonNode.Parse(line)!)];
     }

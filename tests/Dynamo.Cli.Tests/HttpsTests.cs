@@ -8,7 +8,7 @@ using Dynamo.Http;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>certificates create, and a cluster that speaks HTTPS with what it made.</summary>
+/// <summary><c>dynamo certificates create</c>, and HTTPS with the certificates that it creates.</summary>
 public sealed class HttpsTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -16,7 +16,7 @@ public sealed class HttpsTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Create_makes_an_authority_once_and_certificates_that_it_signs_readable_by_their_owner_alone()
+    public async Task Create_reuses_the_CA_and_writes_private_certificate_files()
     {
         var (code, text, _) = await Run("certificates", "create", "--folder", _folder.Path, "--host", "db1.example.org", "--host", "10.0.0.7", "--days", "30");
         Assert.Equal(0, code);
@@ -49,9 +49,9 @@ public sealed class HttpsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_connection_that_does_not_come_about_is_not_called_an_answer_that_is_late()
+    public async Task A_connect_timeout_is_not_reported_as_a_response_timeout()
     {
-        // It takes connections, and never a word of TLS.
+        // Accepts TCP connections but never completes a TLS handshake.
         using var busy = new TcpListener(IPAddress.Loopback, 0);
         busy.Start();
         using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), connectLimit: TimeSpan.FromMilliseconds(50));
@@ -60,7 +60,7 @@ public sealed class HttpsTests : IDisposable
     }
 
     [Fact]
-    public async Task Create_overwrites_only_by_force_and_then_keeps_the_authority()
+    public async Task Create_overwrites_only_with_force_and_keeps_the_CA()
     {
         Assert.Equal(0, (await Run("certificates", "create", "--folder", _folder.Path)).Code);
         var (before, ca) = (await File.ReadAllBytesAsync(_folder.File("node.pfx")), await File.ReadAllBytesAsync(_folder.File("ca.pfx")));
@@ -83,11 +83,11 @@ public sealed class HttpsTests : IDisposable
     [InlineData("--name", "../x", "--name is '../x'")]
     [InlineData("--name", "ca", "--name is 'ca'")]
     [InlineData("--host", "two words", "'two words' is no host name")]
-    public async Task Create_refuses_what_cannot_be(string option, string value, string says)
+    public async Task Create_rejects_invalid_options(string option, string value, string message)
     {
         var (code, _, error) = await Run("certificates", "create", "--folder", _folder.Path, option, value);
         Assert.Equal(2, code);
-        Assert.Contains(says, error, StringComparison.Ordinal);
+        Assert.Contains(message, error, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_folder.Path));
     }
 
@@ -106,13 +106,13 @@ public sealed class HttpsTests : IDisposable
         var url = cluster["node1"].Url;
         Assert.StartsWith("https://127.0.0.1:", url, StringComparison.Ordinal);
         await File.WriteAllTextAsync(_folder.File("token"), "s3cret\n");
-        string[] known = ["--url", url, "--token-file", _folder.File("token"), "--ca-file", _folder.File("ca.crt")];
-        Assert.Equal(0, (await Run([.. known, "put", "b", "k", "milk"])).Code);
-        Assert.Equal((0, "milk", ""), await Run([.. known, "get", "b", "k"]));
+        string[] connection = ["--url", url, "--token-file", _folder.File("token"), "--ca-file", _folder.File("ca.crt")];
+        Assert.Equal(0, (await Run([.. connection, "put", "b", "k", "milk"])).Code);
+        Assert.Equal((0, "milk", ""), await Run([.. connection, "get", "b", "k"]));
         Assert.Equal((0, "milk", ""), await Run("--url", url, "--token", "s3cret", "--insecure", "get", "b", "k"));
 
-        // status asks every node, at the address that the asked one tells.
-        var status = await Run([.. known, "status", "--json"]);
+        // status queries every node, at the URLs that the first node reports.
+        var status = await Run([.. connection, "status", "--json"]);
         using var document = JsonDocument.Parse(status.Text);
         var nodes = document.RootElement.GetProperty("nodes").EnumerateArray().ToList();
         Assert.Equal(3, nodes.Count);
@@ -132,14 +132,14 @@ public sealed class HttpsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_token_that_may_not_is_told_so_and_a_renewed_certificate_keeps_its_hosts()
+    public async Task A_missing_permission_is_reported_and_a_renewed_certificate_keeps_its_hosts()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 16 });
         await using var http = await DynamoHttp.StartAsync(
             cluster["node1"].Port, new HttpOptions { Tokens = [new AccessToken("grafana", Right.Read) { Token = "reads" }] });
-        string[] known = ["--url", http.Url, "--token", "reads"];
-        Assert.Equal(0, (await Run([.. known, "status"])).Code);
-        const string may = "The token \"grafana\" may read; this needs one that may ";
+        string[] connection = ["--url", http.Url, "--token", "reads"];
+        Assert.Equal(0, (await Run([.. connection, "status"])).Code);
+        const string denied = "The token \"grafana\" may read; this needs one that may ";
         foreach (var (command, needed) in new (string[], string)[]
         {
             (["put", "b", "k", "milk"], "write"), (["delete", "b", "k"], "write"), (["counter", "b", "k", "--add", "1"], "write"), (["set", "add", "b", "k", "milk"], "write"),
@@ -147,13 +147,13 @@ public sealed class HttpsTests : IDisposable
             (["bucket-type", "create", "t"], "administer"), (["props", "set", "b", "n_val=2"], "administer"),
         })
         {
-            var (code, _, error) = await Run([.. known, .. command]);
-            Assert.True(code == 1 && error.Contains(may + needed, StringComparison.Ordinal), $"{string.Join(' ', command)}: {code} {error}");
+            var (code, _, error) = await Run([.. connection, .. command]);
+            Assert.True(code == 1 && error.Contains(denied + needed, StringComparison.Ordinal), $"{string.Join(' ', command)}: {code} {error}");
         }
 
-        string[] make = ["certificates", "create", "--folder", _folder.Path];
-        Assert.Equal(0, (await Run([.. make, "--host", "db1.example.org", "--host", "10.0.0.7"])).Code);
-        Assert.Equal(0, (await Run([.. make, "--force"])).Code);
+        string[] create = ["certificates", "create", "--folder", _folder.Path];
+        Assert.Equal(0, (await Run([.. create, "--host", "db1.example.org", "--host", "10.0.0.7"])).Code);
+        Assert.Equal(0, (await Run([.. create, "--force"])).Code);
         using var renewed = X509CertificateLoader.LoadPkcs12FromFile(_folder.File("node.pfx"), "");
         Assert.True(renewed.MatchesHostname("db1.example.org") && renewed.MatchesHostname("10.0.0.7") && renewed.MatchesHostname("localhost"));
         Assert.Equal("dynamo-node", renewed.GetNameInfo(X509NameType.DnsName, false));

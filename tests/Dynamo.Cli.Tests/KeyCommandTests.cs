@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>get, put and delete against a node that answers in Riak's dialect.</summary>
+/// <summary><c>get</c>, <c>put</c> and <c>delete</c> against a fake node that speaks Riak's HTTP API.</summary>
 public sealed class KeyCommandTests : IAsyncLifetime
 {
     private const string Context = "a85hYGBgzGDKBVI8R4M2c";
@@ -33,7 +33,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Get_asks_for_multipart_but_takes_a_stored_multipart_value_for_what_it_is()
+    public async Task Get_accepts_multipart_but_does_not_parse_a_stored_multipart_value()
     {
         _node.On("GET /buckets/b/keys/k", 200, "not really", ("Content-Type", "multipart/mixed; boundary=x"));
 
@@ -44,7 +44,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Delete_empties_a_bucket_and_counts_what_was_there()
+    public async Task Delete_all_empties_a_bucket_and_counts_the_deleted_keys()
     {
         _node.On("GET /buckets/b/keys?keys=stream", 200, """{"keys":["a","b c"]}{"keys":["gone"]}""")
             .On("DELETE /buckets/b/keys/a?w=all", 204).On("DELETE /buckets/b/keys/b%20c?w=all", 204);
@@ -58,12 +58,12 @@ public sealed class KeyCommandTests : IAsyncLifetime
     [InlineData("KEY is missing; --all deletes every key of the bucket.", "delete", "b")]
     [InlineData("--all is for the whole bucket", "delete", "b", "k", "--all")]
     [InlineData("--all is for the whole bucket", "delete", "b", "--all", "--context", "x")]
-    public async Task Delete_says_what_it_needs(string sentence, params string[] words)
+    public async Task Delete_rejects_invalid_argument_combinations(string message, params string[] args)
     {
-        var run = await _node.Run(words);
+        var run = await _node.Run(args);
 
         Assert.Equal(2, run.ExitCode);
-        Assert.Contains(sentence, run.Error, StringComparison.Ordinal);
+        Assert.Contains(message, run.Error, StringComparison.Ordinal);
         Assert.Empty(_node.Requests);
     }
 
@@ -71,7 +71,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     [InlineData("a/b c", "a%2Fb%20c")]
     [InlineData("..", "..")]
     [InlineData("ä%?#", "%C3%A4%25%3F%23")]
-    public async Task Names_reach_the_node_as_they_are(string key, string escaped)
+    public async Task Keys_are_escaped_but_not_normalized(string key, string escaped)
     {
         await _node.Run("get", "b", key);
 
@@ -87,7 +87,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_key_that_is_not_found_is_exit_code_1_and_a_sentence()
+    public async Task A_missing_key_is_exit_code_1_with_a_message()
     {
         var run = await _node.Run("get", "b", "k");
 
@@ -95,7 +95,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_deleted_key_says_so_and_gives_its_context_as_JSON()
+    public async Task A_deleted_key_is_reported_with_its_context_as_JSON()
     {
         _node.On("GET /buckets/b/keys/k", 404, "not found\n", ("X-Riak-Deleted", "true"), ("X-Riak-Vclock", Context));
 
@@ -107,7 +107,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Siblings_are_a_table_and_the_context_that_replaces_them()
+    public async Task Siblings_are_printed_as_a_table_with_their_context()
     {
         OnSiblings();
 
@@ -151,7 +151,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("text/plain", "Siblings:\nabc\n", "not as multipart/mixed")]
     [InlineData("multipart/mixed; boundary=x", "--x\r\nContent-Type: text/plain\r\n\r\ncut off", "cannot be read")]
-    public async Task A_list_of_siblings_that_cannot_be_read_is_a_sentence(string type, string body, string expected)
+    public async Task A_malformed_sibling_response_is_an_error(string type, string body, string expected)
     {
         _node.On("GET /buckets/b/keys/k", 300, body, ("Content-Type", type));
 
@@ -214,9 +214,9 @@ public sealed class KeyCommandTests : IAsyncLifetime
 
         var run = await _node.Run("put", "b", "k", "x", "--returnbody", "--json");
 
-        var answer = JsonDocument.Parse(run.Text).RootElement;
-        Assert.Equal(Context, answer.GetProperty("context").GetString());
-        Assert.Equal(2, answer.GetProperty("siblings").GetArrayLength());
+        var response = JsonDocument.Parse(run.Text).RootElement;
+        Assert.Equal(Context, response.GetProperty("context").GetString());
+        Assert.Equal(2, response.GetProperty("siblings").GetArrayLength());
     }
 
     [Fact]
@@ -234,19 +234,19 @@ public sealed class KeyCommandTests : IAsyncLifetime
     [InlineData(413, "The value has 2 bytes too many.", 1)]
     [InlineData(400, "This is not a context.", 1)]
     [InlineData(401, "", 1)]
-    public async Task What_a_node_refuses_is_its_own_sentence(int status, string sentence, int exitCode)
+    public async Task A_rejection_prints_the_nodes_error_message(int status, string message, int exitCode)
     {
-        _node.On("PUT /buckets/b/keys/k", status, sentence);
+        _node.On("PUT /buckets/b/keys/k", status, message);
 
         var run = await _node.Run("put", "b", "k", "x");
 
         Assert.Equal(exitCode, run.ExitCode);
-        var expected = sentence.Length > 0 ? sentence : $"The node answered {status} without a sentence.";
+        var expected = message.Length > 0 ? message : $"The node answered {status} without a sentence.";
         Assert.Equal(expected + "\n", run.Error);
     }
 
     [Fact]
-    public async Task Delete_gives_the_context_back()
+    public async Task Delete_sends_the_context()
     {
         _node.On("DELETE /buckets/b/keys/k", 204);
 
@@ -258,7 +258,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Deleting_nothing_is_exit_code_1()
+    public async Task Deleting_a_missing_key_is_exit_code_1()
     {
         var run = await _node.Run("delete", "b", "k");
 

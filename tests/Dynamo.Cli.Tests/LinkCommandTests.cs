@@ -5,76 +5,76 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo link</c> between two clusters that run.</summary>
+/// <summary><c>dynamo link</c> between two running clusters.</summary>
 public sealed class LinkCommandTests : IAsyncLifetime
 {
-    private EmbeddedCluster _here = null!, _there = null!;
+    private EmbeddedCluster _local = null!, _remote = null!;
 
-    public async Task InitializeAsync() => (_here, _there) = (await Start("shop", 16), await Start("frankfurt", 16));
+    public async Task InitializeAsync() => (_local, _remote) = (await Start("shop", 16), await Start("frankfurt", 16));
 
     public async Task DisposeAsync()
     {
-        await _here.DisposeAsync();
-        await _there.DisposeAsync();
+        await _local.DisposeAsync();
+        await _remote.DisposeAsync();
     }
 
     [Fact]
-    public async Task A_link_is_made_shown_paused_and_ended_from_one_side()
+    public async Task A_link_is_added_shown_paused_and_removed_from_one_side()
     {
         Assert.Equal("The cluster shop is not linked with another one. 'dynamo link add --help' says how to.\n", (await Run("link")).Text);
-        var run = await Run("link", "add", "fra", _there["node2"].Url["http://".Length..]);
+        var run = await Run("link", "add", "fra", _remote["node2"].Url["http://".Length..]);
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.Matches(@"shop +│ fra +│ (-|\?|[\d.]+ s( or more)?) +│ \d+ +│ \d+ ", run.Text);
         Assert.Matches(@"fra +│ shop +│ (-|\?|[\d.]+ s( or more)?) +│ \d+ +│ \d+ ", run.Text);
 
-        Assert.IsType<Stored>(await _here["node1"].Put("notes", "alice", "milk"));
-        await Until(async () => await _there["node1"].Get("notes", "alice") is Found);
+        Assert.IsType<Stored>(await _local["node1"].Put("notes", "alice", "milk"));
+        await Until(async () => await _remote["node1"].Get("notes", "alice") is Found);
 
         Assert.Equal("The link with fra has paused.\n", (await Run("link", "pause", "fra")).Text);
         await Until(async () => (await Run("link")).Text is var text && text.Contains("! shop: It is paused") && text.Contains("! fra: It is paused"));
         Assert.Equal(1, (await Run("link")).ExitCode);
         Assert.Equal((0, ""), await Run("link", "pause", "fra") is var again ? (again.ExitCode, again.Error) : default);
         Assert.Contains("Writes wait for fra. It is paused", (await Run("status")).Text);
-        Assert.IsType<Stored>(await _there["node1"].Put("notes", "bob", "bread"));
+        Assert.IsType<Stored>(await _remote["node1"].Put("notes", "bob", "bread"));
         Assert.Equal("The link with fra goes on.\n", (await Run("link", "resume", "fra")).Text);
-        await Until(async () => await _here["node1"].Get("notes", "bob") is Found);
+        await Until(async () => await _local["node1"].Get("notes", "bob") is Found);
 
         Assert.Equal("The link with fra has ended.\n", (await Run("link", "remove", "fra")).Text);
         Assert.Null(JsonNode.Parse((await Run("link", "--json")).Text)!["link"]);
         run = await Run("link", "remove", "fra");
         Assert.Equal((1, "The cluster is not linked with fra.\n"), (run.ExitCode, run.Error));
-        run = await Run("link", "add", "fra", _there["node1"].Url);
+        run = await Run("link", "add", "fra", _remote["node1"].Url);
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("linked with shop before", run.Error);
-        Assert.Equal(0, (await Run("link", "add", "fra", _there["node1"].Url, "--force")).ExitCode);
+        Assert.Equal(0, (await Run("link", "add", "fra", _remote["node1"].Url, "--force")).ExitCode);
     }
 
     [Fact]
-    public async Task What_cannot_be_linked_is_refused_and_nothing_is_changed()
+    public async Task Incompatible_clusters_are_rejected_without_changes()
     {
         await using var small = await Start("small", 8);
         Assert.Equal("fra has 8 partitions and this cluster 16: they were fixed when the clusters were founded.\n", (await Run("link", "add", "fra", small["node1"].Url)).Error);
-        Assert.StartsWith("Both addresses are of the cluster shop", (await Run("link", "add", "fra", _here["node2"].Url)).Error);
-        Assert.Equal("", await _there["node1"].Port.SetProperties("sessions", BucketProperties.Standard with { LastWriteWins = true }));
+        Assert.StartsWith("Both addresses are of the cluster shop", (await Run("link", "add", "fra", _local["node2"].Url)).Error);
+        Assert.Equal("", await _remote["node1"].Port.SetProperties("sessions", BucketProperties.Standard with { LastWriteWins = true }));
         foreach (var name in (string[])[TypedBucket.OfType("kv"), TypedBucket.ActivationOf("kv")])
-            Assert.Equal("", await _here["node1"].Port.SetProperties(name, BucketProperties.Standard));
-        var run = await Run("link", "add", "fra", _there["node1"].Url);
+            Assert.Equal("", await _local["node1"].Port.SetProperties(name, BucketProperties.Standard));
+        var run = await Run("link", "add", "fra", _remote["node1"].Url);
         Assert.Equal(
             "The type kv is not active in fra: create it with n_val=3, allow_mult=true, last_write_wins=false, and activate it.\n"
             + "The bucket sessions has what its type has here and n_val=3, allow_mult=true, last_write_wins=true in fra: make them the same.\n", run.Error);
-        Assert.Equal(2, (await Run("link", "add", "a b", _there["node1"].Url)).ExitCode);
-        foreach (var cluster in (EmbeddedCluster[])[_here, _there])
+        Assert.Equal(2, (await Run("link", "add", "a b", _remote["node1"].Url)).ExitCode);
+        foreach (var cluster in (EmbeddedCluster[])[_local, _remote])
             Assert.Null((await cluster["node1"].Port.Membership()).Value!.Latest.Link);
     }
 
     [Fact]
-    public async Task Where_the_other_side_does_not_answer_this_one_is_changed_alone()
+    public async Task Only_the_local_side_is_changed_if_the_remote_cluster_is_unreachable()
     {
-        Assert.Equal(0, (await Run("link", "add", "fra", _there["node1"].Url)).ExitCode);
-        var link = (await _here["node1"].Port.Membership()).Value!.Latest.Link!;
-        // Nobody is shown the number that lets one speak over the link.
+        Assert.Equal(0, (await Run("link", "add", "fra", _remote["node1"].Url)).ExitCode);
+        var link = (await _local["node1"].Port.Membership()).Value!.Latest.Link!;
+        // The link id authorizes replication traffic, so it must never be shown.
         Assert.DoesNotContain(link.Id.ToString("x16"), (await Run("link", "--json")).Text + Encoding.UTF8.GetString(await Page("/admin/cluster")) + Encoding.UTF8.GetString(await Page("/admin/link")));
-        await _there.DisposeAsync();
+        await _remote.DisposeAsync();
         ToolRun run = null!;
         await Until(async () => (run = await Run("link")).ExitCode == 1);
         Assert.Contains("If fra is gone for good: 'dynamo link remove fra'.", run.Text);
@@ -89,9 +89,9 @@ public sealed class LinkCommandTests : IAsyncLifetime
     [InlineData("fra")]
     public async Task An_unresponsive_node_of_either_cluster_is_reported_with_exit_code_1(string cluster)
     {
-        Assert.Equal(0, (await Run("link", "add", "fra", _there["node1"].Url)).ExitCode);
+        Assert.Equal(0, (await Run("link", "add", "fra", _remote["node1"].Url)).ExitCode);
         Assert.Equal("[]", JsonNode.Parse((await Run("link", "--json")).Text)!["unresponsive"]!.ToJsonString());
-        (cluster == "shop" ? _here : _there).Kill("node2");
+        (cluster == "shop" ? _local : _remote).Kill("node2");
 
         var run = await Run("link");
         Assert.Equal(1, run.ExitCode);
@@ -107,22 +107,22 @@ public sealed class LinkCommandTests : IAsyncLifetime
     {
         Assert.Contains("is not linked", (await Run("link", "wait")).Error);
         Assert.Equal(2, (await Run("link", "wait", "--timeout", "0")).ExitCode);
-        Assert.Equal(0, (await Run("link", "add", "fra", _there["node1"].Url)).ExitCode);
-        _here.CutLink();
-        for (var i = 0; i < 20; i++) Assert.IsType<Stored>(await _here["node1"].Put("notes", $"k{i}", "milk"));
+        Assert.Equal(0, (await Run("link", "add", "fra", _remote["node1"].Url)).ExitCode);
+        _local.CutLink();
+        for (var i = 0; i < 20; i++) Assert.IsType<Stored>(await _local["node1"].Put("notes", $"k{i}", "milk"));
         var run = await Run("link", "wait", "--timeout", "1", "--json");
         Assert.Equal((1, false), (run.ExitCode, (bool)JsonNode.Parse(run.Text)!["verified"]!));
 
-        _here.Heal();
-        _here.Kill("node2");
+        _local.Heal();
+        _local.Kill("node2");
         run = await Run("link", "wait", "--timeout", "1");
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("! node2: ", run.Error);
 
-        _here.Restart("node2");
+        _local.Restart("node2");
         run = await Run("link", "wait");
         Assert.Equal((0, "fra has every write that shop acknowledged before this check.\n"), (run.ExitCode, run.Text));
-        for (var i = 0; i < 20; i++) Assert.IsType<Found>(await _there["node1"].Get("notes", $"k{i}"));
+        for (var i = 0; i < 20; i++) Assert.IsType<Found>(await _remote["node1"].Get("notes", $"k{i}"));
     }
 
     private static Task<EmbeddedCluster> Start(string name, int partitions) =>
@@ -134,11 +134,11 @@ public sealed class LinkCommandTests : IAsyncLifetime
         while (!await condition()) await Task.Delay(20, limit.Token);
     }
 
-    private Task<ToolRun> Run(params string[] args) => ToolRun.Of([.. args, "--url", _here["node1"].Url]);
+    private Task<ToolRun> Run(params string[] args) => ToolRun.Of([.. args, "--url", _local["node1"].Url]);
 
     private async Task<byte[]> Page(string path)
     {
         using var http = new HttpClient();
-        return await http.GetByteArrayAsync(new Uri(_here["node1"].Url + path));
+        return await http.GetByteArrayAsync(new Uri(_local["node1"].Url + path));
     }
 }

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo cluster</c>: changes are staged, looked at, committed and watched.</summary>
+/// <summary><c>dynamo cluster</c>: staging, planning, committing and monitoring membership changes.</summary>
 public sealed class MembershipCommandTests : IAsyncLifetime
 {
     private const string Plan = """
@@ -34,8 +34,8 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     [InlineData("""{"node":"node4","weight":3,"by":"alice"}""", "weight", "node4", "3")]
     public async Task A_change_is_staged_and_the_list_is_shown(string body, params string[] args)
     {
-        const string answer = """{"staged":[{"change":"x","by":"alice","sentence":"node4 does it"}]}""";
-        _node.On($"POST /admin/cluster/{args[0]}", 202, answer);
+        const string response = """{"staged":[{"change":"x","by":"alice","sentence":"node4 does it"}]}""";
+        _node.On($"POST /admin/cluster/{args[0]}", 202, response);
 
         var run = await _node.Run(["cluster", .. args, "--by", "alice"]);
 
@@ -43,7 +43,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         Assert.Equal("Staged, and without effect until 'dynamo cluster commit':\n  node4 does it\n", run.Text);
         Assert.Equal(body, _node.Requests.Single().Text);
         Assert.Equal("application/json; charset=utf-8", _node.Requests.Single().Headers.ContentType);
-        Assert.Equal(answer + "\n", (await _node.Run(["cluster", .. args, "--json"])).Text);
+        Assert.Equal(response + "\n", (await _node.Run(["cluster", .. args, "--json"])).Text);
     }
 
     [Theory]
@@ -52,17 +52,17 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     [InlineData("remove node1", "remove", 409, "node1 is reachable: let it leave, or force its removal.", 1)]
     [InlineData("commit --based-on 12", "commit", 409, "Look at a new plan before committing.", 1)]
     [InlineData("clear", "clear", 503, "node1 is down.", 4)]
-    public async Task A_refusal_is_the_nodes_own_sentence(string line, string kind, int status, string sentence, int code)
+    public async Task A_rejection_prints_the_nodes_error_message(string line, string kind, int status, string message, int code)
     {
-        _node.On($"POST /admin/cluster/{kind}", status, sentence + "\n");
+        _node.On($"POST /admin/cluster/{kind}", status, message + "\n");
 
         var run = await _node.Run(["cluster", .. line.Split(' ')]);
 
-        Assert.Equal((code, "", sentence + "\n"), (run.ExitCode, run.Text, run.Error));
+        Assert.Equal((code, "", message + "\n"), (run.ExitCode, run.Text, run.Error));
     }
 
     [Fact]
-    public async Task A_plan_is_a_table_with_what_moves_and_what_to_think_about()
+    public async Task A_plan_shows_ownership_transfers_and_warnings()
     {
         _node.On("GET /admin/cluster/plan", 200, Plan);
 
@@ -83,7 +83,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_plan_of_nothing_says_so()
+    public async Task An_empty_plan_is_reported()
     {
         _node.On("GET /admin/cluster/plan", 200, """
             {"based_on":"00000000000000ab","changes":[],"nodes":[],"partitions_moved":0,"replicas_moved":0,"keys_moved":0,"bytes_moved":0,
@@ -95,7 +95,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_commit_shows_in_short_what_was_committed()
+    public async Task A_commit_prints_a_summary()
     {
         _node.On("POST /admin/cluster/commit", 202, Plan);
 
@@ -104,7 +104,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.StartsWith("Committed: node4 joins with weight 2\n102 partitions get another owner", run.Text);
         Assert.Equal("""{"based_on":"00000000000000ab"}""", _node.Requests.Single().Text);
-        Assert.Equal("", (await CommitPlainly()).Text);
+        Assert.Equal("", (await CommitWithoutPlanId()).Text);
         var json = JsonDocument.Parse((await _node.Run("cluster", "commit", "--json")).Text).RootElement;
         Assert.False(json.GetProperty("settled").GetBoolean());
     }
@@ -140,7 +140,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Status_shows_both_rings_while_one_is_coming()
+    public async Task Status_shows_the_current_and_the_pending_ring()
     {
         await using var third = await FakeNode.Start();
         third.On("GET /admin/cluster", 200, """
@@ -173,7 +173,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_cannot_say_how_its_membership_stands_is_exit_code_4()
+    public async Task A_node_that_cannot_report_its_membership_is_exit_code_4()
     {
         _node.On("GET /admin/cluster", 200, """{"name":"demo","id":"abc","self":"node1","members":[],"membership":null}""");
         var run = await _node.Run("cluster", "status");
@@ -193,7 +193,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     [InlineData("cluster", "replace", "node4")]
     [InlineData("cluster", "leave", "node4", "--force")]
     [InlineData("cluster", "frob")]
-    public async Task A_command_line_that_is_not_understood_is_exit_code_2_and_a_sentence(params string[] args)
+    public async Task An_invalid_command_line_is_exit_code_2_with_a_message(params string[] args)
     {
         var run = await _node.Run(args);
         Assert.Equal((2, ""), (run.ExitCode, run.Text));
@@ -207,15 +207,15 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     [InlineData("Nothing happens yet", "cluster", "join")]
     [InlineData("--based-on", "cluster", "commit")]
     [InlineData("based on", "cluster", "plan")]
-    public async Task Help_teaches(string says, params string[] args)
+    public async Task Help_has_details_and_examples(string expected, params string[] args)
     {
         var run = await ToolRun.Of([.. args, "--help"]);
         Assert.Equal(0, run.ExitCode);
-        Assert.Contains(says, run.Text);
+        Assert.Contains(expected, run.Text);
         Assert.Contains("Examples:", run.Text);
     }
 
-    private async Task<SeenRequest> CommitPlainly()
+    private async Task<SeenRequest> CommitWithoutPlanId()
     {
         await _node.Run("cluster", "commit");
         return _node.Requests[^1];

@@ -39,8 +39,8 @@ public sealed class OperationsTests : IAsyncLifetime
             var again = await ToolRun.Of("backup", "node2", "--to", backup, "--url", cluster["node1"].Url);
             Assert.Equal(1, again.ExitCode);
             Assert.Matches($"^The folder {backup} holds .+, so it is not empty.\n$", again.Error);
-            var stranger = await ToolRun.Of("backup", "node9", "--to", backup, "--url", cluster["node1"].Url);
-            Assert.Equal((2, "There is no node node9 in the cluster.\n"), (stranger.ExitCode, stranger.Error));
+            var unknownNode = await ToolRun.Of("backup", "node9", "--to", backup, "--url", cluster["node1"].Url);
+            Assert.Equal((2, "There is no node node9 in the cluster.\n"), (unknownNode.ExitCode, unknownNode.Error));
         }
 
         var restored = await ToolRun.Of("restore", "--from", backup, "--data", target, "--json");
@@ -57,7 +57,7 @@ public sealed class OperationsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_backup_that_fails_says_why()
+    public async Task A_failed_backup_reports_the_cause()
     {
         _node.On("GET /admin/cluster", 200, $$"""
             {"name":"demo","id":"abc","self":"node1","members":[{"name":"node1","weight":1,"zone":"","share":8,"reachable":true,"url":"{{_node.Url}}"}]}
@@ -71,7 +71,7 @@ public sealed class OperationsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_doctor_finds_what_is_wrong_with_a_machine()
+    public async Task Doctor_reports_problems_with_the_machine()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -79,7 +79,7 @@ public sealed class OperationsTests : IAsyncLifetime
         var data = _folder.File("data");
         Directory.CreateDirectory(data);
         await File.WriteAllLinesAsync(Path.Combine(data, "dynamo.node"), ["runtime=akka", "node=node7", "cluster=abc"]);
-        var findings = await MachineChecks.Of(Facts(port, data), CancellationToken.None);
+        var findings = await MachineChecks.Of(NodeConfig(port, data), CancellationToken.None);
         var inUse = Assert.Single(findings, static f => f.What == "HTTP port");
         Assert.Equal("fail", inUse.Level);
         Assert.Contains(OperatingSystem.IsLinux() ? $"(pid {Environment.ProcessId})" : "in use", inUse.Sentence);
@@ -93,7 +93,7 @@ public sealed class OperationsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_backup_is_not_taken_of_who_answers_in_the_place_of_another()
+    public async Task No_backup_is_started_if_the_URL_reaches_the_wrong_node()
     {
         _node.On("GET /admin/cluster", 200, $$"""
             {"name":"demo","id":"abc","self":"node1","members":[{"name":"node3","weight":1,"zone":"","share":8,"reachable":true,"url":"{{_node.Url}}"}]}
@@ -104,7 +104,7 @@ public sealed class OperationsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_doctor_compares_settings_clocks_and_versions_and_names_who_is_refused()
+    public async Task Doctor_compares_settings_clocks_and_versions_and_reports_rejected_nodes()
     {
         await using var second = await FakeNode.Start();
         second.On("GET /admin/cluster", 200, """{"name":"demo","id":"abc","self":"node2","members":[]}""");
@@ -125,15 +125,15 @@ public sealed class OperationsTests : IAsyncLifetime
             "refused":[{"name":"node3","address":"akka.tcp://dynamo@h:1","why":"its dynamo.cluster.key is another one"}]}
             """);
         second.On("GET /admin/node", 200, $$"""{"name":"node2","version":"1.1.0","clock":"{{DateTime.UtcNow:O}}","absence":"node2 is refused by node1: it is older."}""");
-        var facts = new JsonObject { ["node"] = "node2", ["cluster"] = "xyz", ["http_url"] = "http://elsewhere:8098" };
-        findings = await ClusterChecks.Of(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, facts);
+        var config = new JsonObject { ["node"] = "node2", ["cluster"] = "xyz", ["http_url"] = "http://elsewhere:8098" };
+        findings = await ClusterChecks.Of(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, config);
         Assert.Equal(["fail cluster", "warn name", "ok clock", "fail node", "warn open files", "ok clock", "fail node", "ok versions"], findings.Select(static f => $"{f.Level} {f.What}"));
         Assert.Equal("The configuration founds cluster xyz, and the nodes are of abc: they will refuse node2.", findings[0].Sentence);
         Assert.Equal("node1 refuses a process at akka.tcp://dynamo@h:1 that says it is node3: its dynamo.cluster.key is another one.", findings[3].Sentence);
     }
 
     [Fact]
-    public async Task A_configuration_that_is_wrong_is_a_finding()
+    public async Task Doctor_reports_an_invalid_configuration()
     {
         var program = _folder.File("node");
         await File.WriteAllTextAsync(program, "#!/bin/sh\necho 'dynamo.http.port is \"x\"; it must be a number.' >&2\nexit 2\n");
@@ -174,10 +174,10 @@ public sealed class OperationsTests : IAsyncLifetime
     [InlineData("zsh", "compdef")]
     [InlineData("fish", "complete -c dynamo")]
     [InlineData("pwsh", "Register-ArgumentCompleter")]
-    public async Task Other_shells_get_a_script_of_theirs(string shell, string contains) =>
+    public async Task Other_shells_get_their_own_completion_script(string shell, string contains) =>
         Assert.Contains(contains, (await ToolRun.Of("completion", shell)).Text);
 
-    private JsonObject Facts(int port, string data) => new()
+    private JsonObject NodeConfig(int port, string data) => new()
     {
         ["node"] = "node1", ["cluster"] = "abc", ["folder"] = data, ["http_host"] = "127.0.0.1", ["http_port"] = port, ["has_token"] = false,
         ["remote_host"] = "127.0.0.1", ["bind_host"] = "127.0.0.1", ["remote_port"] = FreePorts.NextRow(1), ["has_tls"] = false, ["has_key"] = false,

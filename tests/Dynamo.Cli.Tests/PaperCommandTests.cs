@@ -5,13 +5,13 @@ using Dynamo.Simulation;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo paper</c>: what it writes, and that its pictures are pictures.</summary>
+/// <summary><c>dynamo paper</c>: its output files and SVG rendering.</summary>
 public sealed class PaperCommandTests
 {
     private static readonly XNamespace Svg = "http://www.w3.org/2000/svg";
 
     [Fact]
-    public async Task It_prints_a_comparison_and_writes_figures_and_picture()
+    public async Task It_prints_a_comparison_and_writes_CSV_and_SVG_files()
     {
         using var folder = new TemporaryFolder();
         var into = Path.Combine(folder.Path, "new");
@@ -43,7 +43,7 @@ public sealed class PaperCommandTests
     }
 
     [Fact]
-    public async Task A_folder_that_cannot_be_made_is_a_sentence_and_exit_code_1()
+    public async Task An_output_directory_that_cannot_be_created_is_exit_code_1()
     {
         using var folder = new TemporaryFolder();
         var file = Path.Combine(folder.Path, "file");
@@ -56,7 +56,7 @@ public sealed class PaperCommandTests
     }
 
     [Fact]
-    public void Every_series_is_drawn_within_the_frame_and_named_with_its_marks_escaped()
+    public void Series_are_clamped_to_the_frame_and_labels_are_escaped()
     {
         var chart = new CurveChart(
             "a < b & c", new ChartAxis("x", 1, 1000, IsLogarithmic: true), new ChartAxis("y", 0, 1),
@@ -71,7 +71,7 @@ public sealed class PaperCommandTests
 
         var texts = page.Descendants(Svg + "text").Select(static t => t.Value).ToList();
         Assert.Superset(new HashSet<string> { "a < b & c", "line", "rings", "broken", "area", "x", "y", "1,000" }, texts.ToHashSet());
-        // Its curve and its sample in the legend.
+        // One polyline for the curve and one for its legend entry.
         var lines = page.Descendants(Svg + "polyline").Select(static l => (string)l.Attribute("points")!).ToList();
         Assert.Equal("70,420 263.3,235 650,50", lines[0]);
         Assert.Equal(4, lines.Count);

@@ -2,35 +2,35 @@ using Dynamo.Cli.Up;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>For how long a start is waited for.</summary>
+/// <summary>The timeout with which <c>dynamo up</c> detects a stalled startup.</summary>
 public sealed class PatienceTests
 {
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(10);
-    private readonly StandstillTimer _patience = new(TimeSpan.FromMinutes(2));
-    private TimeSpan _now, _used;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
+    private readonly StandstillTimer _timer = new(TimeSpan.FromMinutes(2));
+    private TimeSpan _now, _cpuTime;
 
     [Fact]
-    public void A_node_that_works_is_waited_for_however_little_of_the_processor_it_gets()
+    public void A_node_that_uses_CPU_time_does_not_time_out()
     {
-        for (var look = 0; look < 360; look++) Assert.False(Looks("node1: no answer yet", TimeSpan.FromMilliseconds(100)));
+        for (var poll = 0; poll < 360; poll++) Assert.False(TimesOut("node1: no answer yet", TimeSpan.FromMilliseconds(100)));
     }
 
     [Fact]
-    public void A_node_that_hangs_is_given_up_after_two_minutes()
+    public void A_hung_node_times_out_after_two_minutes()
     {
-        for (var look = 0; look < 30; look++) Assert.False(Looks("node1: no answer yet", TimeSpan.FromSeconds(1)));
-        for (var look = 0; look < 11; look++) Assert.False(Looks("node1: no answer yet", TimeSpan.FromMilliseconds(2)));
-        Assert.True(Looks("node1: no answer yet", TimeSpan.FromMilliseconds(2)));
+        for (var poll = 0; poll < 30; poll++) Assert.False(TimesOut("node1: no answer yet", TimeSpan.FromSeconds(1)));
+        for (var poll = 0; poll < 11; poll++) Assert.False(TimesOut("node1: no answer yet", TimeSpan.FromMilliseconds(2)));
+        Assert.True(TimesOut("node1: no answer yet", TimeSpan.FromMilliseconds(2)));
     }
 
     [Fact]
-    public void Nodes_that_answer_and_do_not_find_each_other_are_given_up_unless_there_is_news()
+    public void Unconnected_nodes_time_out_unless_their_status_changes()
     {
-        for (var look = 0; look < 60; look++) Assert.False(Looks($"node1: does not reach node{2 + (look / 10)} yet", TimeSpan.Zero));
-        Assert.False(Looks("node1: does not reach node7 yet", TimeSpan.Zero));
-        Assert.False(Looks("node1: does not reach node7 yet", TimeSpan.Zero));
-        Assert.True(Looks("node1: does not reach node7 yet", TimeSpan.Zero));
+        for (var poll = 0; poll < 60; poll++) Assert.False(TimesOut($"node1: does not reach node{2 + (poll / 10)} yet", TimeSpan.Zero));
+        Assert.False(TimesOut("node1: does not reach node7 yet", TimeSpan.Zero));
+        Assert.False(TimesOut("node1: does not reach node7 yet", TimeSpan.Zero));
+        Assert.True(TimesOut("node1: does not reach node7 yet", TimeSpan.Zero));
     }
 
-    private bool Looks(string missing, TimeSpan more) => _patience.IsOver(_now += Look, missing, _used += more);
+    private bool TimesOut(string missing, TimeSpan cpuTime) => _timer.IsOver(_now += PollInterval, missing, _cpuTime += cpuTime);
 }

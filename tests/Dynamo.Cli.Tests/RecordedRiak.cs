@@ -5,10 +5,10 @@ using Dynamo.Http.Tests;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>A server that answers as a real Riak 3.2.3 has: with the heads and bodies of the captures that the HTTP tests replay.</summary>
+/// <summary>A server that replays the responses captured from Riak 3.2.3 for the HTTP tests.</summary>
 /// <remarks>
-/// What somebody asks for is shown as it was in the exchange that a test names, so a test can let time pass. A few lists of keys were not
-/// captured and are made in the form of those that were. Where nothing is shown there is nothing: Riak's own 404.
+/// A test maps each request target to a capture, and remaps it to simulate a change. Key listings that were not
+/// captured are generated in the same format. Unmapped targets return Riak's own 404.
 /// </remarks>
 internal sealed class RecordedRiak : IAsyncDisposable
 {
@@ -19,50 +19,50 @@ internal sealed class RecordedRiak : IAsyncDisposable
     }.SelectMany(Capture.Read)];
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private readonly Dictionary<string, byte[]> _shown = [];
+    private readonly Dictionary<string, byte[]> _responses = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _accepting;
 
     public RecordedRiak()
     {
         _listener.Start();
-        Show("/stats", "stats json", "02_http_stats");
+        Replay("/stats", "stats json", "02_http_stats");
         _accepting = Accept();
     }
 
     public string Url => $"http://{_listener.LocalEndpoint}";
 
-    /// <summary>Every request's method, target and tag.</summary>
-    public List<string> Asked { get; } = [];
+    /// <summary>The method, target and If-None-Match tag of every request.</summary>
+    public List<string> Requests { get; } = [];
 
-    /// <summary>From now on a target is shown as it was in an exchange, whatever was asked there.</summary>
-    public RecordedRiak Show(string target, string title, string file = "") => Show(target, Wire(Find(title, file).Answer));
+    /// <summary>Serves a captured response for a target, regardless of the request that it was captured for.</summary>
+    public RecordedRiak Replay(string target, string title, string file = "") => Replay(target, Wire(Find(title, file).Answer));
 
-    /// <summary>A stream of names in the form of one that was captured.</summary>
+    /// <summary>Serves a streamed listing of names in the captured format.</summary>
     public RecordedRiak List(string target, string label, params string[] names)
     {
         var head = Find("stream keys", "08_http_lists").Answer;
         var documents = names.Select(name => $$"""{"{{label}}":["{{name}}"]}""").Append($$"""{"{{label}}":[]}""");
-        return Show(target, Wire(head with { Body = string.Concat(documents.Select(static d => $"{Encoding.UTF8.GetByteCount(d):x}\n{d}\n")) + "0\n\n" }));
+        return Replay(target, Wire(head with { Body = string.Concat(documents.Select(static d => $"{Encoding.UTF8.GetByteCount(d):x}\n{d}\n")) + "0\n\n" }));
     }
 
-    /// <summary>A JSON document under the head of a captured one.</summary>
-    public RecordedRiak Tell(string target, string json)
+    /// <summary>Serves a JSON document with the headers of a captured one.</summary>
+    public RecordedRiak ServeJson(string target, string json)
     {
         var head = Find("get props", "").Answer;
-        return Show(target, Wire(head with { Headers = [.. head.Headers.Where(static h => h.Name != "Content-Length"), ("Content-Length", $"{json.Length}")], Body = json }));
+        return Replay(target, Wire(head with { Headers = [.. head.Headers.Where(static h => h.Name != "Content-Length"), ("Content-Length", $"{json.Length}")], Body = json }));
     }
 
-    /// <summary>The same under another tag, as after a change.</summary>
+    /// <summary>Changes a target's ETag but not its body.</summary>
     public RecordedRiak Change(string target)
     {
-        lock (_shown) return Show(target, Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(_shown[target]).Replace("ETag: \"", "ETag: \"x")));
+        lock (_responses) return Replay(target, Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(_responses[target]).Replace("ETag: \"", "ETag: \"x")));
     }
 
-    /// <summary>There is nothing there any more.</summary>
-    public RecordedRiak Hide(string target)
+    /// <summary>Makes a target return 404.</summary>
+    public RecordedRiak Remove(string target)
     {
-        lock (_shown) _shown.Remove(target);
+        lock (_responses) _responses.Remove(target);
         return this;
     }
 
@@ -77,22 +77,23 @@ internal sealed class RecordedRiak : IAsyncDisposable
     private static Capture Find(string title, string file) =>
         Captures.Find(capture => capture.Title == title && (file.Length == 0 || capture.File == file)) ?? throw new ArgumentException($"There is no exchange '{title}'.");
 
-    private RecordedRiak Show(string target, byte[] wire)
+    private RecordedRiak Replay(string target, byte[] wire)
     {
-        lock (_shown) _shown[target] = wire;
+        lock (_responses) _responses[target] = wire;
         return this;
     }
 
-    // The captures have lost the carriage returns, and show bytes below 32 as two characters: of a counter, whose bytes nobody reads.
-    private static byte[] Wire(RawAnswer answer)
+    // The captures lack carriage returns and print bytes below 32 as two characters. The latter affects only
+    // counters, whose raw bytes are never read.
+    private static byte[] Wire(RawAnswer response)
     {
-        var body = answer.Body;
-        var isLined = answer.Header("Transfer-Encoding") is not null || answer.Header("Content-Type")?.StartsWith("multipart/", StringComparison.Ordinal) == true;
-        if (isLined) body = body.Replace("\n", "\r\n");
-        if (answer.Header("Content-Length") is { } length) body = body.PadRight(int.Parse(length))[..int.Parse(length)];
-        var status = answer.Status is 201 ? "200 OK" : answer.Wire.Split('\n')[0][9..];
+        var body = response.Body;
+        var usesCrLf = response.Header("Transfer-Encoding") is not null || response.Header("Content-Type")?.StartsWith("multipart/", StringComparison.Ordinal) == true;
+        if (usesCrLf) body = body.Replace("\n", "\r\n");
+        if (response.Header("Content-Length") is { } length) body = body.PadRight(int.Parse(length))[..int.Parse(length)];
+        var status = response.Status is 201 ? "200 OK" : response.Wire.Split('\n')[0][9..];
         var head = new StringBuilder($"HTTP/1.1 {status}\r\n");
-        foreach (var (name, value) in answer.Headers) head.Append($"{name}: {value}\r\n");
+        foreach (var (name, value) in response.Headers) head.Append($"{name}: {value}\r\n");
         return Encoding.UTF8.GetBytes($"{head}\r\n{body}");
     }
 
@@ -126,17 +127,17 @@ internal sealed class RecordedRiak : IAsyncDisposable
             }
             catch (Exception fault) when (fault is OperationCanceledException or IOException)
             {
-                // Whoever asked has gone, or the test is over.
+                // The client has disconnected, or the test is over.
             }
         }
     }
 
     private byte[] Answer(string method, string target, string tag)
     {
-        lock (_shown)
+        lock (_responses)
         {
-            Asked.Add($"{method} {target} {tag}".TrimEnd());
-            if (!_shown.TryGetValue(target, out var wire) && !_shown.TryGetValue(target.Split('?')[0], out wire)) wire = Wire(Find("GET absent (404)", "").Answer);
+            Requests.Add($"{method} {target} {tag}".TrimEnd());
+            if (!_responses.TryGetValue(target, out var wire) && !_responses.TryGetValue(target.Split('?')[0], out wire)) wire = Wire(Find("GET absent (404)", "").Answer);
             var end = wire.AsSpan().IndexOf("\r\n\r\n"u8) + 4;
             if (tag.Length > 0 && Encoding.Latin1.GetString(wire, 0, end).Contains($"ETag: {tag}", StringComparison.Ordinal))
                 return Wire(Find("If-None-Match equal (304)", "").Answer);

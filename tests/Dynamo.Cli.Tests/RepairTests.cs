@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary><c>dynamo repair</c>: begun on each node, followed to its end, and honest about what did not happen.</summary>
+/// <summary><c>dynamo repair</c>: starting a repair on each node, waiting for it, and reporting failures.</summary>
 public sealed class RepairTests : IAsyncLifetime
 {
     private FakeNode _one = null!;
@@ -13,7 +13,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         (_one, _two) = (await FakeNode.Start(), await FakeNode.Start());
         OnCluster(_two.Url);
-        // What was done before the repair is none of its business.
+        // Counts from before the repair must not be attributed to it.
         _one.On("POST /admin/repair", 202, Progress("node1", 32, left: 32, exchanges: 100, failed: 7, repaired: 50));
         _one.OnEach(
             "GET /admin/repair",
@@ -58,7 +58,7 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_is_named_repairs_alone()
+    public async Task Only_the_specified_node_repairs()
     {
         Assert.Equal(0, (await _one.Run("repair", "node2")).ExitCode);
         Assert.DoesNotContain(_one.Requests, static r => r.Target == "/admin/repair");
@@ -66,7 +66,7 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_is_not_there_is_named_and_nothing_is_begun()
+    public async Task An_unknown_node_is_reported_and_no_repair_starts()
     {
         var run = await _one.Run("repair", "node2", "node9");
         Assert.Equal((2, "", "There is no node node9 in the cluster; there are node1, node2.\n"), (run.ExitCode, run.Text, run.Error));
@@ -74,7 +74,7 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_waiting_it_is_only_begun()
+    public async Task No_wait_starts_the_repair_without_polling()
     {
         var run = await _one.Run("repair", "--no-wait");
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
@@ -83,7 +83,7 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_comparison_that_failed_since_is_no_success()
+    public async Task A_failed_comparison_fails_the_repair()
     {
         _two.OnEach("GET /admin/repair", Progress("node2", 8, left: 0, exchanges: 7, failed: 1));
         var run = await _one.Run("repair");
@@ -91,7 +91,7 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pairs_whose_owner_could_not_be_reached_are_no_success()
+    public async Task Pairs_skipped_for_an_unreachable_replica_fail_the_repair()
     {
         _two.OnEach("GET /admin/repair", Progress("node2", 8, left: 0, exchanges: 6));
         var run = await _one.Run("repair");
@@ -100,21 +100,21 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_does_not_answer_does_not_keep_the_others_from_it()
+    public async Task An_unresponsive_node_does_not_block_the_others()
     {
-        var gone = $"http://127.0.0.1:{FreePorts.NextRow(1)}";
-        OnCluster(gone);
+        var closedUrl = $"http://127.0.0.1:{FreePorts.NextRow(1)}";
+        OnCluster(closedUrl);
         var run = await _one.Run("repair", "--json");
         Assert.Equal(3, run.ExitCode);
         var lines = run.Text.TrimEnd('\n').Split('\n');
         Assert.True(JsonDocument.Parse(lines[0]).RootElement.GetProperty("finished").GetBoolean());
         var second = JsonDocument.Parse(lines[1]).RootElement;
         Assert.False(second.GetProperty("finished").GetBoolean());
-        Assert.StartsWith($"No node answers at {gone}", second.GetProperty("error").GetString());
+        Assert.StartsWith($"No node answers at {closedUrl}", second.GetProperty("error").GetString());
     }
 
     [Fact]
-    public async Task A_node_without_an_address_cannot_be_asked()
+    public async Task A_node_without_an_address_is_reported()
     {
         OnCluster("");
         var run = await _one.Run("repair", "node2");
@@ -124,26 +124,26 @@ public sealed class RepairTests : IAsyncLifetime
     [Theory]
     [InlineData("node1", "abc", "node1, not node2")]
     [InlineData("node2", "xyz", "a node2 of another cluster")]
-    public async Task Who_answers_in_the_place_of_another_repairs_nothing(string self, string cluster, string says)
+    public async Task No_repair_starts_if_the_URL_reaches_the_wrong_node(string self, string cluster, string actual)
     {
         _two.On("GET /admin/cluster", 200, $$"""{"name":"demo","id":"{{cluster}}","self":"{{self}}","members":[]}""");
         var run = await _one.Run("repair", "node2");
-        Assert.Equal((3, $"node2: {_two.Url} is answered by {says}. Set dynamo.http.url at node2 to an address that leads to it.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((3, $"node2: {_two.Url} is answered by {actual}. Set dynamo.http.url at node2 to an address that leads to it.\n"), (run.ExitCode, run.Error));
         Assert.DoesNotContain(_two.Requests, static r => r.Method == "POST");
     }
 
     [Fact]
-    public async Task Who_refuses_since_another_is_meant_is_named_though_it_was_the_right_one_before()
+    public async Task A_misdirected_request_is_reported_even_after_the_identity_check_passed()
     {
         _two.On("POST /admin/repair", 421, "This is node3, and the request is meant for node2. Nothing was done.\n", ("X-Dynamo-Node", "node3"));
         var run = await _one.Run("repair", "node2");
         Assert.Contains("is answered by node3, not node2.", run.Error);
-        var meant = _two.Requests.Single(static r => r.Method == "POST").Headers;
-        Assert.Equal(("node2", "abc"), (meant["X-Dynamo-Node"].ToString(), meant["X-Dynamo-Cluster"].ToString()));
+        var headers = _two.Requests.Single(static r => r.Method == "POST").Headers;
+        Assert.Equal(("node2", "abc"), (headers["X-Dynamo-Node"].ToString(), headers["X-Dynamo-Cluster"].ToString()));
     }
 
     [Fact]
-    public async Task A_node_that_restarts_has_forgotten_its_repair()
+    public async Task A_restart_during_the_repair_is_reported()
     {
         _two.OnEach("GET /admin/repair", Progress("node2", 8, left: 5, exchanges: 3), Progress("node2", 0, left: 8));
         var run = await _one.Run("repair");
@@ -151,7 +151,7 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_is_down_says_so()
+    public async Task A_node_that_is_down_is_exit_code_4()
     {
         _two.On("POST /admin/repair", 503, "node2 is down.\n");
         var run = await _one.Run("repair");

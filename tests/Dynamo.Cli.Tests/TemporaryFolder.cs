@@ -1,6 +1,6 @@
 namespace Dynamo.Cli.Tests;
 
-/// <summary>A folder that is gone with the test.</summary>
+/// <summary>A temporary directory that is deleted on disposal.</summary>
 internal sealed class TemporaryFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("dynamo-cli-").FullName;

@@ -4,7 +4,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>A data folder knows what its cluster was made with and how it has grown: what is not said is taken from there.</summary>
+/// <summary><c>dynamo up</c> takes omitted options and the current members from an existing data directory.</summary>
 public sealed class UpFolderTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -14,32 +14,32 @@ public sealed class UpFolderTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task What_is_not_said_is_taken_from_the_folder()
+    public async Task Omitted_options_are_read_from_the_data_directory()
     {
-        Assert.Equal(Standard, UpFolder.Complete(Standard, Said(), embedded: false));
-        await Make(nodes: 2, partitions: 16);
-        UpFolder.Keep(Standard with { Http = 9098, Engine = "buffered" });
+        Assert.Equal(Defaults, UpFolder.Complete(Defaults, Explicit(), embedded: false));
+        await CreateCluster(nodes: 2, partitions: 16);
+        UpFolder.Keep(Defaults with { Http = 9098, Engine = "buffered" });
 
-        var again = UpFolder.Complete(Standard, Said(), embedded: false);
+        var again = UpFolder.Complete(Defaults, Explicit(), embedded: false);
         Assert.Equal((2, 16, 9098, "buffered"), (again.Nodes, again.Partitions, again.Http, again.Engine));
         Assert.Equal(["node1", "node2"], again.Names);
-        Assert.Equal((8098, "sqlite"), (UpFolder.Complete(Standard, Said("--http"), false).Http, UpFolder.Complete(Standard, Said("--engine"), false).Engine));
-        Assert.Null(UpFolder.Complete(Standard with { Engine = "memory" }, Said("--engine"), false).Kept);
+        Assert.Equal((8098, "sqlite"), (UpFolder.Complete(Defaults, Explicit("--http"), false).Http, UpFolder.Complete(Defaults, Explicit("--engine"), false).Engine));
+        Assert.Null(UpFolder.Complete(Defaults with { Engine = "memory" }, Explicit("--engine"), false).Kept);
     }
 
     [Fact]
-    public async Task A_contradiction_is_put_in_words_with_the_way_on()
+    public async Task Options_that_conflict_with_the_data_directory_are_reported_with_a_remedy()
     {
-        await Make(nodes: 3, partitions: 16);
+        await CreateCluster(nodes: 3, partitions: 16);
         Assert.Equal(
             $"--partitions is 64, and the cluster in {Data} was made with 16, for good. Leave it out, or choose another folder with --data.",
-            Refused(Standard with { Partitions = 64 }, embedded: false, "--partitions"));
+            ErrorOf(Defaults with { Partitions = 64 }, embedded: false, "--partitions"));
         Assert.StartsWith(
             $"--nodes is 2, and the cluster in {Data} has 3: node1, node2, node3. Leave it out, and let nodes go while it runs ('dynamo cluster leave node3'",
-            Refused(Standard with { Nodes = 2 }, embedded: false, "--nodes"), StringComparison.Ordinal);
-        Assert.Contains("take nodes in while it runs", Refused(Standard with { Nodes = 4 }, embedded: true, "--nodes"), StringComparison.Ordinal);
+            ErrorOf(Defaults with { Nodes = 2 }, embedded: false, "--nodes"), StringComparison.Ordinal);
+        Assert.Contains("take nodes in while it runs", ErrorOf(Defaults with { Nodes = 4 }, embedded: true, "--nodes"), StringComparison.Ordinal);
 
-        var more = UpFolder.Complete(Standard with { Nodes = 5 }, Said("--nodes"), embedded: false);
+        var more = UpFolder.Complete(Defaults with { Nodes = 5 }, Explicit("--nodes"), embedded: false);
         Assert.Equal(["node4", "node5"], more.Newcomers);
         Assert.Equal([0, 1, 2, 3, 4], more.Places);
         Assert.Contains("dynamo.node.address=127.0.0.1:18101", new NodeLaunch("/n.dll", more, 3).Arguments);
@@ -47,9 +47,9 @@ public sealed class UpFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_grown_cluster_starts_as_it_was_left()
+    public async Task A_cluster_restarts_with_its_latest_membership()
     {
-        await Make(nodes: 3, partitions: 8, async cluster =>
+        await CreateCluster(nodes: 3, partitions: 8, async cluster =>
         {
             await cluster.Join("node10");
             await cluster.Join("node4");
@@ -58,7 +58,7 @@ public sealed class UpFolderTests : IDisposable
             await cluster.WhenSettled();
         });
 
-        var again = UpFolder.Complete(Standard, Said(), embedded: false);
+        var again = UpFolder.Complete(Defaults, Explicit(), embedded: false);
         Assert.Equal(["node1", "node2", "node3", "node4", "node10"], again.Names);
         Assert.Equal([0, 2, 3, 4], again.Places);
         var third = new NodeLaunch("/n.dll", again, 2).Arguments;
@@ -66,19 +66,19 @@ public sealed class UpFolderTests : IDisposable
         Assert.DoesNotContain(third, static argument => argument.StartsWith("dynamo.node.address", StringComparison.Ordinal));
         Assert.Contains("dynamo.node.address=127.0.0.1:18102", new NodeLaunch("/n.dll", again, 4).Arguments);
 
-        // One that has its folder elsewhere is started there; one that has lost its disk as a first member begins anew.
+        // A joined member without a directory here runs elsewhere; an initial member without one restarts empty.
         Directory.Delete(Path.Combine(Data, "node4"), recursive: true);
         Directory.Delete(Path.Combine(Data, "node3"), recursive: true);
-        again = UpFolder.Complete(Standard, Said(), embedded: false);
+        again = UpFolder.Complete(Defaults, Explicit(), embedded: false);
         Assert.Equal([0, 2, 4], again.Places);
         Assert.Equal(["node4"], again.Kept!.Elsewhere);
     }
 
     [Fact]
-    public async Task Folders_of_several_clusters_and_folders_in_use_are_named()
+    public async Task Directories_of_different_clusters_or_in_use_are_reported()
     {
         await using (await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 2, DataFolder = Data, Partitions = 8 }))
-            Assert.Contains("in use by another node process. Stop it", Refused(Standard, embedded: false), StringComparison.Ordinal);
+            Assert.Contains("in use by another node process. Stop it", ErrorOf(Defaults, embedded: false), StringComparison.Ordinal);
 
         await using (await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, DataFolder = _folder.File("other"), Partitions = 16 }))
         {
@@ -86,11 +86,11 @@ public sealed class UpFolderTests : IDisposable
 
         Directory.Delete(Path.Combine(Data, "node1"), recursive: true);
         Directory.Move(Path.Combine(_folder.File("other"), "node1"), Path.Combine(Data, "node1"));
-        Assert.Contains("holds nodes of several clusters: node1 of dynamo, made with 1 nodes and 16 partitions", Refused(Standard, embedded: false), StringComparison.Ordinal);
+        Assert.Contains("holds nodes of several clusters: node1 of dynamo, made with 1 nodes and 16 partitions", ErrorOf(Defaults, embedded: false), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_folder_that_cannot_be_written_is_one_sentence()
+    public async Task An_unwritable_data_directory_is_a_one_line_error()
     {
         await File.WriteAllTextAsync(Data, "a file");
         foreach (var kind in (string[][])[["--embedded"], ["--node-program", typeof(UpFolderTests).Assembly.Location]])
@@ -102,14 +102,14 @@ public sealed class UpFolderTests : IDisposable
         }
     }
 
-    private UpOptions Standard => new() { Nodes = 3, Http = 8098, Data = Data, Engine = "sqlite", Partitions = 256 };
+    private UpOptions Defaults => new() { Nodes = 3, Http = 8098, Data = Data, Engine = "sqlite", Partitions = 256 };
 
-    private static HashSet<string> Said(params string[] options) => [.. options];
+    private static HashSet<string> Explicit(params string[] options) => [.. options];
 
-    private static string Refused(UpOptions options, bool embedded, params string[] said) =>
-        Assert.Throws<CommandFailure>(() => UpFolder.Complete(options, Said(said), embedded)).Message;
+    private static string ErrorOf(UpOptions options, bool embedded, params string[] explicitOptions) =>
+        Assert.Throws<CommandFailure>(() => UpFolder.Complete(options, Explicit(explicitOptions), embedded)).Message;
 
-    private async Task Make(int nodes, int partitions, Func<EmbeddedCluster, Task>? change = null)
+    private async Task CreateCluster(int nodes, int partitions, Func<EmbeddedCluster, Task>? change = null)
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = nodes, DataFolder = Data, Partitions = partitions });
         if (change is not null) await change(cluster);

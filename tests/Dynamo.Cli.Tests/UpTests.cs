@@ -19,7 +19,7 @@ public sealed class UpTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task A_port_in_use_is_one_sentence_before_anything_starts()
+    public async Task A_port_in_use_is_reported_before_anything_starts()
     {
         var port = FreePorts.NextRow(2);
         using var listener = new TcpListener(IPAddress.Loopback, port + 1);
@@ -35,7 +35,7 @@ public sealed class UpTests : IDisposable
     }
 
     [Fact]
-    public void A_node_is_told_its_name_ports_folder_and_who_else_there_is()
+    public void A_node_is_launched_with_its_name_ports_directory_and_members()
     {
         var options = Options(nodes: 2, http: 8098) with { Data = "/d", Engine = "memory", Partitions = 64 };
 
@@ -49,7 +49,7 @@ public sealed class UpTests : IDisposable
     }
 
     [Fact]
-    public void A_node_program_of_an_earlier_release_is_not_asked_for_protocol_buffers()
+    public void Protocol_buffers_are_not_enabled_for_an_older_node_program()
     {
         using var folder = new TemporaryFolder();
         var program = folder.File("Dynamo.Node.dll");
@@ -61,7 +61,7 @@ public sealed class UpTests : IDisposable
     }
 
     [Fact]
-    public async Task Nodes_are_named_with_their_addresses_before_the_ready_line_and_stop_cleanly()
+    public async Task Node_addresses_are_printed_before_the_ready_line_and_nodes_stop_cleanly()
     {
         var options = Options(nodes: 2);
         await using var up = new RunningUp(options);
@@ -86,14 +86,14 @@ public sealed class UpTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_dies_is_named_with_its_exit_code_and_the_rest_go_on()
+    public async Task A_crashed_node_is_reported_with_its_exit_code_and_the_rest_keep_running()
     {
         var options = Options(nodes: 2);
         await using var up = new RunningUp(options);
         await up.Ready();
 
         await Die(options.Url(0));
-        await up.Complaint("node1 ended with exit code 7.");
+        await up.WaitForError("node1 ended with exit code 7.");
 
         using var http = new HttpClient();
         Assert.Equal("OK", await http.GetStringAsync(new Uri(options.Url(1), "/ping")));
@@ -101,7 +101,7 @@ public sealed class UpTests : IDisposable
     }
 
     [Fact]
-    public async Task When_every_node_has_ended_so_has_up()
+    public async Task Up_exits_when_every_node_has_exited()
     {
         var options = Options(nodes: 1);
         await using var up = new RunningUp(options);
@@ -109,19 +109,19 @@ public sealed class UpTests : IDisposable
 
         await Die(options.Url(0));
 
-        Assert.Equal(1, await up.Ended());
+        Assert.Equal(1, await up.WaitForExit());
         Assert.Contains("Every node has ended.", up.Error);
     }
 
     [Fact]
-    public async Task A_node_that_refuses_its_folder_is_quoted_and_nothing_keeps_running()
+    public async Task A_startup_error_is_relayed_and_stops_every_node()
     {
         var options = Options(nodes: 2);
         Directory.CreateDirectory(options.Folder(1));
         await File.WriteAllTextAsync(Path.Combine(options.Folder(1), "refuse"), "This folder is another cluster's.");
         await using var up = new RunningUp(options);
 
-        Assert.Equal(1, await up.Ended());
+        Assert.Equal(1, await up.WaitForExit());
         Assert.Contains("node2: This folder is another cluster's.\nnode2 ended with exit code 6.\n", up.Error);
         Assert.DoesNotContain("ready:", up.Text);
         Assert.Null(Ports.InUse([options.HttpPort(0)]));
@@ -142,7 +142,7 @@ public sealed class UpTests : IDisposable
     }
 
     [Fact]
-    public async Task A_log_that_somebody_empties_or_moves_away_goes_on_at_its_beginning()
+    public async Task A_truncated_or_rotated_log_continues_at_offset_zero()
     {
         var path = _folder.File("node.log");
         var log = new AppendedLog(path);
@@ -210,11 +210,11 @@ public sealed class UpTests : IDisposable
     {
         using var http = new HttpClient();
         var fault = await Record.ExceptionAsync(() => http.PostAsync(new Uri(url, "/die"), null));
-        // How the connection of a dying process breaks depends on the moment; the client does not wrap all of it.
+        // The way the connection breaks depends on timing, and HttpClient does not wrap every socket error.
         Assert.True(fault is HttpRequestException or System.Net.Sockets.SocketException, fault?.ToString() ?? "it answered");
     }
 
-    /// <summary>An up that runs inside the test, stopped by a token instead of a signal.</summary>
+    /// <summary>An in-process <c>dynamo up</c> that is stopped by cancellation instead of a signal.</summary>
     private sealed class RunningUp : IAsyncDisposable
     {
         private readonly CancellationTokenSource _stop = new();
@@ -237,14 +237,14 @@ public sealed class UpTests : IDisposable
 
         public Task Ready() => _output.Until("ready:", _run);
 
-        public Task Complaint(string text) => _error.Until(text, _run);
+        public Task WaitForError(string text) => _error.Until(text, _run);
 
-        public Task<int> Ended() => _run.WaitAsync(Limit);
+        public Task<int> WaitForExit() => _run.WaitAsync(Limit);
 
         public async Task<int> Stop()
         {
             await _stop.CancelAsync();
-            return await Ended();
+            return await WaitForExit();
         }
 
         public async ValueTask DisposeAsync()

@@ -2,7 +2,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>Command lines that are not understood, help, and nodes that are not there.</summary>
+/// <summary>Invalid command lines, help, and unreachable nodes.</summary>
 public sealed class UsageTests
 {
     [Theory]
@@ -36,7 +36,7 @@ public sealed class UsageTests
     [InlineData("up", "--engine", "oracle")]
     [InlineData("up", "--node-program", "/no/such/program.dll")]
     [InlineData]
-    public async Task A_command_line_that_is_not_understood_is_exit_code_2_and_a_sentence(params string[] args)
+    public async Task An_invalid_command_line_is_exit_code_2_with_a_message(params string[] args)
     {
         var run = await ToolRun.Of(args);
 
@@ -106,12 +106,12 @@ public sealed class UsageTests
     [InlineData(false, "restore")]
     [InlineData(false, "certificates", "create")]
     [InlineData(false, "completion")]
-    public async Task Help_says_how_nodes_are_reached_where_a_command_asks_one(bool asksNodes, params string[] command)
+    public async Task Help_lists_connection_options_only_for_commands_that_contact_a_node(bool contactsNodes, params string[] command)
     {
         var run = await ToolRun.Of([.. command, "--help"]);
 
         foreach (var option in (string[])["--url", "--token", "--token-file", "--ca-file", "--insecure"])
-            Assert.Equal(asksNodes, run.Text.Split('\n').Any(line => line.TrimStart().StartsWith($"{option} ", StringComparison.Ordinal)));
+            Assert.Equal(contactsNodes, run.Text.Split('\n').Any(line => line.TrimStart().StartsWith($"{option} ", StringComparison.Ordinal)));
         Assert.Contains("--json", run.Text, StringComparison.Ordinal);
     }
 }

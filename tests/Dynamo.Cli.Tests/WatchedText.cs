@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>Takes what a command writes and lets a test wait for it.</summary>
+/// <summary>Captures a command's output and lets a test wait for a string in it.</summary>
 internal sealed class WatchedText
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -21,7 +21,7 @@ internal sealed class WatchedText
 
     public TextWriter Writer { get; }
 
-    /// <summary>Waits until a text was written; fails at once when the command ends without it.</summary>
+    /// <summary>Waits until the output contains a string; fails immediately if the command exits first.</summary>
     public async Task Until(string text, Task command)
     {
         using var limit = new CancellationTokenSource(Limit);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>What people, shells and files of other systems write reaches the node as it was meant, or is refused with a sentence.</summary>
+/// <summary>Arguments, environment variables and files reach the node as intended, or cause a clear error.</summary>
 public sealed class WrittenTests : IAsyncLifetime
 {
     private FakeNode _node = null!;
@@ -19,7 +19,7 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("/?")]
     [InlineData("[suggest]")]
     [InlineData("put")]
-    public async Task Every_word_is_its_users_text(string word)
+    public async Task Arguments_are_taken_literally(string word)
     {
         var path = $"/buckets/{Uri.EscapeDataString(word)}/keys/{Uri.EscapeDataString(word)}";
         _node.On($"PUT {path}", 204);
@@ -32,7 +32,7 @@ public sealed class WrittenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_with_such_a_name_is_not_read()
+    public async Task An_argument_starting_with_an_at_sign_is_not_a_response_file()
     {
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.File("alice"), "other words");
@@ -52,12 +52,12 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("'--timout' is no option of get; did you mean --timeout?", "get", "b", "k", "--timout", "5")]
     [InlineData("'--tokn' is no option of get; did you mean --token?", "get", "b", "k", "--tokn=x")]
     [InlineData("'eggs' is one word too many: put takes BUCKET KEY VALUE. A text with blanks goes in quotation marks.", "put", "b", "k", "milk", "eggs", "bread")]
-    public async Task A_slip_is_one_sentence_that_says_what_was_meant(string sentence, params string[] args)
+    public async Task A_typo_is_reported_with_a_suggestion(string message, params string[] args)
     {
         var run = await _node.Run(args);
 
         Assert.Equal((2, ""), (run.ExitCode, run.Text));
-        Assert.Equal(sentence, run.Error.Split('\n')[0]);
+        Assert.Equal(message, run.Error.Split('\n')[0]);
         Assert.Matches("^'dynamo[a-z -]* --help' explains.$", run.Error.Split('\n')[1]);
         Assert.Empty(_node.Requests);
     }
@@ -66,7 +66,7 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("/?")]
     [InlineData("get", "/?")]
     [InlineData("cluster", "/h")]
-    public async Task Help_is_asked_for_as_on_Windows(params string[] args)
+    public async Task Windows_style_help_flags_work(params string[] args)
     {
         var run = await ToolRun.Of(args);
 
@@ -78,7 +78,7 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("secret\r")]
     [InlineData("secret \r\n")]
     [InlineData("\uFEFFsecret")]
-    public async Task Variables_of_an_env_file_of_Windows_are_read(string token)
+    public async Task Variables_with_Windows_line_endings_or_a_BOM_are_trimmed(string token)
     {
         var variables = new Dictionary<string, string> { ["DYNAMO_TOKEN"] = token, ["DYNAMO_URL"] = token.Replace("secret", _node.Url) };
 
@@ -91,7 +91,7 @@ public sealed class WrittenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Files_are_read_as_Windows_saves_them()
+    public async Task Files_in_Windows_encodings_are_read()
     {
         using var folder = new TemporaryFolder();
         foreach (var encoding in (Encoding[])[new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode, new UnicodeEncoding(false, false)])
@@ -111,7 +111,7 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("sec\nret")]
     [InlineData("sec\tret")]
     [InlineData("\u0001s\u0002t")]
-    public async Task A_token_that_no_header_can_carry_is_a_sentence(string token)
+    public async Task A_token_with_control_characters_is_rejected(string token)
     {
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.File("token"), token);
@@ -122,7 +122,7 @@ public sealed class WrittenTests : IAsyncLifetime
             (folder.File("token"), await _node.Run("get", "b", "k", "--token-file", folder.File("token"))),
         };
 
-        // A file may have several, one a line.
+        // A token file may list several tokens, one per line.
         foreach (var (from, run) in token.Contains('\n', StringComparison.Ordinal) ? runs[..2] : runs)
             Assert.Equal((2, $"{from} has several lines, or a tab or the like; a token is one word.\n"), (run.ExitCode, run.Error));
         if (token.Contains('\n', StringComparison.Ordinal)) Assert.Equal("Bearer sec", Assert.Single(_node.Requests).Headers.Authorization.ToString());
@@ -135,17 +135,17 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("The metadata 'note'", "--meta", "note=a\0b")]
     [InlineData("The content type", "--content-type", "text/plain\nX-Riak-Meta-b: 5")]
     [InlineData("The context", "--context", "AAAA\nBBBB")]
-    public async Task Several_lines_in_a_header_are_refused_whole(string what, string option, string text)
+    public async Task Header_values_with_line_breaks_are_rejected(string subject, string option, string text)
     {
         var run = await _node.Run("put", "b", "k", "v", option, text);
 
-        var sentence = $"{what} has several lines or a control character, which HTTP cannot carry. Nothing was sent.\n";
-        Assert.Equal((2, sentence), (run.ExitCode, run.Error));
+        var message = $"{subject} has several lines or a control character, which HTTP cannot carry. Nothing was sent.\n";
+        Assert.Equal((2, message), (run.ExitCode, run.Error));
         Assert.Empty(_node.Requests);
     }
 
     [Fact]
-    public async Task The_end_of_a_line_about_metadata_is_no_part_of_it()
+    public async Task Trailing_line_breaks_are_trimmed_from_options_but_not_from_the_value()
     {
         _node.On("PUT /buckets/b/keys/k?w=2", 204);
 
@@ -157,7 +157,7 @@ public sealed class WrittenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_password_of_certificates_is_the_one_that_nodes_read()
+    public async Task The_certificate_password_is_trimmed_as_nodes_trim_it()
     {
         using var folder = new TemporaryFolder();
         foreach (var (written, read) in ((string, string)[])[("pw\r", "pw"), ("p w \r\n", "p w "), ("pw", "pw")])
@@ -175,7 +175,7 @@ public sealed class WrittenTests : IAsyncLifetime
     [InlineData("precommit=[{\"mod\":\"m\",\"fun\":\"f\"}]")]
     [InlineData("postcommit=validate")]
     [InlineData("pre_commit=x")]
-    public async Task Hooks_are_refused(string hook)
+    public async Task Commit_hooks_are_rejected(string hook)
     {
         foreach (var command in (string[][])[["props", "set", "b"], ["bucket-type", "create", "t"], ["bucket-type", "update", "t"]])
         {

@@ -5,46 +5,46 @@ using System.Runtime.InteropServices;
 
 namespace Dynamo.Hosts.Tests;
 
-/// <summary>Connections from another host that this process holds: a socket belongs to the host on which it was made.</summary>
+/// <summary>Creates sockets in another host's network namespace. A socket stays in the namespace it was created in.</summary>
 internal static class HostSockets
 {
-    private const int Networks = 0x40000000;
+    private const int CloneNewNet = 0x40000000;
 
-    /// <summary>Sockets of a host.</summary>
+    /// <summary>Creates sockets on a host.</summary>
     public static List<Socket> Of(string host, int count)
     {
-        List<Socket> made = [];
+        List<Socket> sockets = [];
         Exception? fault = null;
-        // A thread that has gone to another host does not come back.
-        var traveller = new Thread(() =>
+        // Use a throwaway thread, because setns moves the calling thread into the namespace.
+        var thread = new Thread(() =>
         {
             try
             {
-                using var there = File.OpenHandle($"/run/netns/{host}");
-                if (Enter((int)there.DangerousGetHandle(), Networks) != 0) throw new Win32Exception();
-                for (var i = 0; i < count; i++) made.Add(new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+                using var namespaceFile = File.OpenHandle($"/run/netns/{host}");
+                if (SetNamespace((int)namespaceFile.DangerousGetHandle(), CloneNewNet) != 0) throw new Win32Exception();
+                for (var i = 0; i < count; i++) sockets.Add(new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
             }
-#pragma warning disable CA1031 // The test that has asked for them fails of it.
+#pragma warning disable CA1031 // Rethrown on the calling thread.
             catch (Exception e)
             {
                 fault = e;
             }
 #pragma warning restore CA1031
         });
-        traveller.Start();
-        traveller.Join();
-        return fault is null ? made : throw new IOException($"There are no sockets of {host}: {fault.Message}", fault);
+        thread.Start();
+        thread.Join();
+        return fault is null ? sockets : throw new IOException($"There are no sockets of {host}: {fault.Message}", fault);
     }
 
-    /// <summary>Speaks HTTP from a host to addresses, not to names.</summary>
+    /// <summary>Creates an HTTP client that connects from a host. URLs must use IP addresses.</summary>
     public static HttpClient Http(string host)
     {
         var handler = new SocketsHttpHandler
         {
-            ConnectCallback = async (asked, cancel) =>
+            ConnectCallback = async (context, cancel) =>
             {
                 var socket = Of(host, 1)[0];
-                await socket.ConnectAsync(IPAddress.Parse(asked.DnsEndPoint.Host), asked.DnsEndPoint.Port, cancel);
+                await socket.ConnectAsync(IPAddress.Parse(context.DnsEndPoint.Host), context.DnsEndPoint.Port, cancel);
                 return new NetworkStream(socket, ownsSocket: true);
             },
         };
@@ -53,5 +53,5 @@ internal static class HostSockets
 
     [DllImport("libc", EntryPoint = "setns", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int Enter(int file, int kind);
+    private static extern int SetNamespace(int file, int kind);
 }

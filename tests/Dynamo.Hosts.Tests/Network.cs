@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-// Each cluster keeps both processors of a small machine busy while it starts.
+// A starting cluster saturates both cores of a small machine.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]
 
 namespace Dynamo.Hosts.Tests;
@@ -10,13 +10,12 @@ namespace Dynamo.Hosts.Tests;
 /// <code>
 ///   host n:  10.88.n.2  --  10.88.n.1  router
 /// </code>
-/// Names are those that the tests give: <c>ip netns exec</c> shows a process the files of /etc/netns/NAME in the place
-/// of those in /etc.
+/// Tests control name resolution: <c>ip netns exec</c> mounts the files of /etc/netns/NAME over those in /etc.
 /// </remarks>
 internal sealed class Network : IDisposable
 {
-    private static int _made;
-    private readonly string _prefix = $"dh{Environment.ProcessId}-{Interlocked.Increment(ref _made)}-";
+    private static int _instances;
+    private readonly string _prefix = $"dh{Environment.ProcessId}-{Interlocked.Increment(ref _instances)}-";
     private readonly Dictionary<int, string> _addresses = [];
 
     public Network(int hosts)
@@ -32,10 +31,10 @@ internal sealed class Network : IDisposable
     /// <summary>A host's address.</summary>
     public string this[int host] => _addresses[host];
 
-    /// <summary>The router's address on the side of a host.</summary>
+    /// <summary>Returns the router's address on a host's subnet.</summary>
     public static string Gateway(int host) => $"10.88.{host}.1";
 
-    /// <summary>The command that starts a program on a host.</summary>
+    /// <summary>Returns the start info that runs a program on a host.</summary>
     public ProcessStartInfo On(string host, params string[] command) => new("ip", ["netns", "exec", host, .. command])
     {
         RedirectStandardInput = true,
@@ -45,7 +44,7 @@ internal sealed class Network : IDisposable
 
     public string NameOf(int host) => $"{_prefix}{host}";
 
-    /// <summary>Gives a host another address, and takes the one it had.</summary>
+    /// <summary>Replaces a host's IP address.</summary>
     public void Move(int host, int to)
     {
         var (name, device) = (NameOf(host), $"v{host}");
@@ -55,15 +54,15 @@ internal sealed class Network : IDisposable
         Ip("-n", name, "route", "add", "default", "via", Gateway(host));
     }
 
-    /// <summary>Takes a host off the network, or puts it back.</summary>
-    public void Plug(int host, bool isIn) => Ip("-n", Router, "link", "set", $"r{host}", isIn ? "up" : "down");
+    /// <summary>Connects a host to the network or disconnects it.</summary>
+    public void SetConnected(int host, bool isConnected) => Ip("-n", Router, "link", "set", $"r{host}", isConnected ? "up" : "down");
 
-    /// <summary>From now on nothing that a host sends gets farther than the router, which does not say so.</summary>
-    public void Enclose(int host) =>
+    /// <summary>Makes the router silently drop a host's packets instead of forwarding them.</summary>
+    public void BlockForwarding(int host) =>
         Run("ip", "netns", "exec", Router, "sysctl", "-qw", $"net.ipv4.conf.r{host}.forwarding=0");
 
-    /// <summary>Gives names to addresses, on every host.</summary>
-    public void Call(params (string Name, string Address)[] names)
+    /// <summary>Writes the hosts file of every host.</summary>
+    public void SetHostNames(params (string Name, string Address)[] names)
     {
         foreach (var host in _addresses.Keys)
         {
@@ -87,10 +86,10 @@ internal sealed class Network : IDisposable
     private static void Run(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-        var said = process.StandardError.ReadToEnd();
+        var error = process.StandardError.ReadToEnd();
         process.WaitForExit();
         if (process.ExitCode != 0)
-            throw new InvalidOperationException($"{program} {string.Join(' ', arguments)}: {said}");
+            throw new InvalidOperationException($"{program} {string.Join(' ', arguments)}: {error}");
     }
 
     private void Add(int host)

@@ -6,54 +6,54 @@ using Dynamo.Needs;
 
 namespace Dynamo.Hosts.Tests;
 
-/// <summary>Nodes as an operator has them, on machines of their own: who answers for whom, who is let in, and how many connections a node bears.</summary>
+/// <summary>Nodes on separate hosts: misdirected requests, rejected peers, clock skew and connection limits.</summary>
 [TestCaseOrderer("Dynamo.Hosts.Tests.ByName", "Dynamo.Hosts.Tests")]
 public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedNodes>
 {
-    private const int Silent = 1400;
+    private const int IdleConnections = 1400;
 
     [HostsFact]
-    public async Task Asked_of_one_node_no_other_answers()
+    public async Task A_request_for_one_node_is_not_served_by_another()
     {
         var third = Path.Combine(nodes.Folder, "backup3");
-        Assert.StartsWith($"node3 is backed up in {third}", await nodes.Cluster.Ask(1, "backup", "node3", "--to", third));
+        Assert.StartsWith($"node3 is backed up in {third}", await nodes.Cluster.RunCli(1, "backup", "node3", "--to", third));
         using var manifest = JsonDocument.Parse(await File.ReadAllTextAsync(Path.Combine(third, "manifest.json")));
         Assert.Equal("node3", manifest.RootElement.GetProperty("node").GetString());
 
         var second = Path.Combine(nodes.Folder, "backup2");
-        Assert.StartsWith("http://127.0.0.1:8098 is answered by node1, not node2.", await nodes.Cluster.Ask(1, "backup", "node2", "--to", second));
+        Assert.StartsWith("http://127.0.0.1:8098 is answered by node1, not node2.", await nodes.Cluster.RunCli(1, "backup", "node2", "--to", second));
         Assert.False(Directory.Exists(second));
-        using var status = JsonDocument.Parse(await nodes.Cluster.Ask(1, "status", "--json"));
+        using var status = JsonDocument.Parse(await nodes.Cluster.RunCli(1, "status", "--json"));
         Assert.Equal(["node1", "-", "node3"], status.RootElement.GetProperty("nodes").EnumerateArray().Select(static row =>
             row.GetProperty("status") is { ValueKind: JsonValueKind.Object } own ? own.GetProperty("name").GetString() : "-"));
     }
 
     [HostsFact]
-    public async Task Each_of_3000_tenants_gets_a_bucket_and_nobody_else_waits()
+    public async Task Each_of_3000_tenants_gets_a_bucket_without_blocking_other_requests()
     {
-        var silent = Silences();
+        var silent = CountUnreachableEvents();
         var tenants = Enumerable.Range(0, 3000).Select(n => new Uri(nodes.Url(1), $"/buckets/tenant{n}/props"));
         var done = Parallel.ForEachAsync(tenants, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (tenant, cancel) =>
         {
-            using var answer = await nodes.Http.PutAsJsonAsync(tenant, new { props = new { allow_mult = false } }, cancel);
-            Assert.Equal(HttpStatusCode.NoContent, answer.StatusCode);
+            using var response = await nodes.Http.PutAsJsonAsync(tenant, new { props = new { allow_mult = false } }, cancel);
+            Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
         });
         for (var key = 0; !done.IsCompleted; key++) Assert.Equal(HttpStatusCode.NoContent, await nodes.Put(3, $"meanwhile{key}"));
         await done;
 
-        Assert.Equal(silent, Silences());
+        Assert.Equal(silent, CountUnreachableEvents());
         await nodes.Until(
             nodes.Http, new Uri(nodes.Url(3), "/buckets/tenant2999/props"), static (_, body) => body.Contains("\"allow_mult\":false", StringComparison.Ordinal));
-        int Silences() => Regex.Count(nodes.Cluster.Log, "event=node_unreachable");
+        int CountUnreachableEvents() => Regex.Count(nodes.Cluster.Log, "event=node_unreachable");
     }
 
     [HostsFact]
-    public async Task Silent_connections_end_no_node_and_keep_nobody_out()
+    public async Task Idle_connections_neither_crash_a_node_nor_lock_out_clients()
     {
         foreach (var port in (int[])[8098, 8087, 9001])
         {
-            var silent = HostSockets.Of(nodes.Cluster.Network.NameOf(Cluster.ClientHost), Silent);
-            // Some may be refused, and nobody has to be let in at once.
+            var silent = HostSockets.Of(nodes.Cluster.Network.NameOf(Cluster.ClientHost), IdleConnections);
+            // Some connections may be refused or left waiting.
             await Task.WhenAll(silent.Select(async socket =>
             {
                 try
@@ -75,40 +75,40 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
     }
 
     [HostsFact]
-    public async Task The_node_whose_clock_is_an_hour_ahead_is_not_ready_and_everybody_says_why()
+    public async Task The_node_whose_clock_is_an_hour_ahead_is_not_ready_and_the_skew_is_reported()
     {
         var health = new Uri(nodes.Url(3), "/health/ready");
         await nodes.Cluster.Kill("node3");
         nodes.Cluster.Clocks[3] = TimeSpan.FromHours(1);
-        await nodes.Start(3, OperatedNodes.Served);
-        const string why = "node3's clock is 60 min ahead of most members'.";
-        await nodes.Until(nodes.Http, health, static (status, body) => status == HttpStatusCode.ServiceUnavailable && body.Contains(why, StringComparison.Ordinal));
+        await nodes.Start(3, OperatedNodes.ExposedSettings);
+        const string reason = "node3's clock is 60 min ahead of most members'.";
+        await nodes.Until(nodes.Http, health, static (status, body) => status == HttpStatusCode.ServiceUnavailable && body.Contains(reason, StringComparison.Ordinal));
         await nodes.Until(
             nodes.Http, new Uri(nodes.Url(1), "/metrics"), static (_, body) => body.Contains("dynamo_clock_ahead_seconds{peer=\"node3\"} 3", StringComparison.Ordinal));
-        Assert.Contains($"{why} Have a time service set the clocks", await nodes.Cluster.Ask(1, "status"));
+        Assert.Contains($"{reason} Have a time service set the clocks", await nodes.Cluster.RunCli(1, "status"));
 
         await nodes.Cluster.Kill("node3");
         nodes.Cluster.Clocks.Clear();
-        await nodes.Start(3, OperatedNodes.Served);
+        await nodes.Start(3, OperatedNodes.ExposedSettings);
         await nodes.Until(nodes.Http, health, static (status, _) => status == HttpStatusCode.OK);
     }
 
     [HostsFact]
-    public async Task Who_is_refused_takes_no_requests_and_who_is_cut_off_does()
+    public async Task Writes_fail_on_a_rejected_node_and_succeed_on_an_isolated_one()
     {
-        await nodes.Refused(OperatedNodes.OtherKey, "its dynamo.cluster.key is another one");
-        await nodes.Refused(OperatedNodes.Namesake, "another process has its name");
-        var status = await nodes.Cluster.Ask(1, "status");
+        await nodes.AssertRejected(OperatedNodes.WrongKeyPort, "its dynamo.cluster.key is another one");
+        await nodes.AssertRejected(OperatedNodes.DuplicateNamePort, "another process has its name");
+        var status = await nodes.Cluster.RunCli(1, "status");
         Assert.Contains("says that it is node3, and is refused: it belongs to another cluster", status);
         Assert.Contains("says that it is node2, and is refused: another process has its name and that address.", status);
 
-        // Nobody is left to the first node, and it goes on.
-        nodes.Cluster.Network.Plug(1, isIn: false);
-        using var here = HostSockets.Http(nodes.Cluster.Network.NameOf(1));
+        // An isolated node keeps serving requests.
+        nodes.Cluster.Network.SetConnected(1, isConnected: false);
+        using var localHttp = HostSockets.Http(nodes.Cluster.Network.NameOf(1));
         var own = new Uri("http://127.0.0.1:8098");
-        await nodes.Until(here, new Uri(own, "/metrics"), static (_, body) => body.Contains("dynamo_node_reachable{peer=\"node2\"} 0", StringComparison.Ordinal));
-        await nodes.Until(here, new Uri(own, "/health/ready"), static (status, _) => status == HttpStatusCode.OK);
+        await nodes.Until(localHttp, new Uri(own, "/metrics"), static (_, body) => body.Contains("dynamo_node_reachable{peer=\"node2\"} 0", StringComparison.Ordinal));
+        await nodes.Until(localHttp, new Uri(own, "/health/ready"), static (status, _) => status == HttpStatusCode.OK);
         using var value = new StringContent("kept");
-        Assert.Equal(HttpStatusCode.NoContent, (await here.PutAsync(new Uri(own, "/buckets/b/keys/alone?w=1"), value)).StatusCode);
+        Assert.Equal(HttpStatusCode.NoContent, (await localHttp.PutAsync(new Uri(own, "/buckets/b/keys/alone?w=1"), value)).StatusCode);
     }
 }

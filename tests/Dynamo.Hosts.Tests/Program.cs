@@ -8,11 +8,11 @@ using Dynamo.Client;
 using Dynamo.Core;
 using Dynamo.Node;
 
-// Started on a host of its own:
-//   client CONTACT...    a client with its defaults. Each line of standard input is a request (put KEY TEXT, get KEY,
-// delete KEY, count KEY), and is answered with a line that begins with an equals sign.
-//   node AHEAD -D SETTING...   a node on a machine whose clock is ahead by so much.
-//   forward FROM TO      a published port: what connects to FROM, host:port, reaches TO.
+// The helper programs that the tests start on a host:
+//   client CONTACT...          a client with default settings. It reads one request per line (put KEY TEXT, get KEY,
+//                              delete KEY, count KEY) and prints each response on a line that starts with "= ".
+//   node AHEAD -D SETTING...   a node whose clock is ahead by the given time span.
+//   forward FROM TO            a TCP proxy from one host:port to another.
 switch (args)
 {
     case ["client", .. var contacts]:
@@ -20,13 +20,13 @@ switch (args)
         await using (var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = contacts }))
         {
             while (await Console.In.ReadLineAsync() is { } line)
-                Console.WriteLine($"= {await Answer(client, line.Split(' '))}");
+                Console.WriteLine($"= {await Execute(client, line.Split(' '))}");
         }
 
         return 0;
     case ["node", var ahead, .. var settings]:
         var config = NodeConfig.Load(null, [.. settings.Where(static setting => setting != "-D")]);
-        var time = new WrongTime(TimeSpan.Parse(ahead, CultureInfo.InvariantCulture));
+        var time = new SkewedClock(TimeSpan.Parse(ahead, CultureInfo.InvariantCulture));
         await using (var node = await HostedNode.StartAsync(config with { Node = config.Node with { Time = time } }))
         {
             Console.WriteLine($"{node.Self} listening on {node.Url}");
@@ -45,50 +45,50 @@ switch (args)
         return 2;
 }
 
-static async Task<string> Answer(DynamoClient client, string[] request)
+static async Task<string> Execute(DynamoClient client, string[] request)
 {
     const string bucket = "hosts";
     switch (request)
     {
         case ["put", var key, var text]:
             var context = (await client.Get(bucket, key)) is { IsSuccess: true } before ? before.Context : default;
-            return Ending((await client.Put(bucket, key, Encoding.UTF8.GetBytes(text), context)).Outcome);
+            return Describe((await client.Put(bucket, key, Encoding.UTF8.GetBytes(text), context)).Outcome);
         case ["get", var key]:
             var read = await client.Get(bucket, key);
             if (read.Count is { } count) return count.ToString(CultureInfo.InvariantCulture);
-            return read.Outcome is Found ? read.Text! : Ending(read.Outcome);
+            return read.Outcome is Found ? read.Text! : Describe(read.Outcome);
         case ["delete", var key]:
-            return Ending((await client.Delete(bucket, key)).Outcome);
+            return Describe((await client.Delete(bucket, key)).Outcome);
         case ["count", var key]:
-            return Ending((await client.Increment(bucket, key)).Outcome);
+            return Describe((await client.Increment(bucket, key)).Outcome);
         default:
             return "?";
     }
 }
 
-static string Ending(Outcome outcome) =>
+static string Describe(Outcome outcome) =>
     outcome.IsSuccess ? outcome.GetType().Name : $"{outcome.GetType().Name}: {outcome.Sentence}";
 
-static async Task Forward(TcpClient caller, IPEndPoint to)
+static async Task Forward(TcpClient inbound, IPEndPoint to)
 {
-    using (caller)
-    using (var called = new TcpClient())
+    using (inbound)
+    using (var outbound = new TcpClient())
     {
         try
         {
-            await called.ConnectAsync(to);
-            var (here, there) = (caller.GetStream(), called.GetStream());
-            await Task.WhenAny(here.CopyToAsync(there), there.CopyToAsync(here));
+            await outbound.ConnectAsync(to);
+            var (source, target) = (inbound.GetStream(), outbound.GetStream());
+            await Task.WhenAny(source.CopyToAsync(target), target.CopyToAsync(source));
         }
         catch (Exception fault) when (fault is SocketException or IOException)
         {
-            // One of the two has gone.
+            // One side has disconnected.
         }
     }
 }
 
-/// <summary>The clocks of a machine that shows the wrong time.</summary>
-internal sealed class WrongTime(TimeSpan ahead) : TimeProvider
+/// <summary>A clock that is ahead by a fixed offset.</summary>
+internal sealed class SkewedClock(TimeSpan ahead) : TimeProvider
 {
     public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + ahead;
 }

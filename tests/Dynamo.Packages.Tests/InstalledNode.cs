@@ -4,16 +4,16 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A node of the tarball that runs with the production configuration, and what it has said.</summary>
+/// <summary>A node process from the tarball, with the production configuration and captured output.</summary>
 internal sealed class InstalledNode : IDisposable
 {
-    private readonly ConcurrentQueue<string> _said = new();
+    private readonly ConcurrentQueue<string> _log = new();
     private readonly Process _process;
 
-    /// <summary>Starts it.</summary>
-    /// <param name="installed">The tarball's folder.</param>
+    /// <summary>Starts the node.</summary>
+    /// <param name="installed">The directory of the unpacked tarball.</param>
     /// <param name="name">The node's name.</param>
-    /// <param name="settings">What differs from the production configuration.</param>
+    /// <param name="settings">Overrides of the production configuration.</param>
     public InstalledNode(string installed, string name, IEnumerable<string> settings)
     {
         var arguments = settings.SelectMany(static setting => (string[])["-D", setting]);
@@ -25,19 +25,19 @@ internal sealed class InstalledNode : IDisposable
         };
         start.Environment["NODE_NAME"] = name;
         _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, line) => _said.Enqueue($"{name}: {line.Data}");
-        _process.ErrorDataReceived += (_, line) => _said.Enqueue($"{name}: {line.Data}");
+        _process.OutputDataReceived += (_, line) => _log.Enqueue($"{name}: {line.Data}");
+        _process.ErrorDataReceived += (_, line) => _log.Enqueue($"{name}: {line.Data}");
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>All of it.</summary>
-    public string Log => string.Join('\n', _said);
+    /// <summary>The output so far.</summary>
+    public string Log => string.Join('\n', _log);
 
-    /// <summary>How many changed files of secrets it has taken.</summary>
-    public int SecretsTaken => Regex.Count(Log, "event=secret_taken");
+    /// <summary>The number of times that the node has reloaded a secret file.</summary>
+    public int SecretReloads => Regex.Count(Log, "event=secret_taken");
 
-    /// <summary>kill -9, when it still runs.</summary>
+    /// <summary>Kills the process if it is still running.</summary>
     public void Dispose()
     {
         if (!_process.HasExited) _process.Kill(entireProcessTree: true);

@@ -6,7 +6,7 @@ using Dynamo.Build;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A folder outside the checkout, with the packages of it and the tool installed from them.</summary>
+/// <summary>A directory outside the checkout that contains the packed packages and the tool installed from them.</summary>
 public sealed class Outside : IAsyncLifetime
 {
     private readonly ConcurrentBag<Process> _started = [];
@@ -14,11 +14,11 @@ public sealed class Outside : IAsyncLifetime
 
     public Outside() => (_shop, _installed) = (new Lazy<Task<string>>(BuildShop), new Lazy<Task<string>>(Unpack));
 
-    /// <summary>The name of the collection of tests that share it.</summary>
+    /// <summary>The name of the test collection that shares this fixture.</summary>
     public const string Collection = "outside";
 
     /// <summary>The checkout.</summary>
-    public static string Checkout { get; } = Above(AppContext.BaseDirectory);
+    public static string Checkout { get; } = FindCheckout(AppContext.BaseDirectory);
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("dynamo-packages-").FullName;
 
@@ -27,13 +27,13 @@ public sealed class Outside : IAsyncLifetime
     /// <summary>The installed tool.</summary>
     public string Tool => Path.Combine(Folder, "tools", OperatingSystem.IsWindows() ? "dynamo.exe" : "dynamo");
 
-    /// <summary>The node program that the tool has brought along.</summary>
+    /// <summary>The node program bundled with the tool.</summary>
     public string NodeProgram => Directory.GetFiles(Path.GetDirectoryName(Tool)!, "Dynamo.Node.dll", SearchOption.AllDirectories).Single();
 
-    /// <summary>The program of the sample, built from the packages in a folder beside them.</summary>
+    /// <summary>The shopping cart sample, built from the packages.</summary>
     public Task<string> Shop => _shop.Value;
 
-    /// <summary>The folder of what the tarball holds, unpacked.</summary>
+    /// <summary>The directory of the unpacked tarball.</summary>
     public Task<string> Installed => _installed.Value;
 
     internal static string Configuration { get; } = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
@@ -41,7 +41,7 @@ public sealed class Outside : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Run("dotnet", "pack", Path.Combine(Checkout, "Packages.slnf"), "-c", Configuration, "--no-build", "-o", Packages, "-v:quiet", "-nologo");
-        // The folder is named here, and in no file: nobody's feeds are touched.
+        // The source is passed on the command line so that the user's NuGet configuration stays untouched.
         await Run("dotnet", "tool", "install", "Dynamo.Cli", "--tool-path", Path.GetDirectoryName(Tool)!, "--source", Packages);
     }
 
@@ -58,44 +58,44 @@ public sealed class Outside : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    /// <summary>Runs a program in the folder to its end: what it said.</summary>
+    /// <summary>Runs a program to completion and returns its standard output.</summary>
     public async Task<string> Run(string program, params string[] arguments)
     {
         using var process = Process.Start(Launch(program, arguments))!;
-        var (said, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}.\n{await said}{await error}");
-        return await said;
+        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}.\n{await output}{await error}");
+        return await output;
     }
 
-    /// <summary>Starts a program in the folder, complete when it has said a line that begins so: that line.</summary>
+    /// <summary>Starts a program and returns its first output line that starts with the given prefix.</summary>
     public async Task<string> Start(string ready, string program, params string[] arguments)
     {
         var lines = new ConcurrentQueue<string>();
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var process = Process.Start(Launch(program, arguments))!;
         _started.Add(process);
-        process.OutputDataReceived += (_, line) => Keep(line.Data);
-        process.ErrorDataReceived += (_, line) => Keep(line.Data);
+        process.OutputDataReceived += (_, line) => OnLine(line.Data);
+        process.ErrorDataReceived += (_, line) => OnLine(line.Data);
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         var first = await Task.WhenAny(found.Task, process.WaitForExitAsync());
         return first == found.Task ? await found.Task : throw new InvalidOperationException($"{program} has ended.\n{string.Join('\n', lines)}");
 
-        void Keep(string? line)
+        void OnLine(string? line)
         {
             lines.Enqueue(line ?? "");
             if (line?.TrimStart().StartsWith(ready, StringComparison.Ordinal) == true) found.TrySetResult(line);
         }
     }
 
-    /// <summary>Builds the node program as it was released first.</summary>
+    /// <summary>Builds the node program of the first release.</summary>
     public async Task<string> BuildFirstRelease()
     {
         var (archive, sources) = (Path.Combine(Folder, "released.zip"), Path.Combine(Folder, "released"));
         await Run("git", "-C", Checkout, "archive", "--format=zip", "-o", archive, ReleaseFactAttribute.Commit);
         await ZipFile.ExtractToDirectoryAsync(archive, sources);
-        // What audits say of its packages by now is no fault of this build.
+        // Advisories published since that release must not fail the build.
         await Run("dotnet", "build", Path.Combine(sources, "src", "Dynamo.Node"), "-c", "Release", "-v:quiet", "-nologo", "-p:NuGetAudit=false");
         return Path.Combine(sources, "src", "Dynamo.Node", "bin", "Release", "net10.0", "Dynamo.Node.dll");
     }
@@ -103,7 +103,7 @@ public sealed class Outside : IAsyncLifetime
     private async Task<string> Unpack()
     {
         var folder = Directory.CreateDirectory(Path.Combine(Folder, "opt")).FullName;
-        // The installed tool has both programs in one folder, as those that are published for the tarball.
+        // The installed tool has both programs in one directory, like the publish output that the tarball is built from.
         await Run("tar", "-xzf", Tarball.Write(Path.GetDirectoryName(NodeProgram)!, folder), "-C", folder);
         return Path.Combine(folder, Tarball.Name);
     }
@@ -122,7 +122,7 @@ public sealed class Outside : IAsyncLifetime
         return Path.Combine(project, "bin", "Debug", "net10.0", "shop.dll");
     }
 
-    // The sample's own project, with packages where it has projects.
+    // Returns the sample's project file with project references replaced by package references.
     private static string ShopProject()
     {
         var project = XDocument.Load(Path.Combine(Checkout, "samples", "ShoppingCart", "ShoppingCart.csproj"));
@@ -150,7 +150,7 @@ public sealed class Outside : IAsyncLifetime
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        // Packages of the same version from another day must not be taken for these; all others are where the checkout has them.
+        // An empty cache keeps out stale packages of the same version. Third-party packages come from the user's cache.
         start.Environment["NUGET_PACKAGES"] = Path.Combine(Folder, "cache");
         start.Environment["NUGET_FALLBACK_PACKAGES"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
@@ -159,10 +159,10 @@ public sealed class Outside : IAsyncLifetime
         return start;
     }
 
-    private static string Above(string folder) =>
-        File.Exists(Path.Combine(folder, "Dynamo.Akka.sln")) ? folder : Above(Path.GetDirectoryName(folder)!);
+    private static string FindCheckout(string folder) =>
+        File.Exists(Path.Combine(folder, "Dynamo.Akka.sln")) ? folder : FindCheckout(Path.GetDirectoryName(folder)!);
 }
 
-/// <summary>All tests with packages share what was packed and installed.</summary>
+/// <summary>The package tests share one pack and install.</summary>
 [CollectionDefinition(Outside.Collection)]
 public sealed class OutsideCollection : ICollectionFixture<Outside>;

@@ -5,7 +5,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>What somebody has who takes the packages and has no checkout.</summary>
+/// <summary>The NuGet packages, as used without a checkout.</summary>
 [Collection(Outside.Collection)]
 public sealed class PackageTests(Outside outside)
 {
@@ -24,15 +24,15 @@ public sealed class PackageTests(Outside outside)
         {
             BaseAddress = new Uri(listening[listening.IndexOf("http", StringComparison.Ordinal)..].Trim()),
         };
-        // A new cluster has maps when each node has heard that all others know them.
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!await HasCarts()) await Task.Delay(100, patience.Token);
-        await Ask(HttpMethod.Put, "/name?name=alice");
-        await Ask(HttpMethod.Post, "/cart?item=milk");
-        Assert.Equal("""[{"key":"milk","value":1}]""", await Ask(HttpMethod.Get, "/cart"));
-        Assert.Equal("Healthy", await Ask(HttpMethod.Get, "/health"));
-        Assert.Contains("db_client_operation_duration_seconds_count", await Ask(HttpMethod.Get, "/metrics"), StringComparison.Ordinal);
-        Assert.Contains("A small shop", await Ask(HttpMethod.Get, "/"), StringComparison.Ordinal);
+        // A new cluster accepts maps only after the nodes have exchanged protocol levels.
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (!await HasCarts()) await Task.Delay(100, timeout.Token);
+        await Send(HttpMethod.Put, "/name?name=alice");
+        await Send(HttpMethod.Post, "/cart?item=milk");
+        Assert.Equal("""[{"key":"milk","value":1}]""", await Send(HttpMethod.Get, "/cart"));
+        Assert.Equal("Healthy", await Send(HttpMethod.Get, "/health"));
+        Assert.Contains("db_client_operation_duration_seconds_count", await Send(HttpMethod.Get, "/metrics"), StringComparison.Ordinal);
+        Assert.Contains("A small shop", await Send(HttpMethod.Get, "/"), StringComparison.Ordinal);
 
         async Task<bool> HasCarts()
         {
@@ -40,15 +40,15 @@ public sealed class PackageTests(Outside outside)
             return cart.IsSuccessStatusCode;
         }
 
-        async Task<string> Ask(HttpMethod method, string path)
+        async Task<string> Send(HttpMethod method, string path)
         {
-            using var answer = await browser.SendAsync(new HttpRequestMessage(method, path));
-            return await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+            using var response = await browser.SendAsync(new HttpRequestMessage(method, path));
+            return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
         }
     }
 
     [Fact]
-    public async Task The_installed_doctor_looks_a_configuration_over()
+    public async Task The_installed_doctor_validates_a_configuration()
     {
         var port = FreePorts.NextRow(3);
         var config = Path.Combine(outside.Folder, "node.conf");
@@ -62,7 +62,7 @@ public sealed class PackageTests(Outside outside)
     }
 
     [Fact]
-    public void Each_package_explains_itself_and_brings_symbols()
+    public void Each_package_has_a_readme_license_tags_and_symbols()
     {
         foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
         {
@@ -70,31 +70,31 @@ public sealed class PackageTests(Outside outside)
             var names = package.Entries.Select(static e => e.FullName).ToList();
             Assert.Contains("README.md", names);
             Assert.Contains(names, static n => n.EndsWith(".pdb", StringComparison.Ordinal));
-            var about = Specification(package).Descendants().ToLookup(static e => e.Name.LocalName, static e => e.Value);
-            Assert.Equal("Apache-2.0", Assert.Single(about["license"]));
-            Assert.Contains("key-value", Assert.Single(about["tags"]), StringComparison.Ordinal);
+            var elements = ReadNuspec(package).Descendants().ToLookup(static e => e.Name.LocalName, static e => e.Value);
+            Assert.Equal("Apache-2.0", Assert.Single(elements["license"]));
+            Assert.Contains("key-value", Assert.Single(elements["tags"]), StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void What_is_packed_again_is_not_taken_for_what_was_packed_before()
+    public void All_packages_share_one_timestamped_version()
     {
         var versions = new SortedSet<string>();
         foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
         {
             using var package = ZipFile.OpenRead(file);
-            var about = Specification(package).Descendants().ToList();
-            versions.Add(about.First(static e => e.Name.LocalName == "version").Value);
-            versions.UnionWith(about.Where(static e => e.Name.LocalName == "dependency" && ((string)e.Attribute("id")!).StartsWith("Dynamo.", StringComparison.Ordinal))
+            var elements = ReadNuspec(package).Descendants().ToList();
+            versions.Add(elements.First(static e => e.Name.LocalName == "version").Value);
+            versions.UnionWith(elements.Where(static e => e.Name.LocalName == "dependency" && ((string)e.Attribute("id")!).StartsWith("Dynamo.", StringComparison.Ordinal))
                 .Select(static e => (string)e.Attribute("version")!));
         }
 
-        // The day and the second.
+        // The version encodes the date and time of the build.
         Assert.Matches(@"^0\.1\.[0-9]{6}\.[0-9]{1,6}$", Assert.Single(versions));
     }
 
     [Fact]
-    public void No_package_writes_numbers_and_dates_by_the_culture_of_the_machine()
+    public void No_package_formats_numbers_or_dates_with_the_current_culture()
     {
         var (seen, found) = (new SortedSet<string>(), new SortedSet<string>());
         foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
@@ -122,24 +122,24 @@ public sealed class PackageTests(Outside outside)
     [InlineData("Dynamo.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("Dynamo.AspNetCore", "Dynamo.Hosting")]
     [InlineData("Dynamo.Client.Testing", "Dynamo.Embedded Dynamo.Hosting")]
-    public void Nobody_gets_what_he_does_not_need(string package, string needs)
+    public void Packages_have_only_the_expected_dependencies(string package, string needs)
     {
         using var file = ZipFile.OpenRead(Directory.GetFiles(outside.Packages, $"{package}.?.*.nupkg").Single());
-        var needed = Specification(file).Descendants().Where(static e => e.Name.LocalName == "dependency").Select(static e => (string)e.Attribute("id")!);
+        var needed = ReadNuspec(file).Descendants().Where(static e => e.Name.LocalName == "dependency").Select(static e => (string)e.Attribute("id")!);
         Assert.Equal(needs, string.Join(' ', needed.Order(StringComparer.Ordinal)));
     }
 
     [Fact]
-    public void What_a_package_needs_of_ours_is_packed_as_well()
+    public void Every_Dynamo_dependency_is_packed()
     {
         var packed = new HashSet<string>();
         var needed = new HashSet<string>();
         foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
         {
             using var package = ZipFile.OpenRead(file);
-            var about = Specification(package).Descendants().ToList();
-            packed.Add(about.First(static e => e.Name.LocalName == "id").Value);
-            needed.UnionWith(about.Where(static e => e.Name.LocalName == "dependency").Select(static e => (string)e.Attribute("id")!)
+            var elements = ReadNuspec(package).Descendants().ToList();
+            packed.Add(elements.First(static e => e.Name.LocalName == "id").Value);
+            needed.UnionWith(elements.Where(static e => e.Name.LocalName == "dependency").Select(static e => (string)e.Attribute("id")!)
                 .Where(static id => id.StartsWith("Dynamo.", StringComparison.Ordinal)));
         }
 
@@ -147,7 +147,7 @@ public sealed class PackageTests(Outside outside)
         Assert.Empty(needed.Except(packed));
     }
 
-    private static XDocument Specification(ZipArchive package)
+    private static XDocument ReadNuspec(ZipArchive package)
     {
         using var file = package.Entries.Single(static e => e.FullName.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
         return XDocument.Load(file);

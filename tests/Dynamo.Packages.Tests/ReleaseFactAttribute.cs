@@ -2,16 +2,14 @@ using System.Diagnostics;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>
-/// A test with programs of the first release, built from the checkout's history; skipped where that is too short.
-/// </summary>
+/// <summary>A test that builds the first release from Git history. It is skipped in a shallow checkout.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ReleaseFactAttribute : FactAttribute
 {
-    /// <summary>The commit that was released first.</summary>
+    /// <summary>The commit of the first release.</summary>
     public const string Commit = "d0c5893";
 
-    /// <summary>A test that is skipped without that commit.</summary>
+    /// <summary>Skips the test if the checkout lacks that commit.</summary>
     public ReleaseFactAttribute() =>
         Skip = HasCommit() ? null : $"Needs the first release, commit {Commit}, in the history of this checkout.";
 
@@ -19,8 +17,8 @@ public sealed class ReleaseFactAttribute : FactAttribute
     {
         try
         {
-            string[] look = ["-C", Outside.Checkout, "cat-file", "-e", Commit + "^{commit}"];
-            using var git = Process.Start(new ProcessStartInfo("git", look) { RedirectStandardError = true })!;
+            string[] arguments = ["-C", Outside.Checkout, "cat-file", "-e", Commit + "^{commit}"];
+            using var git = Process.Start(new ProcessStartInfo("git", arguments) { RedirectStandardError = true })!;
             git.StandardError.ReadToEnd();
             git.WaitForExit();
             return git.ExitCode == 0;

@@ -2,15 +2,15 @@ using Dynamo.Build;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>What programs were written against is still there: the build is compared with the assemblies of every release.</summary>
+/// <summary>Checks the public API of the build against the assemblies of every release.</summary>
 public class ReleasedApiTests
 {
     [ReleasedAssembliesFact]
-    public void Nothing_public_has_gone_since_any_release()
+    public void The_public_API_is_compatible_with_every_release()
     {
         var limit = TimeSpan.FromMinutes(2);
         var restored = DotNet.Run(limit, ["tool", "restore"]);
-        Assert.True(restored.Succeeded, $"The tool that compares assemblies could not be had: {Said(restored)}");
+        Assert.True(restored.Succeeded, $"The tool that compares assemblies could not be had: {OutputOf(restored)}");
         string[] shared = [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Select(Path.GetDirectoryName).OfType<string>().Where(static folder => folder.Contains("Microsoft.NETCore.App")).Distinct()];
         string[] web = [.. shared.Select(static folder => folder.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.App")).Where(Directory.Exists)];
@@ -18,7 +18,7 @@ public class ReleasedApiTests
         {
             var before = Directory.GetFiles(Path.Combine(release, "api"), "*.dll");
             Assert.NotEmpty(before);
-            string[] now = [.. before.Select(static file => BuiltAs(Path.GetFileNameWithoutExtension(file)))];
+            string[] now = [.. before.Select(static file => BuildOutput(Path.GetFileNameWithoutExtension(file)))];
             var compared = DotNet.Run(
                 limit,
                 [
@@ -26,22 +26,22 @@ public class ReleasedApiTests
                     "--lref", string.Join(',', [Path.Combine(release, "api"), .. shared, .. web]),
                     "--rref", string.Join(',', [.. now.Select(Path.GetDirectoryName), .. shared, .. web]),
                 ]);
-            Assert.True(compared.Succeeded, $"Since {Path.GetFileName(release)}: {Said(compared)}");
-            Assert.Contains("without finding any breaking changes", Said(compared));
+            Assert.True(compared.Succeeded, $"Since {Path.GetFileName(release)}: {OutputOf(compared)}");
+            Assert.Contains("without finding any breaking changes", OutputOf(compared));
         }
     }
 
-    private static string Said(DotNetRun run) => string.Join('\n', run.Lines);
+    private static string OutputOf(DotNetRun run) => string.Join('\n', run.Lines);
 
-    private static string BuiltAs(string assembly) =>
+    private static string BuildOutput(string assembly) =>
         Path.Combine(Outside.Checkout, "src", assembly, "bin", Outside.Configuration, "net10.0", assembly + ".dll");
 }
 
-/// <summary>A test with the assemblies of the releases, which lie beside the checkout; skipped where they do not.</summary>
+/// <summary>A test that needs the released assemblies next to the checkout, and is skipped without them.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ReleasedAssembliesFactAttribute : FactAttribute
 {
-    /// <summary>Where they are: a folder for each release.</summary>
+    /// <summary>The directory with one subdirectory per release.</summary>
     public static readonly string Folder = Path.Combine(Outside.Checkout, "..", "shared", "released");
 
     public ReleasedAssembliesFactAttribute() =>

@@ -5,10 +5,8 @@ using Microsoft.Playwright;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>
-/// The shop, made of packages, in two browsers, each at an instance beside other nodes, while the network between those is cut.
-/// </summary>
-/// <remarks>The variable DYNAMO_SHOP may name another shop.dll, such as one that was made of projects.</remarks>
+/// <summary>The shopping cart sample, built from packages, with one browser on each side of a network partition.</summary>
+/// <remarks>Set DYNAMO_SHOP to test another shop.dll, such as one built from project references.</remarks>
 [Collection(Outside.Collection)]
 public sealed class ShopTests(Outside outside)
 {
@@ -16,7 +14,7 @@ public sealed class ShopTests(Outside outside)
     private readonly List<Process> _processes = [];
 
     [BrowserOnHostsFact]
-    public async Task What_two_browsers_put_into_one_cart_is_there_when_the_cluster_is_whole_again_and_nothing_they_took_out()
+    public async Task Cart_additions_and_removals_on_both_sides_of_a_partition_are_merged()
     {
         var shop = Environment.GetEnvironmentVariable("DYNAMO_SHOP") is { Length: > 0 } named ? named : await outside.Shop;
         using var bed = NamespaceBed.TryMake($"dynshop{Environment.ProcessId}-", Nodes, 1, out var reason) ?? throw new InvalidOperationException(reason);
@@ -24,13 +22,13 @@ public sealed class ShopTests(Outside outside)
         {
             for (var node = 0; node < Nodes; node++) StartNode(bed, node);
             using var http = new HttpClient(bed.HttpHandler());
-            await Until(async () => await Reaches(http, bed, 0) == Nodes && await Reaches(http, bed, 2) == Nodes, "the nodes reach each other");
+            await Until(async () => await CountReachable(http, bed, 0) == Nodes && await CountReachable(http, bed, 2) == Nodes, "the nodes reach each other");
             foreach (var side in (int[])[0, 1]) StartShop(bed, side, shop);
             await Until(async () => await IsUp(http, bed, 0) && await IsUp(http, bed, 1), "both shops are healthy");
 
-            // The shop's first version has left a piece of honey there.
-            const string former = """{"lines":{"0195f0a8-7d4e-7000-8000-000000000001":"honey","0195f0a8-7d4e-7000-8000-000000000002":null}}""";
-            using (var content = new StringContent(former, null, "application/json"))
+            // A cart in the format of the sample's first version, with one item of honey.
+            const string legacyCart = """{"lines":{"0195f0a8-7d4e-7000-8000-000000000001":"honey","0195f0a8-7d4e-7000-8000-000000000002":null}}""";
+            using (var content = new StringContent(legacyCart, null, "application/json"))
                 (await http.PutAsync(new Uri($"{bed.Url(0)}/buckets/carts/keys/the%20Smiths"), content)).EnsureSuccessStatusCode();
 
             await using var browser = new Browser { Wrapper = string.Join(' ', bed.Command(null)) };
@@ -44,7 +42,7 @@ public sealed class ShopTests(Outside outside)
             await bob.Page.ReloadAsync();
             await Assertions.Expect(bob["cart"]).ToContainTextAsync("1 × milk");
 
-            // Ann's shop has one node, Bob's the other two.
+            // Ann's instance reaches one node, Bob's the other two.
             foreach (var other in (int[])[1, 2]) Cut(bed, 0, other);
             await Add(ann, "bread", "1 × bread");
             await Add(bob, "honey", "2 × honey");
@@ -55,7 +53,7 @@ public sealed class ShopTests(Outside outside)
             await ann.Shot("shop-cut");
             bed.Switch.HealAll();
 
-            await Until(async () => await Reaches(http, bed, 0) == Nodes, "the nodes reach each other again");
+            await Until(async () => await CountReachable(http, bed, 0) == Nodes, "the nodes reach each other again");
             foreach (var page in (Watched[])[ann, bob])
             {
                 await Until(async () =>
@@ -79,12 +77,12 @@ public sealed class ShopTests(Outside outside)
         }
     }
 
-    private static async Task Until(Func<Task<bool>> holds, string what)
+    private static async Task Until(Func<Task<bool>> condition, string description)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(90));
-        while (!await holds())
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
+        while (!await condition())
         {
-            Assert.False(patience.IsCancellationRequested, $"It never came about that {what}.");
+            Assert.False(timeout.IsCancellationRequested, $"It never came about that {description}.");
             await Task.Delay(100, CancellationToken.None);
         }
     }
@@ -114,7 +112,7 @@ public sealed class ShopTests(Outside outside)
         bed.Switch.Set(b, a, Line.Cut);
     }
 
-    private static async Task<int> Reaches(HttpClient http, NamespaceBed bed, int node)
+    private static async Task<int> CountReachable(HttpClient http, NamespaceBed bed, int node)
     {
         try
         {
@@ -133,7 +131,7 @@ public sealed class ShopTests(Outside outside)
         {
             var shop = $"http://{bed.Host(side)}:{Port}";
             if (await http.GetStringAsync(new Uri($"{shop}/health")) != "Healthy") return false;
-            // A new cluster has maps when each node has heard that all others know them.
+            // A new cluster accepts maps only after the nodes have exchanged protocol levels.
             using var cart = await http.GetAsync(new Uri($"{shop}/cart"));
             return cart.IsSuccessStatusCode;
         }
@@ -152,14 +150,14 @@ public sealed class ShopTests(Outside outside)
             "-D", $"dynamo.cluster.members=[{members}]");
     }
 
-    // Each is told of the node beside it alone; the ring names the others.
+    // Each instance has only its local node as a contact, and discovers the others from the ring.
     private void StartShop(NamespaceBed bed, int side, string program) => Start(
         bed, side, program,
         "--contact", $"{bed.Host(side)}:{bed.RemotePort(side)}", "--urls", $"http://{bed.Host(side)}:{Port}");
 
-    private void Start(NamespaceBed bed, int place, string program, params string[] arguments)
+    private void Start(NamespaceBed bed, int host, string program, params string[] arguments)
     {
-        var command = bed.Command(place, ["dotnet", program, .. arguments]);
+        var command = bed.Command(host, ["dotnet", program, .. arguments]);
         _processes.Add(Process.Start(new ProcessStartInfo(command[0], command[1..]))!);
     }
 }

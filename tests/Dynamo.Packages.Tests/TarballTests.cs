@@ -4,7 +4,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>What somebody has who unpacks the tarball on a machine for nodes.</summary>
+/// <summary>The release tarball, unpacked as on a server.</summary>
 [Collection(Outside.Collection)]
 public sealed class TarballTests(Outside outside) : IAsyncLifetime
 {
@@ -15,7 +15,7 @@ public sealed class TarballTests(Outside outside) : IAsyncLifetime
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
-    public async Task Its_node_and_command_start_through_links_and_it_brings_what_an_installation_needs()
+    public async Task It_has_the_installation_files_and_its_programs_run_through_symlinks()
     {
         if (OperatingSystem.IsWindows()) return;
         foreach (var file in (string[])["INSTALL.md", "LICENSE", "config/production.conf", "config/dynamo.env", "config/prometheus-alerts.yml", "docs/operations/security.md"])
@@ -29,7 +29,7 @@ public sealed class TarballTests(Outside outside) : IAsyncLifetime
             "-D", $"dynamo.cluster.members=[\"node1@127.0.0.1:{port + 10_000}\"]", "-D", "dynamo.storage.engine=memory");
         await outside.Run(command, "put", "carts", "alice", "milk", "--url", $"http://127.0.0.1:{port}");
         Assert.Equal("milk", (await outside.Run(command, "get", "carts", "alice", "--url", $"http://127.0.0.1:{port}")).Trim());
-        // The doctor finds the node program, and shows what lies beside it.
+        // doctor finds the node program and prints its reference configuration.
         Assert.Equal(
             (await File.ReadAllTextAsync(Path.Combine(_installed, "config", "reference.conf"))).Trim(), (await outside.Run(command, "doctor", "--reference")).Trim());
 
@@ -38,7 +38,7 @@ public sealed class TarballTests(Outside outside) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_unit_is_sound_and_waits_longer_for_the_end_than_a_node_takes()
+    public async Task The_systemd_unit_is_valid_and_its_stop_timeout_exceeds_the_drain_timeout()
     {
         var unit = Path.Combine(_installed, "config", "dynamo.service");
         var text = await File.ReadAllTextAsync(unit);
@@ -51,9 +51,9 @@ public sealed class TarballTests(Outside outside) : IAsyncLifetime
         if (!File.Exists("/usr/bin/systemd-analyze")) return;
         await File.WriteAllTextAsync(unit, text.Replace("/opt/dynamo", _installed, StringComparison.Ordinal));
         using var analyze = Process.Start(new ProcessStartInfo("systemd-analyze", ["verify", unit]) { RedirectStandardError = true })!;
-        var complaints = await analyze.StandardError.ReadToEndAsync();
+        var errors = await analyze.StandardError.ReadToEndAsync();
         await analyze.WaitForExitAsync();
-        Assert.Equal(("", 0), (complaints, analyze.ExitCode));
+        Assert.Equal(("", 0), (errors, analyze.ExitCode));
 
         static int Number(IEnumerable<string> values) => int.Parse(Assert.Single(values), CultureInfo.InvariantCulture);
     }

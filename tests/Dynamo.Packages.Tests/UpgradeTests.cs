@@ -9,7 +9,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A cluster of the first release becomes one of this version, a node at a time, while clients write.</summary>
+/// <summary>A rolling upgrade from the first release to this version while clients write.</summary>
 [Collection(Outside.Collection)]
 public sealed class UpgradeTests(Outside outside) : IDisposable
 {
@@ -27,13 +27,13 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
     }
 
     [ReleaseFact]
-    public async Task What_is_new_begins_when_the_last_node_is_new_and_nothing_written_meanwhile_is_lost()
+    public async Task New_features_are_enabled_after_the_last_node_is_upgraded_and_no_write_is_lost()
     {
-        var former = await outside.BuildFirstRelease();
-        for (var node = 0; node < Nodes; node++) Start(node, former);
-        await Until(WhenAllReachAll, "the old nodes reach each other");
-        using var enough = new CancellationTokenSource();
-        var load = Load(enough.Token);
+        var oldProgram = await outside.BuildFirstRelease();
+        for (var node = 0; node < Nodes; node++) Start(node, oldProgram);
+        await Until(IsFullyConnected, "the old nodes reach each other");
+        using var stop = new CancellationTokenSource();
+        var load = Load(stop.Token);
         using var system = ActorSystem.Create("shop", "akka.loglevel = ERROR");
         string[] contacts = [$"127.0.0.1:{_port + 10_000}", $"127.0.0.1:{_port + 10_001}"];
         await using var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = contacts });
@@ -44,12 +44,12 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
             await Until(() => Task.FromResult(_acknowledged.Count > before + 20), "writes are acknowledged");
             Stop(_nodes[node]);
             Start(node, outside.NodeProgram);
-            await Until(WhenAllReachAll, $"node{node + 1} is back");
+            await Until(IsFullyConnected, $"node{node + 1} is back");
             if (node == Nodes - 1) continue;
-            using var refused = await Expiring(node);
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, refused.StatusCode);
-            var why = await refused.Content.ReadAsStringAsync();
-            Assert.Contains("not yet known to: node", why, StringComparison.Ordinal);
+            using var rejected = await PutWithTtl(node);
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, rejected.StatusCode);
+            var reason = await rejected.Content.ReadAsStringAsync();
+            Assert.Contains("not yet known to: node", reason, StringComparison.Ordinal);
             using var update = new StringContent("""{"add":"milk"}""");
             using var tooEarly = await _http.PostAsync(
                 new Uri($"http://127.0.0.1:{_port + node}/buckets/carts/datatypes/upgrade"), update);
@@ -60,18 +60,18 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
             Assert.Contains(
                 "There can be data types when every node of the cluster runs a version that knows of", early.Message,
                 StringComparison.Ordinal);
-            // One of the old nodes fails while versions differ, and comes back as it was.
+            // An old node crashes while versions are mixed, and restarts with the old version.
             if (node > 0) continue;
             Stop(_nodes[Nodes - 1]);
-            Start(Nodes - 1, former);
-            await Until(WhenAllReachAll, "the old node that was killed is back");
+            Start(Nodes - 1, oldProgram);
+            await Until(IsFullyConnected, "the old node that was killed is back");
         }
 
-        await Until(async () => (await Expiring(0)).IsSuccessStatusCode, "values may expire");
-        await Until(() => Adds(cart), "there can be data types");
+        await Until(async () => (await PutWithTtl(0)).IsSuccessStatusCode, "values may expire");
+        await Until(() => TryAdd(cart), "there can be data types");
         await client.Map("people", "upgrade")
             .Update(static p => p.Counter("visits").Increment(2).Set("tags").Add("new"));
-        await enough.CancelAsync();
+        await stop.CancelAsync();
         await load;
         Assert.Equal(["milk"], await cart.Get());
         Assert.Equal(2, (await client.Map("people", "upgrade").Get()).Counter("visits"));
@@ -81,15 +81,15 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
         await Until(async () => await Read(2, "expiring") is null, "the value has expired");
     }
 
-    // One write after the other, each at the next node; a node that is away is passed by.
-    private async Task Load(CancellationToken enough)
+    // Writes sequentially to the nodes in turn, ignoring any that is down.
+    private async Task Load(CancellationToken stop)
     {
-        for (var key = 0; !enough.IsCancellationRequested; key++)
+        for (var key = 0; !stop.IsCancellationRequested; key++)
         {
             try
             {
-                using var answer = await Put(key % Nodes, $"{key}", $"{key}");
-                if (answer.IsSuccessStatusCode) _acknowledged.TryAdd(key, 0);
+                using var response = await Put(key % Nodes, $"{key}", $"{key}");
+                if (response.IsSuccessStatusCode) _acknowledged.TryAdd(key, 0);
                 _tried++;
                 using var one = new StringContent("1");
                 using var counted = await _http.PostAsync(
@@ -99,12 +99,12 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
             }
             catch (Exception fault) when (fault is HttpRequestException or OperationCanceledException)
             {
-                // Nobody has promised anything.
+                // The write was not acknowledged, so it may be lost.
             }
         }
     }
 
-    private static async Task<bool> Adds(StoredSet cart)
+    private static async Task<bool> TryAdd(StoredSet cart)
     {
         try
         {
@@ -117,7 +117,7 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
         }
     }
 
-    private Task<HttpResponseMessage> Expiring(int node) => Put(node, "expiring", "soon gone", ttl: "2");
+    private Task<HttpResponseMessage> PutWithTtl(int node) => Put(node, "expiring", "soon gone", ttl: "2");
 
     private async Task<HttpResponseMessage> Put(int node, string key, string value, string? ttl = null)
     {
@@ -129,14 +129,14 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
 
     private async Task<string?> Read(int node, string key)
     {
-        using var answer = await _http.GetAsync(UrlOf(node, key));
-        if (answer.StatusCode == HttpStatusCode.NotFound) return null;
-        return await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+        using var response = await _http.GetAsync(UrlOf(node, key));
+        if (response.StatusCode == HttpStatusCode.NotFound) return null;
+        return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
     }
 
     private Uri UrlOf(int node, string key) => new($"http://127.0.0.1:{_port + node}/buckets/upgrade/keys/{key}");
 
-    private async Task<bool> WhenAllReachAll()
+    private async Task<bool> IsFullyConnected()
     {
         try
         {
@@ -156,12 +156,12 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
         }
     }
 
-    private static async Task Until(Func<Task<bool>> holds, string what)
+    private static async Task Until(Func<Task<bool>> condition, string description)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(90));
-        while (!await holds())
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
+        while (!await condition())
         {
-            Assert.False(patience.IsCancellationRequested, $"It never came about that {what}.");
+            Assert.False(timeout.IsCancellationRequested, $"It never came about that {description}.");
             await Task.Delay(100, CancellationToken.None);
         }
     }

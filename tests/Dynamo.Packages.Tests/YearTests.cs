@@ -4,11 +4,14 @@ using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>What an operator does in a year, in small: install, grow, change every secret, back up, lose everything, and go on in a cluster of another size.</summary>
+/// <summary>
+/// A cluster's life cycle: install, add a node, rotate every secret, back up, lose everything, and recover into a
+/// cluster of another size.
+/// </summary>
 [Collection(Outside.Collection)]
 public sealed class YearTests(Outside outside) : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private readonly int _port = FreePorts.NextRow(3), _newPort = FreePorts.NextRow(3);
     private readonly List<InstalledNode> _nodes = [];
     private readonly TokenSender _sender = new("old-token");
@@ -32,48 +35,48 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Not_one_request_is_refused_and_nothing_is_lost()
+    public async Task No_request_fails_and_no_data_is_lost()
     {
         Write("token", "old-token");
         Write("key", "old-key");
-        string[] founders = [.. Enumerable.Range(1, 3).Select(n => $"node{n}@127.0.0.1:{_port + 10_000 + n - 1}")];
-        for (var node = 1; node <= 3; node++) Start($"node{node}", _port + node - 1, founders);
+        string[] initialMembers = [.. Enumerable.Range(1, 3).Select(n => $"node{n}@127.0.0.1:{_port + 10_000 + n - 1}")];
+        for (var node = 1; node <= 3; node++) Start($"node{node}", _port + node - 1, initialMembers);
         string[] urls = [.. Enumerable.Range(0, 3).Select(i => $"https://127.0.0.1:{_port + i}")];
         await WhenAllAreReady(urls);
         Assert.DoesNotMatch("event=wrong_address| ERROR ", Log);
         await using var load = new HttpLoad("carts", 40, urls, "pr=2&pw=2", _sender);
         load.Start(workers: 4);
-        await Go(load);
+        await WaitForRequests(load);
 
         var fourth = FreePorts.NextRow(3);
-        Start("node4", fourth, founders, $"dynamo.node.address=\"127.0.0.1:{fourth + 10_000}\"");
+        Start("node4", fourth, initialMembers, $"dynamo.node.address=\"127.0.0.1:{fourth + 10_000}\"");
         await WhenAllAreReady(urls);
-        await Dynamo(["cluster", "join", "node4", .. At(urls[0])]);
-        await Dynamo(["cluster", "commit", "--wait", .. At(urls[0])]);
+        await Dynamo(["cluster", "join", "node4", .. ConnectionOptions(urls[0])]);
+        await Dynamo(["cluster", "commit", "--wait", .. ConnectionOptions(urls[0])]);
         urls = [.. urls, $"https://127.0.0.1:{fourth}"];
         await WhenAllAreReady(urls);
         load.Switch("grown", urls);
-        await Go(load);
+        await WaitForRequests(load);
 
-        // docs/operations/security.md, "Renew": both are good, then the new one comes first, then the old one goes out.
+        // Rotation as in docs/operations/security.md: accept both secrets, prefer the new one, then drop the old one.
         await Dynamo("certificates", "create", "--folder", _folder, "--force");
         Write("token", "old-token", "new-token");
         Write("key", "old-key", "new-key");
-        await Taken(4);
+        await WaitForReloads(4);
         _sender.Token = "new-token";
         Write("key", "new-key", "old-key");
-        await Taken(5);
+        await WaitForReloads(5);
         await Until(() => Task.FromResult(load.Keys.All(key => load.Acknowledged(key) > 0)), "each key has been written");
-        await Go(load);
+        await WaitForRequests(load);
         Write("token", "new-token");
-        await Taken(6);
-        await Go(load);
+        await WaitForReloads(6);
+        await WaitForRequests(load);
         var served = await load.Stop();
         Assert.True(served.IsClean, $"{served}\n{Log}");
 
         var backups = Path.Combine(_folder, "backups");
-        await Dynamo(["backup", "--all", "--to", backups, .. At(urls[0])]);
-        await Dynamo(["backup", "--all", "--to", backups, .. At(urls[0])]);
+        await Dynamo(["backup", "--all", "--to", backups, .. ConnectionOptions(urls[0])]);
+        await Dynamo(["backup", "--all", "--to", backups, .. ConnectionOptions(urls[0])]);
         foreach (var node in _nodes) node.Dispose();
         _nodes.Clear();
         Directory.Delete(Path.Combine(_folder, "data"), recursive: true);
@@ -82,7 +85,7 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
         for (var node = 1; node <= 2; node++) Start($"new{node}", _newPort + node - 1, successors, "dynamo.cluster.partitions=16", "dynamo.cluster.name=next");
         string[] next = [$"https://127.0.0.1:{_newPort}", $"https://127.0.0.1:{_newPort + 1}"];
         await WhenAllAreReady(next);
-        await Dynamo(["copy", "--from", backups, .. At(next[0])]);
+        await Dynamo(["copy", "--from", backups, .. ConnectionOptions(next[0])]);
         foreach (var key in load.Keys)
         {
             var (status, numbers, _) = await load.Read(next[1], key);
@@ -103,13 +106,13 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
 
     private void Write(string secret, params string[] lines) => File.WriteAllLines(Path.Combine(_folder, secret), lines);
 
-    private string[] At(string url) => ["--url", url, "--ca-file", Authority, "--token-file", Path.Combine(_folder, "token")];
+    private string[] ConnectionOptions(string url) => ["--url", url, "--ca-file", Authority, "--token-file", Path.Combine(_folder, "token")];
 
     private Task<string> Dynamo(params string[] arguments) => outside.Run(Path.Combine(_installed, "bin", "dynamo"), arguments);
 
-    private Task Taken(int secrets) => Until(() => Task.FromResult(_nodes.TrueForAll(node => node.SecretsTaken >= secrets)), $"every node has taken {secrets} files");
+    private Task WaitForReloads(int secrets) => Until(() => Task.FromResult(_nodes.TrueForAll(node => node.SecretReloads >= secrets)), $"every node has taken {secrets} files");
 
-    private Task Go(HttpLoad load)
+    private Task WaitForRequests(HttpLoad load)
     {
         var enough = load.Now.Done + 60;
         return Until(() => Task.FromResult(load.Now.Done >= enough || !load.Now.Failures.IsEmpty), "requests are answered");
@@ -125,8 +128,8 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
                 {
                     try
                     {
-                        using var answer = await http.GetAsync(new Uri($"{url}/buckets/carts/keys/none?pr={Math.Min(3, urls.Length)}&n_val={Math.Min(3, urls.Length)}"));
-                        return answer.StatusCode == HttpStatusCode.NotFound;
+                        using var response = await http.GetAsync(new Uri($"{url}/buckets/carts/keys/none?pr={Math.Min(3, urls.Length)}&n_val={Math.Min(3, urls.Length)}"));
+                        return response.StatusCode == HttpStatusCode.NotFound;
                     }
                     catch (HttpRequestException)
                     {
@@ -137,12 +140,12 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
         }
     }
 
-    private async Task Until(Func<Task<bool>> holds, string what)
+    private async Task Until(Func<Task<bool>> condition, string description)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!await holds())
+        using var timeout = new CancellationTokenSource(Timeout);
+        while (!await condition())
         {
-            Assert.False(patience.IsCancellationRequested, string.Create(CultureInfo.InvariantCulture, $"It never came about that {what}.\n{Log}"));
+            Assert.False(timeout.IsCancellationRequested, string.Create(CultureInfo.InvariantCulture, $"It never came about that {description}.\n{Log}"));
             await Task.Delay(50, CancellationToken.None);
         }
     }

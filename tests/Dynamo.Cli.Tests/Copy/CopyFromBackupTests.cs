@@ -144,7 +144,7 @@ public sealed class CopyFromBackupTests : CopyFixture
     }
 
     [Fact]
-    public async Task Notes_do_not_hide_keys_from_a_rebuilt_target()
+    public async Task A_checkpoint_does_not_hide_keys_from_a_rebuilt_target()
     {
         var (source, target) = (await Start("old"), await Start("new"));
         await Configure(source, "b", Sessions);

@@ -21,12 +21,12 @@ public sealed class RiakMigrationTests : CopyFixture
     [Theory]
     [InlineData("notes")]
     [InlineData("new-notes")]
-    public async Task Counters_do_not_double_when_a_node_joins_Riak(string notes)
+    public async Task Counters_do_not_double_when_a_node_joins_Riak(string checkpoint)
     {
         _riak["c"] = RiakObject.Counter(100);
         await Migrate(0);
         _riak.Members = ["riak@10.0.0.1", .. _riak.Members];
-        await Migrate(0, "--notes", PathOf(notes));
+        await Migrate(0, "--notes", PathOf(checkpoint));
         Assert.Equal(100, await Count("c"));
     }
 
@@ -203,21 +203,21 @@ public sealed class RiakMigrationTests : CopyFixture
         _riak["k"] = RiakObject.Text("v");
         await Migrate(0);
 
-        // Before a write, the notes record its versions without a tag. Here the write never arrived.
-        EditNotes("INSERT INTO brought SELECT b, CAST('lost' AS BLOB), run, '', versions FROM brought");
+        // Before a write, the checkpoint records its versions without a tag. Here the write never arrived.
+        EditCheckpoint("INSERT INTO brought SELECT b, CAST('lost' AS BLOB), run, '', versions FROM brought");
         _riak["lost"] = RiakObject.Text("v");
         await Migrate(0);
         Assert.Equal("v", await Read(_target, "b", "lost"));
     }
 
     [Fact]
-    public async Task Notes_of_release_96993ad_are_continued_and_dropped_metadata_is_repaired()
+    public async Task A_checkpoint_of_release_96993ad_is_resumed_and_dropped_metadata_is_repaired()
     {
         // That release recorded bare ETags and no member list, and it dropped the header "color".
         _riak["k"] = _riak["deleted"] = RiakObject.Text("v");
         _riak["c"] = RiakObject.Counter(100);
         await Migrate(0);
-        EditNotes("""
+        EditCheckpoint("""
             UPDATE brought SET tag = CASE WHEN n = CAST('c' AS BLOB) THEN 'crdt' ELSE 'vv' END;
             DELETE FROM said WHERE name NOT IN ('copy', 'run');
             """);
@@ -252,10 +252,10 @@ public sealed class RiakMigrationTests : CopyFixture
     private static IEnumerable<string> Metadata(Value value) =>
         value.Metadata.Select(static entry => $"{entry.Key}={entry.Value}");
 
-    private void EditNotes(string sql)
+    private void EditCheckpoint(string sql)
     {
-        Assert.Equal(raw.SQLITE_OK, raw.sqlite3_open(PathOf("notes"), out var notes));
-        using (notes) Assert.Equal(raw.SQLITE_OK, raw.sqlite3_exec(notes, sql));
+        Assert.Equal(raw.SQLITE_OK, raw.sqlite3_open(PathOf("notes"), out var checkpoint));
+        using (checkpoint) Assert.Equal(raw.SQLITE_OK, raw.sqlite3_exec(checkpoint, sql));
     }
 
     private async Task<ToolRun> Migrate(int exitCode, params string[] options) =>
