@@ -137,7 +137,7 @@ public sealed class BenchPartsTests
         foreach (var text in (string[])["", "x", "0", "-1", "1:", "1:0", "1:x", "1,,2", "2000000", "1:2:3"])
         {
             Assert.Empty(StretchText.Parse(text, 30, 5, out error));
-            Assert.Contains("is no rate", error);
+            Assert.Contains("is not a rate", error);
         }
     }
 

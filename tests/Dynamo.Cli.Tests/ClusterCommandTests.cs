@@ -21,12 +21,12 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var run = await _node.Run("status");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("1. node2 is reached by the nodes and does not answer here: No node answers at", run.Text);
+        Assert.Contains("1. node2 is reachable from the cluster but not from this machine: No node responded at", run.Text);
         Assert.Contains("cluster demo, id abc", run.Text);
         Assert.Matches(
             @"node1 +│ yes +│ http://127\.0\.0\.1:\d+ +│ embedded +│ 128 +│ 7 +│ 1 +│ 5 for node2 +│ sqlite", run.Text);
         Assert.Matches(@"node2 +│ yes +│ http://127\.0\.0\.1:\d+ +│ - ", run.Text);
-        Assert.StartsWith($"node2: No node answers at {closedUrl}", run.Error);
+        Assert.StartsWith($"node2: No node responded at {closedUrl}", run.Error);
     }
 
     [Fact]
@@ -38,8 +38,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
         Assert.Matches(@"node2 +│ no", run.Text);
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("1. node2 is not reached. Start it again", run.Text);
-        Assert.Contains("5 hints and 1 tombstones are kept as long as node2 is away", run.Text);
+        Assert.Contains("1. node2 is unreachable. Restart it", run.Text);
+        Assert.Contains("5 hints and 1 tombstones are retained while node2 is unreachable", run.Text);
         Assert.Equal("", run.Error);
     }
 
@@ -58,7 +58,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
         Assert.Equal((1, ""), (run.ExitCode, run.Error));
         Assert.Matches("node4 +│ no", run.Text);
-        Assert.Contains("1. node4 is to join and was never started; the ring waits for it. Start it", run.Text);
+        Assert.Contains("1. node4 is joining but was never started, which blocks the membership change. Start it", run.Text);
         Assert.Contains("'dynamo cluster remove node4', then commit.\n", run.Text);
         Assert.DoesNotContain("2. ", run.Text);
     }
@@ -82,14 +82,14 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         OnCluster(_node.Url, node2IsReachable: true);
         var run = await _node.Run("status");
         Assert.Matches("node2 +│ yes +│ http.+│ - +│ 128 +│ - ", run.Text);
-        Assert.Contains($"node2 is reached by the nodes and does not answer here: {_node.Url} is answered by node1, not node2.", run.Text);
+        Assert.Contains($"node2 is reachable from the cluster but not from this machine: The node at {_node.Url} is node1, not node2.", run.Text);
         OnCluster("");
         _node.On("GET /admin/node", 200, """
             {"name":"node1","hints":{},"refused":[{"name":"node2","address":"akka.tcp://dynamo@h:1","why":"its dynamo.cluster.key is another one"}]}
             """);
         run = await _node.Run("status");
-        Assert.Contains("1. A process at akka.tcp://dynamo@h:1 says that it is node2, and is refused: its dynamo.cluster.key is another one.", run.Text);
-        Assert.DoesNotContain("is not reached", run.Text);
+        Assert.Contains("1. A process at akka.tcp://dynamo@h:1 claims to be node2 and is rejected: its dynamo.cluster.key is another one.", run.Text);
+        Assert.DoesNotContain("is unreachable", run.Text);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var run = await _node.Run("status");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains($"1. {skew} Have a time service set the clocks, then start the nodes again that were off.\n", run.Text);
+        Assert.Contains($"1. {skew} Synchronize the clocks with NTP, then restart the affected nodes.\n", run.Text);
         Assert.DoesNotContain("2. ", run.Text);
     }
 
@@ -192,7 +192,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var typo = await _node.Run("props", "set", "b", "allow_mutl=false", "n_val=5");
         Assert.Equal((2, "'allow_mutl' is not a property; did you mean allow_mult?"), (typo.ExitCode, typo.Error.Split('\n')[0]));
         var unknown = await _node.Run("props", "set", "b", "colour=red");
-        Assert.StartsWith("'colour' is not a property; there are n_val, r, ", unknown.Error, StringComparison.Ordinal);
+        Assert.StartsWith("'colour' is not a property. Valid properties: n_val, r, ", unknown.Error, StringComparison.Ordinal);
         Assert.Single(_node.Requests);
     }
 
@@ -204,7 +204,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Equal(0, (await _node.Run("settings", "set", "Plus-In-Keys=Blank")).ExitCode);
         Assert.Equal("""{"plus_in_keys":"blank"}""", _node.Requests[^1].Text);
         var typo = await _node.Run("settings", "set", "plus_in_keys=space");
-        Assert.StartsWith("'plus_in_keys=space' is no setting; there are plus_in_keys=blank and plus_in_keys=literal.", typo.Error, StringComparison.Ordinal);
+        Assert.StartsWith("'plus_in_keys=space' is not a valid setting. Use plus_in_keys=blank or plus_in_keys=literal.", typo.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -228,7 +228,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var run = await _node.Run("ring");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Text));
-        Assert.StartsWith($"{_node.Url}/admin/ring", run.Error.Replace("What ", ""));
+        Assert.StartsWith($"The response from {_node.Url}/admin/ring", run.Error);
     }
 
     private void OnCluster(string urlOfNode2, bool node2IsReachable = false, string more = "", string zone = "")

@@ -42,7 +42,7 @@ public sealed class CopyFromDynamoTests : IAsyncLifetime
         var run = await Copy();
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.Contains($"From the cluster old at {_source["node2"].Url} to the cluster new at {target.Url}.\n", run.Text);
-        Assert.Contains("default/notes: 203 keys, 203 brought, 0 unchanged\n", run.Text);
+        Assert.Contains("default/notes: 203 keys, 203 copied, 0 unchanged\n", run.Text);
         Assert.Equal(2, Assert.IsType<Found>(await target.Get("notes", "two")).Siblings.Length);
         Assert.Equal("odd", TextOf(await target.Get(binaryKey)));
         Assert.InRange(Assert.IsType<Found>(await target.Get("notes", "soon")).Siblings[0].ExpiresAt, 1, long.MaxValue);
@@ -59,7 +59,7 @@ public sealed class CopyFromDynamoTests : IAsyncLifetime
         await source.Delete("notes", "note9");
         run = await Copy("--deletes");
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Contains("default/notes: 202 keys, 1 brought, 201 unchanged; 1 deleted\n", run.Text);
+        Assert.Contains("default/notes: 202 keys, 1 copied, 201 unchanged; 1 deleted\n", run.Text);
         Assert.Equal(16, await target.Counter("visits", "home").Get());
         Assert.Equal(["bread", "eggs"], await target.Set("carts", "bob").Get());
         Assert.Empty(await target.Set("sets", "carts", "ann").Get());

@@ -41,9 +41,9 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         var run = await Copy();
         Assert.Equal((1, 5), (run.ExitCode, run.Error.Split("Riak lists it, but no replica returns it.").Length - 1));
         Assert.Contains("Riak does not list its bucket types over HTTP", run.Text);
-        Assert.Contains("default/demo: 10 keys, 5 brought, 0 unchanged; 5 not taken; properties: allow_mult=false", run.Text);
-        Assert.Contains("default/demomult: 2 keys, 2 brought, 0 unchanged; properties: n_val=2, r=all", run.Text);
-        Assert.EndsWith("12 keys in 2 buckets: 7 brought, 5 not taken.\n", run.Text);
+        Assert.Contains("default/demo: 10 keys, 5 copied, 0 unchanged; 5 not copied; properties: allow_mult=false", run.Text);
+        Assert.Contains("default/demomult: 2 keys, 2 copied, 0 unchanged; properties: n_val=2, r=all", run.Text);
+        Assert.EndsWith("12 keys in 2 buckets: 7 copied, 5 not copied.\n", run.Text);
 
         Assert.Equal("v1", await Text("demo", "a"));
         Assert.Equal(("", "enc", "old"), (await Text("demo", "empty"), await Text("demo", "a/b c"), await Text("demo", "oldkey")));
@@ -68,7 +68,7 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         _riak.Replay("/buckets/demo/keys/a", "If-None-Match different (200)");
         run = await Copy();
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.EndsWith("7 keys in 2 buckets: 1 brought, 0 not taken.\n", run.Text);
+        Assert.EndsWith("7 keys in 2 buckets: 1 copied, 0 not copied.\n", run.Text);
         Assert.Contains("GET /buckets/demo/keys/meta?notfound_ok=false \"2PXfV9z6V3uuoKi21P9sLF\"", _riak.Requests);
         Assert.Equal(("v3", "mine"), (await Text("demo", "a"), await Text("demo", "empty")));
         Assert.IsType<NotFound>(await Node.Get("demo", "oldkey"));
@@ -93,9 +93,9 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         string[] types = ["--type", "kv", "--type", "sets", "--type", "maps", "--type", "counters", "--type", "hlls", "--type", "gsets"];
         var run = await Copy(types);
         Assert.Equal(1, run.ExitCode);
-        Assert.Equal("hlls/demo/k: not taken. Riak exposes only the estimate of a HyperLogLog (3). Add its elements again.\n", run.Error);
-        Assert.Contains("sets: the bucket type is made here.\nsets: left out, since there is no such thing here: precommit (1)", run.Text);
-        Assert.Contains("kv: left out, since there is no such thing here: old_vclock=86401", run.Text);
+        Assert.Equal("hlls/demo/k: not copied. Riak exposes only the estimate of a HyperLogLog (3). Add its elements again.\n", run.Error);
+        Assert.Contains("sets: the bucket type is created.\nsets: skipped as unsupported: precommit (1)", run.Text);
+        Assert.Contains("kv: skipped as unsupported: old_vclock=86401", run.Text);
         Assert.Equal(["one", "three", "two"], (await Found("kv", "demo", "s")).Select(TextOf).Order());
         Assert.Equal(["d3"], (await Found("kv", "demo", "d2")).Select(TextOf));
         Assert.Equal("""["x","y","z"]""", (await Data("sets"))["value"]!.ToJsonString());
@@ -122,7 +122,7 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         Assert.Equal(0, (await Copy("--bucket", "demo")).ExitCode);
         _riak.List("/buckets/demo/keys?keys=stream", "keys", "a").Replay("/buckets/demo/keys/q", "GET right after delete");
         var run = await Copy("--bucket", "demo");
-        Assert.Contains("default/demo: 1 key, 0 brought, 1 unchanged; 1 gone there and left here (--deletes takes them along)\n", run.Text);
+        Assert.Contains("default/demo: 1 key, 0 copied, 1 unchanged; 1 missing in the source but kept in the target (--deletes removes them)\n", run.Text);
         Assert.Equal("q", await Text("demo", "q"));
         run = await Copy("--bucket", "demo", "--deletes", "--json");
         Assert.Equal((0, 1), (run.ExitCode, (int)JsonNode.Parse(run.Text)!["deleted"]!));
@@ -137,9 +137,9 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
             .ServeJson("/buckets/demo/keys/big", new string('x', (1 << 20) + 1)).Replay("/buckets/demo/keys/bad", "PUT bad vclock, not base64");
         var run = await Copy("--bucket", "demo");
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("demo/big: not taken. The value has 1048577 bytes; at most 1048576 are allowed.\n", run.Error);
-        Assert.Contains("demo/bad: not taken. Riak answers 500 Internal Server Error.\n", run.Error);
-        Assert.Contains("default/demo: 3 keys, 1 brought, 0 unchanged; 2 not taken; properties: allow_mult=false\n", run.Text);
+        Assert.Contains("demo/big: not copied. The value has 1048577 bytes; at most 1048576 are allowed.\n", run.Error);
+        Assert.Contains("demo/bad: not copied. Riak returned 500 Internal Server Error.\n", run.Error);
+        Assert.Contains("default/demo: 3 keys, 1 copied, 0 unchanged; 2 not copied; properties: allow_mult=false\n", run.Text);
         Assert.Equal("v1", await Text("demo", "a"));
     }
 
@@ -155,9 +155,9 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         _riak.Remove("/stats");
         run = await Copy("--bucket", "demo");
         Assert.Equal(2, run.ExitCode);
-        Assert.Contains("has the notes of another copy, riak dev1@127.0.0.1 > dynamo ", run.Error);
+        Assert.Contains("is the checkpoint of another copy, riak dev1@127.0.0.1 > dynamo ", run.Error);
         run = await ToolRun.Of("copy", "--from", Node.Url, "--url", Node.Url, "--notes", _folder.File("n"));
-        Assert.Equal((2, $"Both addresses are of the cluster dynamo at {Node.Url}: there is nothing to copy.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((2, $"Both addresses belong to the cluster dynamo at {Node.Url}: there is nothing to copy.\n"), (run.ExitCode, run.Error));
     }
 
     [Fact]

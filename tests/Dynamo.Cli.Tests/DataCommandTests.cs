@@ -88,12 +88,12 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("visits_counter=5", "'visits_counter=5': a counter takes a whole number with += or -=.")]
-    [InlineData("vip_flag=maybe", "'vip_flag=maybe': a flag is =on or =off.")]
+    [InlineData("visits_counter=5", "'visits_counter=5': a counter takes an integer with += or -=.")]
+    [InlineData("vip_flag=maybe", "'vip_flag=maybe': set a flag with =on or =off.")]
     [InlineData("tags_set=a", "'tags_set=a': an element is added with += and removed with -=.")]
-    [InlineData("name=Ann", "'name' names no field: its name ends with _register, _flag")]
-    [InlineData("home/city_register=Oslo", "'home/city_register=Oslo' names no field: ")]
-    [InlineData("name_register", "'name_register' is no change such as name_register=Ann or visits_counter+=1.")]
+    [InlineData("name=Ann", "'name' is not a field name: it must end with _register, _flag")]
+    [InlineData("home/city_register=Oslo", "'home/city_register=Oslo' is not a field name: ")]
+    [InlineData("name_register", "'name_register' is not an update such as name_register=Ann or visits_counter+=1.")]
     public async Task An_invalid_map_update_is_a_usage_error(string change, string message)
     {
         var (code, _, error) = await Run($"map update people ann {change}");

@@ -116,7 +116,7 @@ public sealed class FindCommandTests : IAsyncLifetime
         Assert.Equal((0, "", ""), await Run("find", "orders", "name_bin", "nobody"));
         var (code, text, error) = await Run("find", "orders", "name_bin", "a", "b", "--regex", "(?=a)");
         Assert.Equal((1, ""), (code, text));
-        Assert.Contains("look-around", error, StringComparison.Ordinal);
+        Assert.Contains("lookaround", error, StringComparison.Ordinal);
 
         async Task<(int, string, string)> Run(params string[] args)
         {

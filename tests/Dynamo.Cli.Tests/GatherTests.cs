@@ -51,7 +51,7 @@ public sealed class GatherTests : IDisposable
             {
                 var copy = await ToolRun.Of("copy", "--from", Backups, "--url", node.Url, "--notes", _folder.File("notes"));
                 Assert.Equal((0, ""), (copy.ExitCode, copy.Error));
-                Assert.EndsWith($"{Keys + 2} keys in 3 buckets: {(round == 0 ? Keys + 2 : 0)} brought, 0 not taken.\n", copy.Text);
+                Assert.EndsWith($"{Keys + 2} keys in 3 buckets: {(round == 0 ? Keys + 2 : 0)} copied, 0 not copied.\n", copy.Text);
             }
 
             Assert.Equal(["bread"], await node.Set("sets", "carts", "ann").Get());
@@ -61,7 +61,7 @@ public sealed class GatherTests : IDisposable
         }
 
         var all = await ToolRun.Of("restore", "--from", Backups, "--data", _folder.File("all"));
-        Assert.Equal((2, $"{Backups} has the backups of node1, node2, node3: name one, such as {Path.Combine(Backups, "node1")}.\n"), (all.ExitCode, all.Error));
+        Assert.Equal((2, $"{Backups} contains the backups of node1, node2, node3. Specify one, such as {Path.Combine(Backups, "node1")}.\n"), (all.ExitCode, all.Error));
         foreach (var node in (string[])["node1", "node2", "node3"])
         {
             BackupManifest.Verify(Path.Combine(Backups, node));
@@ -95,8 +95,8 @@ public sealed class GatherTests : IDisposable
         await node.Port.SetProperties("notes", BucketProperties.Standard with { AllowMult = false });
 
         // The key stays deleted as long as its tombstone exists.
-        while (await node.Get("notes", "deleted") is not Found) Assert.Contains("notes: 3 keys, 1 brought, 2 unchanged\n", await Copy());
-        Assert.Contains("notes: 3 keys, 0 brought, 3 unchanged\n", await Copy());
+        while (await node.Get("notes", "deleted") is not Found) Assert.Contains("notes: 3 keys, 1 copied, 2 unchanged\n", await Copy());
+        Assert.Contains("notes: 3 keys, 0 copied, 3 unchanged\n", await Copy());
         var replaced = Assert.Single(Assert.IsType<Found>(await node.Get("notes", "replaced")).Siblings);
         Assert.Equal("new"u8, replaced.Value!.Body.Span);
 
@@ -116,9 +116,9 @@ public sealed class GatherTests : IDisposable
         Assert.Equal((1, "node1: This node keeps everything in memory; there is nothing to back up.\n"), (run.ExitCode, run.Error));
         await using var other = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, HttpPort = 0, ClusterName = "other" });
         run = await ToolRun.Of("backup", "--all", "--to", Backups, "--url", other["node1"].Url);
-        Assert.Equal((2, $"{Backups} has the backups of another cluster, dynamo. Each has a folder of its own.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((2, $"{Backups} contains the backups of another cluster, dynamo. Use a separate directory for each cluster.\n"), (run.ExitCode, run.Error));
         run = await ToolRun.Of("backup", "--to", Backups);
-        Assert.StartsWith("Name a node, or say --all.\n", run.Error);
+        Assert.StartsWith("Specify either a node or --all.\n", run.Error);
     }
 
     private async Task<JsonNode[]> BackUpAll(EmbeddedMember contact)

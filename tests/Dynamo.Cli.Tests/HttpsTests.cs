@@ -56,7 +56,7 @@ public sealed class HttpsTests : IDisposable
         busy.Start();
         using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), connectLimit: TimeSpan.FromMilliseconds(50));
         var failure = await Assert.ThrowsAsync<CommandFailure>(() => node.Json("/admin/node", CancellationToken.None));
-        Assert.StartsWith($"There was no connection to https://{busy.LocalEndpoint} within 0.1 seconds", failure.Message, StringComparison.Ordinal);
+        Assert.StartsWith($"Could not connect to https://{busy.LocalEndpoint} within 0.1 seconds", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class HttpsTests : IDisposable
         await File.WriteAllTextAsync(_folder.File("ca.pfx"), "damaged");
         (code, _, error) = await Run("certificates", "create", "--folder", _folder.Path, "--name", "more");
         Assert.Equal(1, code);
-        Assert.StartsWith($"The authority in {_folder.Path} cannot be used: ", error, StringComparison.Ordinal);
+        Assert.StartsWith($"The CA in {_folder.Path} cannot be used: ", error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -56,8 +56,8 @@ public sealed class KeyCommandTests : IAsyncLifetime
 
     [Theory]
     [InlineData("KEY is missing; --all deletes every key of the bucket.", "delete", "b")]
-    [InlineData("--all is for the whole bucket", "delete", "b", "k", "--all")]
-    [InlineData("--all is for the whole bucket", "delete", "b", "--all", "--context", "x")]
+    [InlineData("--all cannot be combined with a KEY or a context", "delete", "b", "k", "--all")]
+    [InlineData("--all cannot be combined with a KEY or a context", "delete", "b", "--all", "--context", "x")]
     public async Task Delete_rejects_invalid_argument_combinations(string message, params string[] args)
     {
         var run = await _node.Run(args);
@@ -241,7 +241,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
         var run = await _node.Run("put", "b", "k", "x");
 
         Assert.Equal(exitCode, run.ExitCode);
-        var expected = message.Length > 0 ? message : $"The node answered {status} without a sentence.";
+        var expected = message.Length > 0 ? message : $"The node returned status {status} without a message.";
         Assert.Equal(expected + "\n", run.Error);
     }
 

@@ -21,7 +21,7 @@ public sealed class LinkCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_link_is_added_shown_paused_and_removed_from_one_side()
     {
-        Assert.Equal("The cluster shop is not linked with another one. 'dynamo link add --help' says how to.\n", (await Run("link")).Text);
+        Assert.Equal("The cluster shop is not linked with another one. See 'dynamo link add --help'.\n", (await Run("link")).Text);
         var run = await Run("link", "add", "fra", _remote["node2"].Url["http://".Length..]);
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.Matches(@"shop +│ fra +│ (-|\?|[\d.]+ s( or more)?) +│ \d+ +│ \d+ ", run.Text);
@@ -31,12 +31,12 @@ public sealed class LinkCommandTests : IAsyncLifetime
         await Until(async () => await _remote["node1"].Get("notes", "alice") is Found);
 
         Assert.Equal("The link with fra has paused.\n", (await Run("link", "pause", "fra")).Text);
-        await Until(async () => (await Run("link")).Text is var text && text.Contains("! shop: It is paused") && text.Contains("! fra: It is paused"));
+        await Until(async () => (await Run("link")).Text is var text && text.Contains("! shop: The link is paused") && text.Contains("! fra: The link is paused"));
         Assert.Equal(1, (await Run("link")).ExitCode);
         Assert.Equal((0, ""), await Run("link", "pause", "fra") is var again ? (again.ExitCode, again.Error) : default);
-        Assert.Contains("Writes wait for fra. It is paused", (await Run("status")).Text);
+        Assert.Contains("Replication to fra is delayed. The link is paused", (await Run("status")).Text);
         Assert.IsType<Stored>(await _remote["node1"].Put("notes", "bob", "bread"));
-        Assert.Equal("The link with fra goes on.\n", (await Run("link", "resume", "fra")).Text);
+        Assert.Equal("The link with fra has resumed.\n", (await Run("link", "resume", "fra")).Text);
         await Until(async () => await _local["node1"].Get("notes", "bob") is Found);
 
         Assert.Equal("The link with fra has ended.\n", (await Run("link", "remove", "fra")).Text);
@@ -53,15 +53,15 @@ public sealed class LinkCommandTests : IAsyncLifetime
     public async Task Incompatible_clusters_are_rejected_without_changes()
     {
         await using var small = await Start("small", 8);
-        Assert.Equal("fra has 8 partitions and this cluster 16: they were fixed when the clusters were founded.\n", (await Run("link", "add", "fra", small["node1"].Url)).Error);
-        Assert.StartsWith("Both addresses are of the cluster shop", (await Run("link", "add", "fra", _local["node2"].Url)).Error);
+        Assert.Equal("fra has 8 partitions and this cluster 16: the count is fixed when a cluster is created.\n", (await Run("link", "add", "fra", small["node1"].Url)).Error);
+        Assert.StartsWith("Both addresses belong to the cluster shop", (await Run("link", "add", "fra", _local["node2"].Url)).Error);
         Assert.Equal("", await _remote["node1"].Port.SetProperties("sessions", BucketProperties.Standard with { LastWriteWins = true }));
         foreach (var name in (string[])[TypedBucket.OfType("kv"), TypedBucket.ActivationOf("kv")])
             Assert.Equal("", await _local["node1"].Port.SetProperties(name, BucketProperties.Standard));
         var run = await Run("link", "add", "fra", _remote["node1"].Url);
         Assert.Equal(
             "The type kv is not active in fra: create it with n_val=3, allow_mult=true, last_write_wins=false, and activate it.\n"
-            + "The bucket sessions has what its type has here and n_val=3, allow_mult=true, last_write_wins=true in fra: make them the same.\n", run.Error);
+            + "The bucket sessions has the properties of its type here and n_val=3, allow_mult=true, last_write_wins=true in fra: make them the same.\n", run.Error);
         Assert.Equal(2, (await Run("link", "add", "a b", _remote["node1"].Url)).ExitCode);
         foreach (var cluster in (EmbeddedCluster[])[_local, _remote])
             Assert.Null((await cluster["node1"].Port.Membership()).Value!.Latest.Link);
@@ -77,11 +77,11 @@ public sealed class LinkCommandTests : IAsyncLifetime
         await _remote.DisposeAsync();
         ToolRun run = null!;
         await Until(async () => (run = await Run("link")).ExitCode == 1);
-        Assert.Contains("If fra is gone for good: 'dynamo link remove fra'.", run.Text);
-        Assert.Contains("! fra could not be asked: No node answers at ", run.Text);
+        Assert.Contains("If fra is permanently lost, run 'dynamo link remove fra'.", run.Text);
+        Assert.Contains("! fra could not be queried: No node responded at ", run.Text);
         run = await Run("link", "remove", "fra");
         Assert.Equal((0, "The link with fra has ended on this side.\n"), (run.ExitCode, run.Text));
-        Assert.Contains("Do the same there: 'dynamo link remove shop'", run.Error);
+        Assert.Contains("Run 'dynamo link remove shop' on the remote cluster too", run.Error);
     }
 
     [Theory]

@@ -40,7 +40,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         var run = await _node.Run(["cluster", .. args, "--by", "alice"]);
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Equal("Staged, and without effect until 'dynamo cluster commit':\n  node4 does it\n", run.Text);
+        Assert.Equal("Staged; run 'dynamo cluster commit' to apply:\n  node4 does it\n", run.Text);
         Assert.Equal(body, _node.Requests.Single().Text);
         Assert.Equal("application/json; charset=utf-8", _node.Requests.Single().Headers.ContentType);
         Assert.Equal(response + "\n", (await _node.Run(["cluster", .. args, "--json"])).Text);
@@ -73,11 +73,11 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         Assert.Matches(@"node1 +│ +│ +│ 1 +│ 86 +│ 52 ", run.Text);
         Assert.Matches(@"node4 +│ joining +│ cellar +│ 0 -> 2 +│ 0 +│ 102 ", run.Text);
         Assert.Contains("102 partitions get another owner; 1 replica is copied, about 1,234,567 bytes in 4,567 keys, "
-            + "as the asked node estimates by what it holds itself.\n", run.Text);
+            + "estimated from the queried node's data.\n", run.Text);
         Assert.Matches(@"node1 +│ node4 +│ 1 +│ 4,567 +│ 1,234,567 ", run.Text);
         Assert.Matches(@"nobody +│ node1 +│ 3 +│ - +│ - ", run.Text);
         Assert.Contains("! node4 owns less than its share.\n! The ring will have 2 nodes, fewer than target_n_val, 3.\n", run.Text);
-        Assert.EndsWith("Do exactly this with: dynamo cluster commit --based-on 00000000000000ab\n", run.Text);
+        Assert.EndsWith("Commit this plan with: dynamo cluster commit --based-on 00000000000000ab\n", run.Text);
         var json = JsonDocument.Parse((await _node.Run("cluster", "plan", "--json")).Text).RootElement;
         Assert.Equal(102, json.GetProperty("partitions_moved").GetInt32());
     }
@@ -90,7 +90,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
             "moves":[],"violations":[],"warnings":["\"node4 leaves\" will have no effect: it is gone."]}
             """);
         Assert.Equal(
-            "Nothing is staged that would have an effect.\n! \"node4 leaves\" will have no effect: it is gone.\n",
+            "No staged change would have an effect.\n! \"node4 leaves\" will have no effect: it is gone.\n",
             (await _node.Run("cluster", "plan")).Text);
     }
 
@@ -133,7 +133,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.EndsWith(
             "node1: aware\nnode4: copying, 12 transfers left\nnode9: gone\nnode4: switched\nnode1: settled\nnode4: settled\n"
-            + "Settled: every node works by the new ring.\n",
+            + "Settled: every node uses the new ring.\n",
             run.Text);
         var json = JsonDocument.Parse((await _node.Run("cluster", "commit", "--wait", "--json")).Text).RootElement;
         Assert.True(json.GetProperty("settled").GetBoolean());
@@ -160,12 +160,12 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         var run = await _node.Run("cluster", "status");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.StartsWith("cluster demo, id abc, as node1 knows it\n", run.Text);
+        Assert.StartsWith("cluster demo, id abc, as seen by node1\n", run.Text);
         Assert.Matches(@"node1 +│ yes +│ a +│ 1 -> 2 +│ 128 +│ 64 +│ aware +│ 5 ", run.Text);
         Assert.Matches(@"node3 +│ yes +│ a +│ 1 +│ 128 +│ 128 +│ copying +│ 12 ", run.Text);
         Assert.Matches(@"node4 +│ no +│ +│ 0 -> 1 +│ 0 +│ 64 +│ unaware +│ - ", run.Text);
         Assert.EndsWith(
-            "Ring 1 is coming; 17 transfers are left at 2 nodes.\n! Too few zones.\nStaged at node1:\n  node2 leaves (bob)\n", run.Text);
+            "Ring 1 is pending; 17 transfers are left at 2 nodes.\n! Too few zones.\nStaged at node1:\n  node2 leaves (bob)\n", run.Text);
         Assert.Equal(
             5,
             JsonDocument.Parse((await _node.Run("cluster", "status", "--json")).Text).RootElement
@@ -177,7 +177,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     {
         _node.On("GET /admin/cluster", 200, """{"name":"demo","id":"abc","self":"node1","members":[],"membership":null}""");
         var run = await _node.Run("cluster", "status");
-        Assert.Equal((4, "", "node1 cannot say how its membership stands.\n"), (run.ExitCode, run.Text, run.Error));
+        Assert.Equal((4, "", "node1 cannot report its membership.\n"), (run.ExitCode, run.Text, run.Error));
     }
 
     [Theory]
@@ -204,9 +204,9 @@ public sealed class MembershipCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("stage", "cluster")]
     [InlineData("unaware", "cluster", "status")]
-    [InlineData("Nothing happens yet", "cluster", "join")]
+    [InlineData("The change is only staged", "cluster", "join")]
     [InlineData("--based-on", "cluster", "commit")]
-    [InlineData("based on", "cluster", "plan")]
+    [InlineData("The plan has an id", "cluster", "plan")]
     public async Task Help_has_details_and_examples(string expected, params string[] args)
     {
         var run = await ToolRun.Of([.. args, "--help"]);

@@ -99,7 +99,7 @@ public sealed class OperationsTests : IAsyncLifetime
             {"name":"demo","id":"abc","self":"node1","members":[{"name":"node3","weight":1,"zone":"","share":8,"reachable":true,"url":"{{_node.Url}}"}]}
             """);
         var run = await _node.Run("backup", "node3", "--to", "/b");
-        Assert.Equal((3, $"{_node.Url} is answered by node1, not node3. Set dynamo.http.url at node3 to an address that leads to it.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((3, $"The node at {_node.Url} is node1, not node3. Set dynamo.http.url on node3 to an address that reaches it.\n"), (run.ExitCode, run.Error));
         Assert.DoesNotContain(_node.Requests, static r => r.Method == "POST");
     }
 
@@ -117,7 +117,7 @@ public sealed class OperationsTests : IAsyncLifetime
         second.On("GET /admin/node", 200, Of("1.1.0", DateTime.UtcNow.AddHours(-1)));
         var findings = await ClusterChecks.Of(new Uri(_node.Url), new NodeAccess(), CancellationToken.None);
         Assert.Equal(["ok", "warn", "warn"], findings.Select(static f => f.Level));
-        Assert.Contains("is 36", findings[1].Sentence);
+        Assert.Contains("by 36", findings[1].Sentence);
         Assert.Equal("Nodes run 1.0.0 and 1.1.0.", findings[2].Sentence);
 
         _node.On("GET /admin/node", 200, $$"""
@@ -128,8 +128,8 @@ public sealed class OperationsTests : IAsyncLifetime
         var config = new JsonObject { ["node"] = "node2", ["cluster"] = "xyz", ["http_url"] = "http://elsewhere:8098" };
         findings = await ClusterChecks.Of(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, config);
         Assert.Equal(["fail cluster", "warn name", "ok clock", "fail node", "warn open files", "ok clock", "fail node", "ok versions"], findings.Select(static f => $"{f.Level} {f.What}"));
-        Assert.Equal("The configuration founds cluster xyz, and the nodes are of abc: they will refuse node2.", findings[0].Sentence);
-        Assert.Equal("node1 refuses a process at akka.tcp://dynamo@h:1 that says it is node3: its dynamo.cluster.key is another one.", findings[3].Sentence);
+        Assert.Equal("The configuration has cluster id xyz, but the running cluster has abc and will reject node2.", findings[0].Sentence);
+        Assert.Equal("node1 rejects a process at akka.tcp://dynamo@h:1 that claims to be node3: its dynamo.cluster.key is another one.", findings[3].Sentence);
     }
 
     [Fact]
@@ -141,8 +141,8 @@ public sealed class OperationsTests : IAsyncLifetime
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var run = await ToolRun.Of("doctor", "--config", _folder.File("node.conf"), "--node-program", program);
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("fail configuration: dynamo.http.port is \"x\"; it must be a number. Mend the setting; 'dynamo doctor --reference' explains each.", run.Text);
-        Assert.Equal((2, "--config FILE says which configuration to look at."), ((await ToolRun.Of("doctor")).ExitCode, (await ToolRun.Of("doctor")).Error.Split('\n')[0]));
+        Assert.StartsWith("fail configuration: dynamo.http.port is \"x\"; it must be a number. Fix the setting; see 'dynamo doctor --reference'.", run.Text);
+        Assert.Equal((2, "Specify the configuration to check with --config FILE."), ((await ToolRun.Of("doctor")).ExitCode, (await ToolRun.Of("doctor")).Error.Split('\n')[0]));
     }
 
     [Fact]

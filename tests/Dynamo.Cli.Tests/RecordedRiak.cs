@@ -75,7 +75,7 @@ internal sealed class RecordedRiak : IAsyncDisposable
     }
 
     private static Capture Find(string title, string file) =>
-        Captures.Find(capture => capture.Title == title && (file.Length == 0 || capture.File == file)) ?? throw new ArgumentException($"There is no exchange '{title}'.");
+        Captures.Find(capture => capture.Title == title && (file.Length == 0 || capture.File == file)) ?? throw new ArgumentException($"There is no capture '{title}'.");
 
     private RecordedRiak Replay(string target, byte[] wire)
     {

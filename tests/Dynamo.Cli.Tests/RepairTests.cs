@@ -69,7 +69,7 @@ public sealed class RepairTests : IAsyncLifetime
     public async Task An_unknown_node_is_reported_and_no_repair_starts()
     {
         var run = await _one.Run("repair", "node2", "node9");
-        Assert.Equal((2, "", "There is no node node9 in the cluster; there are node1, node2.\n"), (run.ExitCode, run.Text, run.Error));
+        Assert.Equal((2, "", "There is no node node9 in the cluster. Its members are node1, node2.\n"), (run.ExitCode, run.Text, run.Error));
         Assert.Empty(_two.Requests);
     }
 
@@ -78,7 +78,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         var run = await _one.Run("repair", "--no-wait");
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Contains("The repair goes on.", run.Text);
+        Assert.Contains("The repair continues in the background.", run.Text);
         Assert.DoesNotContain(_one.Requests, static r => r is { Method: "GET", Target: "/admin/repair" });
     }
 
@@ -87,7 +87,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         _two.OnEach("GET /admin/repair", Progress("node2", 8, left: 0, exchanges: 7, failed: 1));
         var run = await _one.Run("repair");
-        Assert.Equal((1, "node2: 1 comparisons failed; its storage or that of other owners has trouble.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((1, "node2: 1 comparisons failed; check the storage of this node and the other replicas.\n"), (run.ExitCode, run.Error));
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public sealed class RepairTests : IAsyncLifetime
         _two.OnEach("GET /admin/repair", Progress("node2", 8, left: 0, exchanges: 6));
         var run = await _one.Run("repair");
         Assert.Equal(
-            (1, "node2: 2 or more pairs were left out: their other owner could not be reached.\n"), (run.ExitCode, run.Error));
+            (1, "node2: 2 or more pairs were skipped because the other replica was unreachable.\n"), (run.ExitCode, run.Error));
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public sealed class RepairTests : IAsyncLifetime
         Assert.True(JsonDocument.Parse(lines[0]).RootElement.GetProperty("finished").GetBoolean());
         var second = JsonDocument.Parse(lines[1]).RootElement;
         Assert.False(second.GetProperty("finished").GetBoolean());
-        Assert.StartsWith($"No node answers at {closedUrl}", second.GetProperty("error").GetString());
+        Assert.StartsWith($"No node responded at {closedUrl}", second.GetProperty("error").GetString());
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         OnCluster("");
         var run = await _one.Run("repair", "node2");
-        Assert.Equal((3, "node2: Where it serves HTTP is not known.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((3, "node2: Its HTTP address is unknown.\n"), (run.ExitCode, run.Error));
     }
 
     [Theory]
@@ -128,7 +128,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         _two.On("GET /admin/cluster", 200, $$"""{"name":"demo","id":"{{cluster}}","self":"{{self}}","members":[]}""");
         var run = await _one.Run("repair", "node2");
-        Assert.Equal((3, $"node2: {_two.Url} is answered by {actual}. Set dynamo.http.url at node2 to an address that leads to it.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((3, $"node2: The node at {_two.Url} is {actual}. Set dynamo.http.url on node2 to an address that reaches it.\n"), (run.ExitCode, run.Error));
         Assert.DoesNotContain(_two.Requests, static r => r.Method == "POST");
     }
 
@@ -137,7 +137,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         _two.On("POST /admin/repair", 421, "This is node3, and the request is meant for node2. Nothing was done.\n", ("X-Dynamo-Node", "node3"));
         var run = await _one.Run("repair", "node2");
-        Assert.Contains("is answered by node3, not node2.", run.Error);
+        Assert.Contains($"The node at {_two.Url} is node3, not node2.", run.Error);
         var headers = _two.Requests.Single(static r => r.Method == "POST").Headers;
         Assert.Equal(("node2", "abc"), (headers["X-Dynamo-Node"].ToString(), headers["X-Dynamo-Cluster"].ToString()));
     }
@@ -147,7 +147,7 @@ public sealed class RepairTests : IAsyncLifetime
     {
         _two.OnEach("GET /admin/repair", Progress("node2", 8, left: 5, exchanges: 3), Progress("node2", 0, left: 8));
         var run = await _one.Run("repair");
-        Assert.Equal((1, "node2: It was restarted and has forgotten the repair; begin it again.\n"), (run.ExitCode, run.Error));
+        Assert.Equal((1, "node2: The node restarted during the repair. Run the repair again.\n"), (run.ExitCode, run.Error));
     }
 
     [Fact]

@@ -32,12 +32,12 @@ public sealed class UpFolderTests : IDisposable
     {
         await CreateCluster(nodes: 3, partitions: 16);
         Assert.Equal(
-            $"--partitions is 64, and the cluster in {Data} was made with 16, for good. Leave it out, or choose another folder with --data.",
+            $"--partitions is 64, but the cluster in {Data} was created with 16, which cannot be changed. Omit it, or choose another directory with --data.",
             ErrorOf(Defaults with { Partitions = 64 }, embedded: false, "--partitions"));
         Assert.StartsWith(
-            $"--nodes is 2, and the cluster in {Data} has 3: node1, node2, node3. Leave it out, and let nodes go while it runs ('dynamo cluster leave node3'",
+            $"--nodes is 2, but the cluster in {Data} has 3: node1, node2, node3. Omit it and decommission nodes while the cluster runs ('dynamo cluster leave node3'",
             ErrorOf(Defaults with { Nodes = 2 }, embedded: false, "--nodes"), StringComparison.Ordinal);
-        Assert.Contains("take nodes in while it runs", ErrorOf(Defaults with { Nodes = 4 }, embedded: true, "--nodes"), StringComparison.Ordinal);
+        Assert.Contains("add nodes while the cluster runs", ErrorOf(Defaults with { Nodes = 4 }, embedded: true, "--nodes"), StringComparison.Ordinal);
 
         var more = UpFolder.Complete(Defaults with { Nodes = 5 }, Explicit("--nodes"), embedded: false);
         Assert.Equal(["node4", "node5"], more.Newcomers);
@@ -86,7 +86,7 @@ public sealed class UpFolderTests : IDisposable
 
         Directory.Delete(Path.Combine(Data, "node1"), recursive: true);
         Directory.Move(Path.Combine(_folder.File("other"), "node1"), Path.Combine(Data, "node1"));
-        Assert.Contains("holds nodes of several clusters: node1 of dynamo, made with 1 nodes and 16 partitions", ErrorOf(Defaults, embedded: false), StringComparison.Ordinal);
+        Assert.Contains("contains nodes of several clusters: node1 of dynamo, created with 1 nodes and 16 partitions", ErrorOf(Defaults, embedded: false), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class UpFolderTests : IDisposable
         {
             var run = await ToolRun.Of(["up", "--data", Data, "--http", $"{FreePorts.NextRow(3)}", .. kind]);
             Assert.Equal((1, ""), (run.ExitCode, run.Text));
-            Assert.StartsWith($"The data folder {Data} cannot be written: ", run.Error, StringComparison.Ordinal);
+            Assert.StartsWith($"The data directory {Data} cannot be written: ", run.Error, StringComparison.Ordinal);
             Assert.Single(run.Error.TrimEnd().Split('\n'));
         }
     }

@@ -29,7 +29,7 @@ public sealed class UpTests : IDisposable
             "up", "--http", $"{port}", "--nodes", "2", "--data", _folder.File("data"), "--node-program", NodeProgram);
 
         Assert.Equal(
-            (1, "", $"Port {port + 1} is in use: stop what listens there, or choose others with --http.\n"),
+            (1, "", $"Port {port + 1} is in use: stop the process that uses it, or choose other ports with --http.\n"),
             (run.ExitCode, run.Text, run.Error));
         Assert.False(Directory.Exists(_folder.File("data")));
     }
@@ -53,7 +53,7 @@ public sealed class UpTests : IDisposable
     {
         using var folder = new TemporaryFolder();
         var program = folder.File("Dynamo.Node.dll");
-        Assert.True(NodeLaunch.SpeaksRiak(program), "a program that is one file holds everything");
+        Assert.True(NodeLaunch.SpeaksRiak(program), "A single-file program includes every assembly.");
         File.WriteAllText(folder.File("Dynamo.Core.dll"), "");
         Assert.False(NodeLaunch.SpeaksRiak(program));
         File.WriteAllText(folder.File("Dynamo.Riak.dll"), "");
@@ -82,7 +82,7 @@ public sealed class UpTests : IDisposable
         }
 
         Assert.Contains("node1: 2026-11-20T10:00:00.000Z ERROR dynamo.node: something to know\n", up.Error);
-        Assert.DoesNotContain("ended with exit code", up.Error);
+        Assert.DoesNotContain("exited with code", up.Error);
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class UpTests : IDisposable
         await up.Ready();
 
         await Die(options.Url(0));
-        await up.WaitForError("node1 ended with exit code 7.");
+        await up.WaitForError("node1 exited with code 7.");
 
         using var http = new HttpClient();
         Assert.Equal("OK", await http.GetStringAsync(new Uri(options.Url(1), "/ping")));
@@ -110,7 +110,7 @@ public sealed class UpTests : IDisposable
         await Die(options.Url(0));
 
         Assert.Equal(1, await up.WaitForExit());
-        Assert.Contains("Every node has ended.", up.Error);
+        Assert.Contains("Every node has exited.", up.Error);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class UpTests : IDisposable
         await using var up = new RunningUp(options);
 
         Assert.Equal(1, await up.WaitForExit());
-        Assert.Contains("node2: This folder is another cluster's.\nnode2 ended with exit code 6.\n", up.Error);
+        Assert.Contains("node2: This folder is another cluster's.\nnode2 exited with code 6.\n", up.Error);
         Assert.DoesNotContain("ready:", up.Text);
         Assert.Null(Ports.InUse([options.HttpPort(0)]));
     }
@@ -211,7 +211,7 @@ public sealed class UpTests : IDisposable
         using var http = new HttpClient();
         var fault = await Record.ExceptionAsync(() => http.PostAsync(new Uri(url, "/die"), null));
         // The way the connection breaks depends on timing, and HttpClient does not wrap every socket error.
-        Assert.True(fault is HttpRequestException or System.Net.Sockets.SocketException, fault?.ToString() ?? "it answered");
+        Assert.True(fault is HttpRequestException or System.Net.Sockets.SocketException, fault?.ToString() ?? "The node responded.");
     }
 
     /// <summary>An in-process <c>dynamo up</c> that is stopped by cancellation instead of a signal.</summary>

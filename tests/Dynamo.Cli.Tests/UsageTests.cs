@@ -59,7 +59,7 @@ public sealed class UsageTests
         var run = await ToolRun.Of([.. args, "--url", url]);
 
         Assert.Equal((3, ""), (run.ExitCode, run.Text));
-        Assert.StartsWith($"No node answers at {url} (", run.Error);
+        Assert.StartsWith($"No node responded at {url} (", run.Error);
     }
 
     [Fact]

@@ -30,7 +30,7 @@ internal sealed class WatchedText
             Task changed;
             lock (_lock) changed = _changed.Task;
             if (ToString().Contains(text, StringComparison.Ordinal)) return;
-            Assert.False(command.IsCompleted, $"It ended without saying '{text}': {this}");
+            Assert.False(command.IsCompleted, $"The command exited without printing '{text}': {this}");
             await Task.WhenAny(changed, command).WaitAsync(limit.Token);
         }
     }

@@ -44,21 +44,21 @@ public sealed class WrittenTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("'gte' is no command of dynamo; did you mean get?", "gte", "carts", "alice")]
-    [InlineData("'GET' is no command of dynamo; did you mean get?", "GET", "carts", "alice")]
-    [InlineData("'stat' is no command of dynamo; did you mean status?", "stat")]
-    [InlineData("'frobnicate' is no command of dynamo.", "frobnicate", "carts", "alice")]
-    [InlineData("'staus' is no command of cluster; did you mean status?", "cluster", "staus")]
-    [InlineData("'--timout' is no option of get; did you mean --timeout?", "get", "b", "k", "--timout", "5")]
-    [InlineData("'--tokn' is no option of get; did you mean --token?", "get", "b", "k", "--tokn=x")]
-    [InlineData("'eggs' is one word too many: put takes BUCKET KEY VALUE. A text with blanks goes in quotation marks.", "put", "b", "k", "milk", "eggs", "bread")]
+    [InlineData("'gte' is not a dynamo command; did you mean get?", "gte", "carts", "alice")]
+    [InlineData("'GET' is not a dynamo command; did you mean get?", "GET", "carts", "alice")]
+    [InlineData("'stat' is not a dynamo command; did you mean status?", "stat")]
+    [InlineData("'frobnicate' is not a dynamo command.", "frobnicate", "carts", "alice")]
+    [InlineData("'staus' is not a cluster command; did you mean status?", "cluster", "staus")]
+    [InlineData("'--timout' is not an option of get; did you mean --timeout?", "get", "b", "k", "--timout", "5")]
+    [InlineData("'--tokn' is not an option of get; did you mean --token?", "get", "b", "k", "--tokn=x")]
+    [InlineData("Unexpected argument 'eggs': put takes BUCKET KEY VALUE. Quote values that contain spaces.", "put", "b", "k", "milk", "eggs", "bread")]
     public async Task A_typo_is_reported_with_a_suggestion(string message, params string[] args)
     {
         var run = await _node.Run(args);
 
         Assert.Equal((2, ""), (run.ExitCode, run.Text));
         Assert.Equal(message, run.Error.Split('\n')[0]);
-        Assert.Matches("^'dynamo[a-z -]* --help' explains.$", run.Error.Split('\n')[1]);
+        Assert.Matches(@"^See 'dynamo[a-z -]* --help'\.$", run.Error.Split('\n')[1]);
         Assert.Empty(_node.Requests);
     }
 
@@ -124,7 +124,7 @@ public sealed class WrittenTests : IAsyncLifetime
 
         // A token file may list several tokens, one per line.
         foreach (var (from, run) in token.Contains('\n', StringComparison.Ordinal) ? runs[..2] : runs)
-            Assert.Equal((2, $"{from} has several lines, or a tab or the like; a token is one word.\n"), (run.ExitCode, run.Error));
+            Assert.Equal((2, $"{from} contains a line break or control character; a token must be a single line.\n"), (run.ExitCode, run.Error));
         if (token.Contains('\n', StringComparison.Ordinal)) Assert.Equal("Bearer sec", Assert.Single(_node.Requests).Headers.Authorization.ToString());
         else Assert.Empty(_node.Requests);
     }
@@ -139,7 +139,7 @@ public sealed class WrittenTests : IAsyncLifetime
     {
         var run = await _node.Run("put", "b", "k", "v", option, text);
 
-        var message = $"{subject} has several lines or a control character, which HTTP cannot carry. Nothing was sent.\n";
+        var message = $"{subject} contains a line break or control character, which HTTP headers cannot carry. Nothing was sent.\n";
         Assert.Equal((2, message), (run.ExitCode, run.Error));
         Assert.Empty(_node.Requests);
     }
@@ -181,7 +181,7 @@ public sealed class WrittenTests : IAsyncLifetime
         {
             var run = await _node.Run([.. command, "n_val=2", hook]);
             Assert.Equal(2, run.ExitCode);
-            Assert.Contains("There are no commit hooks here", run.Error, StringComparison.Ordinal);
+            Assert.Contains("Commit hooks are not supported", run.Error, StringComparison.Ordinal);
         }
 
         Assert.Empty(_node.Requests);

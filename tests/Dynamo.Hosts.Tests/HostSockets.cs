@@ -33,7 +33,7 @@ internal static class HostSockets
         });
         thread.Start();
         thread.Join();
-        return fault is null ? sockets : throw new IOException($"There are no sockets of {host}: {fault.Message}", fault);
+        return fault is null ? sockets : throw new IOException($"Cannot create sockets on {host}: {fault.Message}", fault);
     }
 
     /// <summary>Creates an HTTP client that connects from a host. URLs must use IP addresses.</summary>

@@ -33,7 +33,7 @@ public sealed class OperatedNodes : IAsyncLifetime
         if (new HostsFactAttribute().Skip is not null) return;
         Cluster = new Cluster { Files = Files };
         Http = HostSockets.Http(Cluster.Network.NameOf(Cluster.ClientHost));
-        Cluster.Name();
+        Cluster.WriteHostsFiles();
         // node2 serves HTTP on loopback only, so on any other host its advertised URL reaches that host's own node.
         await Task.WhenAll(Start(1, ExposedSettings), Start(2), Start(3, ExposedSettings));
         foreach (var node in (int[])[1, 3]) await Until(Http, new Uri(Url(node), "/health/ready"), static (status, _) => status == HttpStatusCode.OK);

@@ -21,7 +21,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
         Assert.Equal("node3", manifest.RootElement.GetProperty("node").GetString());
 
         var second = Path.Combine(nodes.Folder, "backup2");
-        Assert.StartsWith("http://127.0.0.1:8098 is answered by node1, not node2.", await nodes.Cluster.RunCli(1, "backup", "node2", "--to", second));
+        Assert.StartsWith("The node at http://127.0.0.1:8098 is node1, not node2.", await nodes.Cluster.RunCli(1, "backup", "node2", "--to", second));
         Assert.False(Directory.Exists(second));
         using var status = JsonDocument.Parse(await nodes.Cluster.RunCli(1, "status", "--json"));
         Assert.Equal(["node1", "-", "node3"], status.RootElement.GetProperty("nodes").EnumerateArray().Select(static row =>
@@ -31,7 +31,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
     [HostsFact]
     public async Task Each_of_3000_tenants_gets_a_bucket_without_blocking_other_requests()
     {
-        var silent = CountUnreachableEvents();
+        var unreachableBefore = CountUnreachableEvents();
         var tenants = Enumerable.Range(0, 3000).Select(n => new Uri(nodes.Url(1), $"/buckets/tenant{n}/props"));
         var done = Parallel.ForEachAsync(tenants, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (tenant, cancel) =>
         {
@@ -41,7 +41,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
         for (var key = 0; !done.IsCompleted; key++) Assert.Equal(HttpStatusCode.NoContent, await nodes.Put(3, $"meanwhile{key}"));
         await done;
 
-        Assert.Equal(silent, CountUnreachableEvents());
+        Assert.Equal(unreachableBefore, CountUnreachableEvents());
         await nodes.Until(
             nodes.Http, new Uri(nodes.Url(3), "/buckets/tenant2999/props"), static (_, body) => body.Contains("\"allow_mult\":false", StringComparison.Ordinal));
         int CountUnreachableEvents() => Regex.Count(nodes.Cluster.Log, "event=node_unreachable");
@@ -52,9 +52,9 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
     {
         foreach (var port in (int[])[8098, 8087, 9001])
         {
-            var silent = HostSockets.Of(nodes.Cluster.Network.NameOf(Cluster.ClientHost), IdleConnections);
+            var sockets = HostSockets.Of(nodes.Cluster.Network.NameOf(Cluster.ClientHost), IdleConnections);
             // Some connections may be refused or left waiting.
-            await Task.WhenAll(silent.Select(async socket =>
+            await Task.WhenAll(sockets.Select(async socket =>
             {
                 try
                 {
@@ -65,7 +65,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
                 }
             }));
             Assert.Equal(HttpStatusCode.NoContent, await nodes.Put(1, $"after{port}"));
-            silent.ForEach(static socket => socket.Dispose());
+            sockets.ForEach(static socket => socket.Dispose());
         }
 
         var metrics = await nodes.Http.GetStringAsync(new Uri(nodes.Url(1), "/metrics"));
@@ -85,7 +85,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
         await nodes.Until(nodes.Http, health, static (status, body) => status == HttpStatusCode.ServiceUnavailable && body.Contains(reason, StringComparison.Ordinal));
         await nodes.Until(
             nodes.Http, new Uri(nodes.Url(1), "/metrics"), static (_, body) => body.Contains("dynamo_clock_ahead_seconds{peer=\"node3\"} 3", StringComparison.Ordinal));
-        Assert.Contains($"{reason} Have a time service set the clocks", await nodes.Cluster.RunCli(1, "status"));
+        Assert.Contains($"{reason} Synchronize the clocks with NTP", await nodes.Cluster.RunCli(1, "status"));
 
         await nodes.Cluster.Kill("node3");
         nodes.Cluster.Clocks.Clear();
@@ -99,8 +99,8 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
         await nodes.AssertRejected(OperatedNodes.WrongKeyPort, "its dynamo.cluster.key is another one");
         await nodes.AssertRejected(OperatedNodes.DuplicateNamePort, "another process has its name");
         var status = await nodes.Cluster.RunCli(1, "status");
-        Assert.Contains("says that it is node3, and is refused: it belongs to another cluster", status);
-        Assert.Contains("says that it is node2, and is refused: another process has its name and that address.", status);
+        Assert.Contains("claims to be node3 and is rejected: it belongs to another cluster", status);
+        Assert.Contains("claims to be node2 and is rejected: another process has its name and that address.", status);
 
         // An isolated node keeps serving requests.
         nodes.Cluster.Network.SetConnected(1, isConnected: false);

@@ -64,7 +64,7 @@ public sealed class Outside : IAsyncLifetime
         using var process = Process.Start(Launch(program, arguments))!;
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}.\n{await output}{await error}");
+        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} exited with code {process.ExitCode}.\n{await output}{await error}");
         return await output;
     }
 
@@ -80,7 +80,7 @@ public sealed class Outside : IAsyncLifetime
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         var first = await Task.WhenAny(found.Task, process.WaitForExitAsync());
-        return first == found.Task ? await found.Task : throw new InvalidOperationException($"{program} has ended.\n{string.Join('\n', lines)}");
+        return first == found.Task ? await found.Task : throw new InvalidOperationException($"{program} exited before it was ready.\n{string.Join('\n', lines)}");
 
         void OnLine(string? line)
         {

@@ -58,7 +58,7 @@ public sealed class PackageTests(Outside outside)
             dynamo.http.port = {{port}}
             dynamo.storage.folder = "data"
             """);
-        Assert.Contains("is sound: node1", await outside.Run(outside.Tool, "doctor", "--config", config), StringComparison.Ordinal);
+        Assert.Contains("is valid: node1", await outside.Run(outside.Tool, "doctor", "--config", config), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -10,7 +10,7 @@ public class ReleasedApiTests
     {
         var limit = TimeSpan.FromMinutes(2);
         var restored = DotNet.Run(limit, ["tool", "restore"]);
-        Assert.True(restored.Succeeded, $"The tool that compares assemblies could not be had: {OutputOf(restored)}");
+        Assert.True(restored.Succeeded, $"Could not restore apicompat: {OutputOf(restored)}");
         string[] shared = [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Select(Path.GetDirectoryName).OfType<string>().Where(static folder => folder.Contains("Microsoft.NETCore.App")).Distinct()];
         string[] web = [.. shared.Select(static folder => folder.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.App")).Where(Directory.Exists)];

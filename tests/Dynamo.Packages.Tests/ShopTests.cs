@@ -64,7 +64,7 @@ public sealed class ShopTests(Outside outside)
                     return cart.Contains("1 × bread", StringComparison.Ordinal) && cart.Contains("1 × honey", StringComparison.Ordinal)
                         && !cart.Contains("eggs", StringComparison.Ordinal)
                         && cart.Contains("2 × milk", StringComparison.Ordinal);
-                }, "the cart has everything that anybody put in, and nothing that was taken out");
+                }, "the cart has every added item and no removed one");
                 Assert.Empty(page.Complaints);
             }
 
@@ -82,7 +82,7 @@ public sealed class ShopTests(Outside outside)
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
         while (!await condition())
         {
-            Assert.False(timeout.IsCancellationRequested, $"It never came about that {description}.");
+            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting until {description}.");
             await Task.Delay(100, CancellationToken.None);
         }
     }

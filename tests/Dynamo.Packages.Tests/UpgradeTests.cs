@@ -49,16 +49,16 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
             using var rejected = await PutWithTtl(node);
             Assert.Equal(HttpStatusCode.ServiceUnavailable, rejected.StatusCode);
             var reason = await rejected.Content.ReadAsStringAsync();
-            Assert.Contains("not yet known to: node", reason, StringComparison.Ordinal);
+            Assert.Contains("waiting for: node", reason, StringComparison.Ordinal);
             using var update = new StringContent("""{"add":"milk"}""");
             using var tooEarly = await _http.PostAsync(
                 new Uri($"http://127.0.0.1:{_port + node}/buckets/carts/datatypes/upgrade"), update);
             Assert.Contains(
-                "There can be data types when every member runs a version that knows of them",
+                "Data types cannot be used until every member runs a version that supports them",
                 await tooEarly.Content.ReadAsStringAsync(), StringComparison.Ordinal);
             var early = await Assert.ThrowsAsync<DynamoException>(() => cart.Add("milk"));
             Assert.Contains(
-                "There can be data types when every node of the cluster runs a version that knows of", early.Message,
+                "Every node of the cluster must run a version that supports data types", early.Message,
                 StringComparison.Ordinal);
             // An old node crashes while versions are mixed, and restarts with the old version.
             if (node > 0) continue;
@@ -67,8 +67,8 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
             await Until(IsFullyConnected, "the old node that was killed is back");
         }
 
-        await Until(async () => (await PutWithTtl(0)).IsSuccessStatusCode, "values may expire");
-        await Until(() => TryAdd(cart), "there can be data types");
+        await Until(async () => (await PutWithTtl(0)).IsSuccessStatusCode, "TTLs are enabled");
+        await Until(() => TryAdd(cart), "data types are enabled");
         await client.Map("people", "upgrade")
             .Update(static p => p.Counter("visits").Increment(2).Set("tags").Add("new"));
         await stop.CancelAsync();
@@ -161,7 +161,7 @@ public sealed class UpgradeTests(Outside outside) : IDisposable
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
         while (!await condition())
         {
-            Assert.False(timeout.IsCancellationRequested, $"It never came about that {description}.");
+            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting until {description}.");
             await Task.Delay(100, CancellationToken.None);
         }
     }

@@ -110,7 +110,7 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
 
     private Task<string> Dynamo(params string[] arguments) => outside.Run(Path.Combine(_installed, "bin", "dynamo"), arguments);
 
-    private Task WaitForReloads(int secrets) => Until(() => Task.FromResult(_nodes.TrueForAll(node => node.SecretReloads >= secrets)), $"every node has taken {secrets} files");
+    private Task WaitForReloads(int secrets) => Until(() => Task.FromResult(_nodes.TrueForAll(node => node.SecretReloads >= secrets)), $"every node has reloaded {secrets} files");
 
     private Task WaitForRequests(HttpLoad load)
     {
@@ -145,7 +145,7 @@ public sealed class YearTests(Outside outside) : IAsyncLifetime
         using var timeout = new CancellationTokenSource(Timeout);
         while (!await condition())
         {
-            Assert.False(timeout.IsCancellationRequested, string.Create(CultureInfo.InvariantCulture, $"It never came about that {description}.\n{Log}"));
+            Assert.False(timeout.IsCancellationRequested, string.Create(CultureInfo.InvariantCulture, $"Timed out waiting until {description}.\n{Log}"));
             await Task.Delay(50, CancellationToken.None);
         }
     }

@@ -108,7 +108,7 @@ public sealed class CopyFromBackupTests : CopyFixture
 
         foreach (var restored in (int[])[3, 0])
         {
-            Assert.Contains($": {restored} brought", Exits(0, await Copy(backups, cluster)).Text);
+            Assert.Contains($": {restored} copied", Exits(0, await Copy(backups, cluster)).Text);
             Assert.Equal(("old", "new"), (await Read(cluster, "b", "deleted"), await Read(cluster, "b", "replaced")));
             Assert.Equal(5, await node.Counter("data", "counter").Get());
             Assert.Equal(["x", "y"], await node.Set("data", "set").Get());
@@ -128,7 +128,7 @@ public sealed class CopyFromBackupTests : CopyFixture
         Exits(0, await Copy(backups, target));
         await Delete(target, "b", "k");
         var run = Exits(1, await Copy(backups, target, "--notes", PathOf("other")));
-        Assert.Contains("0 brought", run.Text);
+        Assert.Contains("0 copied", run.Text);
         Assert.Contains("b/k: ", run.Error);
         Assert.Equal("", await Read(target, "b", "k"));
     }
@@ -196,8 +196,8 @@ public sealed class CopyFromBackupTests : CopyFixture
 
         (manifest with { Files = [BackupManifest.Describe(store)] }).Save(backup);
         var run = Exits(1, await Copy(backup, target));
-        Assert.Contains("b/value: not taken.", run.Error);
-        Assert.Contains("b/nama: not taken.", run.Error);
+        Assert.Contains("b/value: not copied.", run.Error);
+        Assert.Contains("b/nama: not copied.", run.Error);
         Assert.Equal("v", await Read(target, "b", "good"));
     }
 

@@ -72,7 +72,7 @@ public sealed class RiakMigrationTests : CopyFixture
         _riak["tombstone"] = RiakObject.Text("v") with { IsDeleted = true };
         _riak["reaped"] = RiakObject.Text("v");
         _riak.AfterListing = () => _riak.Objects.TryRemove(("default", "b", "reaped"), out _);
-        Assert.Contains("2 keys, 0 brought, 0 unchanged; 2 deleted or expired", (await Migrate(0)).Text);
+        Assert.Contains("2 keys, 0 copied, 0 unchanged; 2 deleted or expired", (await Migrate(0)).Text);
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class RiakMigrationTests : CopyFixture
     {
         for (var i = 0; i < 130; i++) _riak[$"k{i}"] = RiakObject.Text($"{i}");
         (_riak.ListingExpires, _riak.ListingIsSlow) = (becauseOfTheClient, !becauseOfTheClient);
-        Assert.Contains("130 keys, 130 brought", (await Migrate(0)).Text);
+        Assert.Contains("130 keys, 130 copied", (await Migrate(0)).Text);
     }
 
     [Fact]
@@ -161,8 +161,8 @@ public sealed class RiakMigrationTests : CopyFixture
         _riak["good"] = RiakObject.Text("v");
         var run = await Migrate(1);
         foreach (var key in (string[])["error", "garbled", "crash", "headers", "malformed"])
-            Assert.Contains($"b/{key}: not taken.", run.Error);
-        Assert.DoesNotContain("No node answers", run.Error);
+            Assert.Contains($"b/{key}: not copied.", run.Error);
+        Assert.DoesNotContain("No node responded", run.Error);
         Assert.Equal("v", await Read(_target, "b", "good"));
     }
 
