@@ -82,7 +82,7 @@ public sealed class HttpsTests : IDisposable
     [InlineData("--days", "900", "--days is 900")]
     [InlineData("--name", "../x", "--name is '../x'")]
     [InlineData("--name", "ca", "--name is 'ca'")]
-    [InlineData("--host", "two words", "'two words' is no host name")]
+    [InlineData("--host", "two words", "'two words' is not a host name")]
     public async Task Create_rejects_invalid_options(string option, string value, string message)
     {
         var (code, _, error) = await Run("certificates", "create", "--folder", _folder.Path, option, value);

@@ -53,7 +53,7 @@ public sealed class OperationsTests : IAsyncLifetime
         Assert.Equal((0, ""), (whole.ExitCode, whole.Error));
         Assert.True(File.Exists(_folder.File(Path.Combine("whole", "store.db"))));
         var nothing = await ToolRun.Of("restore", "--from", data, "--data", target);
-        Assert.Equal((1, $"{data} is no backup: it has no manifest.json.\n"), (nothing.ExitCode, nothing.Error));
+        Assert.Equal((1, $"{data} is not a backup: it has no manifest.json.\n"), (nothing.ExitCode, nothing.Error));
     }
 
     [Fact]
