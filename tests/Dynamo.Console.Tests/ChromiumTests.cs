@@ -2,7 +2,7 @@ using Dynamo.Needs;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>Where the browser of the console's tests is looked for, and in which order.</summary>
+/// <summary>The search order for the browser that the console tests use.</summary>
 public sealed class ChromiumTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("dynamo-chromium-").FullName;
@@ -12,7 +12,7 @@ public sealed class ChromiumTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
-    public void The_one_that_is_named_comes_first_and_no_other_takes_its_place()
+    public void The_CHROMIUM_variable_takes_precedence_and_has_no_fallback()
     {
         var named = Make("named/mine");
         var onPath = Make("bin/chromium" + Ending);
@@ -21,7 +21,7 @@ public sealed class ChromiumTests : IDisposable
     }
 
     [Fact]
-    public void One_on_the_path_comes_before_what_Playwright_has_installed()
+    public void A_browser_on_PATH_is_preferred_to_one_installed_by_Playwright()
     {
         var installed = Make("playwright/chromium-1200/chrome-linux/chrome");
         Assert.Equal(installed, Find(null, Path.Combine(_root, "empty")));
@@ -32,7 +32,7 @@ public sealed class ChromiumTests : IDisposable
     }
 
     [Fact]
-    public void Where_there_is_none_none_is_found() => Assert.Null(Find(null, _root));
+    public void Find_returns_null_when_no_browser_is_installed() => Assert.Null(Find(null, _root));
 
     private static string Folder(string file) => Path.GetDirectoryName(file)!;
 

@@ -8,7 +8,7 @@ namespace Dynamo.Console.Tests;
 public sealed class DataTypeTests(Browser browser)
 {
     [BrowserFact]
-    public async Task A_set_is_begun_changed_and_deleted()
+    public async Task A_set_is_created_updated_and_deleted()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -23,7 +23,7 @@ public sealed class DataTypeTests(Browser browser)
         var cart = cluster["node2"].Set("carts", "alice");
         Assert.Equal(["<b>milk</b>", "bread"], await cart.Get());
 
-        // Somebody adds what the page does not show yet: its remove leaves that.
+        // Another client adds the element concurrently, so it survives the page's remove.
         await cart.Add("bread");
         await Button(page, "Remove bread").ClickAsync();
         await Expect(page["announce"]).ToHaveTextAsync("Done.");
@@ -38,7 +38,7 @@ public sealed class DataTypeTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_map_shows_its_fields_and_each_is_changed_where_it_stands()
+    public async Task Map_fields_are_shown_and_edited_in_place()
     {
         await using var cluster = await World.Start();
         var person = cluster["node1"].Map("people", "alice");

@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>Keys that are found by an index field, and the fields of a key.</summary>
+/// <summary>Secondary index queries, and the index fields shown for a key.</summary>
 [Collection(Browser.Collection)]
 public sealed class FindTests(Browser browser)
 {
@@ -15,7 +15,7 @@ public sealed class FindTests(Browser browser)
     [InlineData(1280, ColorScheme.Light, "find")]
     [InlineData(1280, ColorScheme.Dark, "find-dark")]
     [InlineData(400, ColorScheme.Light, "find-narrow")]
-    public async Task Keys_are_found_by_a_range_and_each_leads_to_its_page(int width, ColorScheme scheme, string shot)
+    public async Task A_range_query_lists_keys_with_links_to_their_pages(int width, ColorScheme scheme, string shot)
     {
         await using var cluster = await World.Start();
         for (var i = 0; i < 5; i++) await Put(cluster, $"order {i}", value => value.WithIndex("total_int", i * 100).WithIndex("customer_bin", Hostile, $"c{i % 2}"));
@@ -33,7 +33,7 @@ public sealed class FindTests(Browser browser)
         await Expect(sibling.Locator(".terms").First.Locator("li")).ToHaveTextAsync([Hostile, "c0"], new() { UseInnerText = true });
         Assert.Equal(width, await page.Page.EvaluateAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
         await page.Shot(shot + "-key");
-        // A term leads to all that have it, whatever characters it has.
+        // A term links to all keys that have it, whatever characters it contains.
         await sibling.GetByRole(AriaRole.Link, new() { Name = Hostile }).ClickAsync();
         await Expect(page.Page.Locator(".found li")).ToHaveCountAsync(5);
         await Expect(page["find-from"]).ToHaveValueAsync(Hostile);
@@ -102,7 +102,7 @@ public sealed class FindTests(Browser browser)
     private static async Task Put(EmbeddedCluster cluster, string key, Func<Value, Value> with) =>
         Assert.IsType<Stored>(await cluster["node1"].Put(Key.Of("orders", key), with(new Value { Body = "v"u8.ToArray(), ContentType = "text/plain" })));
 
-    // What a search finds under the key's name, in order.
+    // Returns the key's indexed terms, in order.
     private static async Task<string[]> TermsOf(EmbeddedCluster cluster, string key)
     {
         var range = new IndexRange("orders", "name_bin", default, new byte[] { 0xFF });

@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>The key inspector, and siblings that are resolved by it.</summary>
+/// <summary>The key inspector and sibling resolution.</summary>
 [Collection(Browser.Collection)]
 public sealed class KeyTests(Browser browser)
 {
@@ -33,7 +33,7 @@ public sealed class KeyTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task Siblings_are_resolved_by_a_merged_text_and_a_key_is_deleted()
+    public async Task Siblings_are_resolved_with_a_merged_value_and_the_key_is_deleted()
     {
         await using var cluster = await World.Start();
         await World.Put(cluster["node1"], "carts", "bob", "tea");
@@ -50,7 +50,7 @@ public sealed class KeyTests(Browser browser)
         foreach (var member in cluster.Nodes)
             await World.Until(async () => await World.Held(member, "carts", "bob") is ["tea and jam, grün"], $"{member.Name} holds the merge");
 
-        // A put that nobody has seen here meanwhile survives the delete, which takes what was shown.
+        // A concurrent put survives the delete, whose context covers only what the page has shown.
         await World.Put(cluster["node1"], "carts", "bob", "honey");
         await page["delete"].ClickAsync();
         await page["delete"].ClickAsync();
@@ -64,13 +64,13 @@ public sealed class KeyTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task The_preference_list_has_roles_and_who_can_be_reached()
+    public async Task The_preference_list_shows_roles_and_reachability()
     {
         await using var cluster = await World.Start(5);
         await World.Put(cluster["node1"], "b", "k", "v");
         var key = Key.Of("b", "k");
         var list = cluster["node1"].Port.Ring.PreferenceList(cluster["node1"].Port.Ring.PartitionOf(key), 5);
-        // A fallback is cut off, and so is an owner; the page is another node's.
+        // Isolate one owner and one fallback from the node that serves the page.
         var here = cluster[list[0].Name];
         cluster.Partition([list[0].Name, list[2].Name, list[3].Name], [list[1].Name, list[4].Name]);
         await World.Until(() => Task.FromResult(!here.CanReach(list[1]) && !here.CanReach(list[4])), "the cut is noticed");
@@ -95,7 +95,7 @@ public sealed class KeyTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_key_of_any_bytes_is_found_and_bytes_are_kept_as_they_are()
+    public async Task A_binary_key_is_found_and_binary_values_are_preserved()
     {
         await using var cluster = await World.Start();
         Assert.True(Key.TryCreate("b/ö", [0xFF, (byte)'/', 0x01, (byte)'%'], out var key, out var error), error);
@@ -123,7 +123,7 @@ public sealed class KeyTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_counter_shows_what_it_comes_to()
+    public async Task A_counter_shows_its_total()
     {
         await using var cluster = await World.Start();
         foreach (var (node, delta) in ((string, long)[])[("node1", 40), ("node2", 5), ("node3", -3)])
@@ -135,7 +135,7 @@ public sealed class KeyTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task Hostile_keys_values_and_metadata_stay_text()
+    public async Task Markup_in_keys_values_and_metadata_is_escaped()
     {
         const string hostile = "<img src=x onerror=\"window.hurt=1\"><script>window.hurt=2</script>";
         await using var cluster = await World.Start();
@@ -151,7 +151,7 @@ public sealed class KeyTests(Browser browser)
         await Expect(page.Page.Locator(".sibling pre").First).ToHaveTextAsync(hostile + "0");
         await Expect(page.Page.Locator(".sibling dd", new() { HasText = hostile })).ToHaveCountAsync(2);
         await Expect(page.Page.Locator("img:not(.mark), #key-result script")).ToHaveCountAsync(0);
-        // The address of the page says the same, when somebody follows a link that was made to hurt.
+        // The same must hold when the markup comes from a crafted URL.
         await page.Go(cluster["node1"].Url, $"keys/{Uri.EscapeDataString(hostile)}/{hostile}");
         await page.Page.ReloadAsync();
         await Expect(page.Page.Locator(".chain li")).ToHaveCountAsync(3);

@@ -3,12 +3,12 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>The link with another cluster, in the page.</summary>
+/// <summary>Cross-cluster replication status in the console.</summary>
 [Collection(Browser.Collection)]
 public sealed class LinkTests(Browser browser)
 {
     [BrowserFact]
-    public async Task The_page_shows_a_link_and_what_waits_while_it_is_cut()
+    public async Task The_page_shows_a_link_and_its_backlog_while_it_is_disconnected()
     {
         await using var here = await World.Start(nodes: 1);
         await using var there = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, Partitions = World.Partitions, ClusterName = "frankfurt" });

@@ -4,12 +4,12 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>Changes of the membership, staged, looked at and committed in the page.</summary>
+/// <summary>Staging, reviewing and committing membership changes in the console.</summary>
 [Collection(Browser.Collection)]
 public sealed class MembershipTests(Browser browser)
 {
     [BrowserFact]
-    public async Task A_node_joins_by_the_page_until_the_ring_is_settled()
+    public async Task A_node_joins_through_the_console_and_the_ring_settles()
     {
         await using var cluster = await World.Start();
         for (var i = 0; i < 300; i++) await World.Put(cluster["node1"], "b", $"k{i}", new string('v', 100));
@@ -34,7 +34,7 @@ public sealed class MembershipTests(Browser browser)
         await Expect(page["plan"]).ToContainTextAsync($"{plan.OwnerMoves.Length} partitions change their owner");
         await page.Shot("plan");
 
-        // While a member is away the change waits, so that it can be looked at.
+        // The change stalls while a member is unreachable, which gives the test time to inspect it.
         cluster.Partition(["node1", "node2"], ["node3"]);
         await Expect(page["banners"]).ToContainTextAsync("node1 cannot reach node3.");
         await page["commit"].ClickAsync();
@@ -60,7 +60,7 @@ public sealed class MembershipTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_refusal_is_told_and_what_is_staged_is_cleared()
+    public async Task A_rejected_change_shows_an_error_and_staged_changes_can_be_cleared()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -102,7 +102,7 @@ public sealed class MembershipTests(Browser browser)
         await page["stage"].ClickAsync();
         await Expect(page["staged"]).ToContainTextAsync("node2");
         var staged = Assert.Single((await cluster["node1"].Port.Membership()).Value!.Staged);
-        Assert.Equal((kind, "console"), (Word(staged), staged.Origin.By));
+        Assert.Equal((kind, "console"), (KindOf(staged), staged.Origin.By));
     }
 
     [BrowserFact]
@@ -114,7 +114,7 @@ public sealed class MembershipTests(Browser browser)
         await page["change-node"].FillAsync("node4");
         await page["stage"].ClickAsync();
         await Expect(page["commit"]).ToBeVisibleAsync();
-        // The page does not hear of what somebody else stages, until it has committed in vain.
+        // Block polling, so that the page commits without seeing the change staged by another client.
         await page.Page.RouteAsync("**/admin/cluster", static route => route.AbortAsync());
         using var client = new HttpClient();
         using var body = new StringContent("""{"node":"node2","weight":4}""", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
@@ -128,7 +128,7 @@ public sealed class MembershipTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task Who_is_to_join_and_was_never_started_is_told_with_the_way_on()
+    public async Task A_joining_node_that_was_never_started_is_reported_with_a_remedy()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -137,17 +137,17 @@ public sealed class MembershipTests(Browser browser)
         using var join = new StringContent("""{"node":"node4"}""", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
         (await client.PostAsync(new Uri("/admin/cluster/join", UriKind.Relative), join)).EnsureSuccessStatusCode();
         (await client.PostAsync(new Uri("/admin/cluster/commit", UriKind.Relative), null)).EnsureSuccessStatusCode();
-        // It would pass the word on between the two sides.
+        // Isolate node4 too, or it would relay gossip between the two sides.
         Assert.True(SpinWait.SpinUntil(() => cluster.Nodes.Any(static node => node.Name.Name == "node4"), TimeSpan.FromSeconds(30)));
         cluster.Partition(["node1", "node2"], ["node3"], ["node4"]);
-        // An embedded cluster starts whoever joins; nodes that are processes wait for somebody who does, and know no address until then.
+        // An embedded cluster starts joining nodes itself. Fake a process that was never started and has no address.
         await page.Page.RouteAsync("**/admin/cluster", static async route =>
         {
-            var answer = await route.FetchAsync();
-            var cluster = JsonNode.Parse(await answer.TextAsync())!;
+            var response = await route.FetchAsync();
+            var cluster = JsonNode.Parse(await response.TextAsync())!;
             foreach (var member in cluster["membership"]!["nodes"]!.AsArray().Where(static m => (string?)m!["name"] == "node4"))
                 (member!["reachable"], member["url"]) = (false, "");
-            await route.FulfillAsync(new RouteFulfillOptions { Response = answer, Body = cluster.ToJsonString() });
+            await route.FulfillAsync(new RouteFulfillOptions { Response = response, Body = cluster.ToJsonString() });
         });
         await page.Go(cluster["node1"].Url, "membership");
         await Expect(page["progress"]).ToContainTextAsync(
@@ -155,7 +155,7 @@ public sealed class MembershipTests(Browser browser)
         await Expect(page["progress"].Locator("tr[data-key='node4'] td").First).ToContainTextAsync("never started");
     }
 
-    private static string Word(Core.MembershipChange change) => change switch
+    private static string KindOf(Core.MembershipChange change) => change switch
     {
         Core.MembershipChange.Leave => "leave",
         Core.MembershipChange.Replace => "replace",

@@ -4,12 +4,12 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>What surrounds the page: tokens, nodes that go away, hidden tabs, and pages of other sites.</summary>
+/// <summary>Tokens, unresponsive nodes, hidden tabs and cross-origin requests.</summary>
 [Collection(Browser.Collection)]
 public sealed class OutsideTests(Browser browser)
 {
     [BrowserFact]
-    public async Task A_token_is_asked_for_and_kept_in_the_tab_alone()
+    public async Task The_console_prompts_for_a_token_and_stores_it_only_for_the_tab()
     {
         await using var cluster = await World.Start();
         await using var http = await DynamoHttp.StartAsync(cluster["node1"].Port, new HttpOptions { BearerToken = "geheim" });
@@ -37,14 +37,14 @@ public sealed class OutsideTests(Browser browser)
         Assert.Equal("geheim", await page.Page.EvaluateAsync<string>("() => Object.values(sessionStorage).join()"));
         Assert.DoesNotContain("geheim", await page.Page.EvaluateAsync<string>(
             "() => Object.values(localStorage).join() + document.cookie + location.href + document.documentElement.outerHTML"));
-        // Another tab knows nothing of it.
+        // The token is not shared with other tabs.
         var other = await page.Page.Context.NewPageAsync();
         await other.GotoAsync(http.Url);
         await Expect(other.Locator("#token-dialog")).ToBeVisibleAsync();
     }
 
     [BrowserFact]
-    public async Task A_page_that_another_node_was_asked_for_shows_nothing_of_this_one()
+    public async Task A_URL_meant_for_another_node_shows_an_error_and_no_data()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -57,7 +57,7 @@ public sealed class OutsideTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task What_a_token_may_not_is_said_and_another_one_can_be_given()
+    public async Task A_permission_error_is_shown_and_another_token_can_be_entered()
     {
         await using var cluster = await World.Start();
         AccessToken[] tokens = [new("leser", Right.Read) { Token = "liest" }, new("laden", Right.Write) { Token = "schreibt" }];
@@ -82,7 +82,7 @@ public sealed class OutsideTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_node_that_goes_away_is_told_of_and_taken_up_again()
+    public async Task An_unresponsive_node_is_reported_and_the_page_recovers_when_it_returns()
     {
         await using var cluster = await World.Start();
         var http = await DynamoHttp.StartAsync(cluster["node1"].Port, new HttpOptions());
@@ -98,7 +98,7 @@ public sealed class OutsideTests(Browser browser)
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await Expect(page["banners"]).ToBeEmptyAsync();
 
-        // The server answers and the node does not: its own sentence is shown.
+        // The HTTP server is up but the node is down, so the server's error message is shown.
         cluster.Kill("node1");
         await Expect(page["banners"]).ToContainTextAsync("node1 does not answer: The node failed to answer");
         cluster.Restart("node1");
@@ -106,41 +106,41 @@ public sealed class OutsideTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_hidden_tab_asks_nothing()
+    public async Task A_hidden_tab_does_not_poll()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
         await page.Page.Clock.InstallAsync();
-        var asked = 0;
-        page.Page.Request += (_, request) => { if (request.Url.EndsWith("/stats", StringComparison.Ordinal)) Interlocked.Increment(ref asked); };
+        var polls = 0;
+        page.Page.Request += (_, request) => { if (request.Url.EndsWith("/stats", StringComparison.Ordinal)) Interlocked.Increment(ref polls); };
         await page.Go(cluster["node1"].Url);
-        await World.Until(() => Task.FromResult(asked == 1), "the page asks once");
+        await World.Until(() => Task.FromResult(polls == 1), "the page asks once");
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await page.Page.Clock.RunForAsync(2000);
-        await World.Until(() => Task.FromResult(asked == 2), "it asks again after two seconds");
+        await World.Until(() => Task.FromResult(polls == 2), "it asks again after two seconds");
 
         await Hide(page, true);
-        var before = asked;
+        var before = polls;
         await page.Page.Clock.RunForAsync(60_000);
-        Assert.Equal(before, asked);
+        Assert.Equal(before, polls);
         await Hide(page, false);
-        await World.Until(() => Task.FromResult(asked == before + 1), "it asks at once when it is seen again");
+        await World.Until(() => Task.FromResult(polls == before + 1), "it asks at once when it is seen again");
     }
 
     [BrowserFact]
-    public async Task A_page_of_another_site_changes_nothing()
+    public async Task Cross_origin_requests_cannot_change_anything()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
-        // /ping is a page without a policy of its own, and localhost another site than 127.0.0.1.
+        // /ping has no content security policy, and localhost is a different origin from 127.0.0.1.
         await page.Page.GotoAsync(cluster["node2"].Url.Replace("127.0.0.1", "localhost", StringComparison.Ordinal) + "/ping");
         foreach (var path in (string[])["/admin/repair", "/admin/cluster/clear", "/buckets/b/keys/k", "/buckets/b/counters/c"])
         {
-            var answer = page.Page.WaitForResponseAsync("**" + path);
+            var response = page.Page.WaitForResponseAsync("**" + path);
             await page.Page.EvaluateAsync(
                 "url => fetch(url, { method: 'POST', mode: 'no-cors', headers: { 'Content-Type': 'text/plain' }, body: '1' }).catch(() => 0)",
                 cluster["node1"].Url + path);
-            Assert.Equal(403, (await answer).Status);
+            Assert.Equal(403, (await response).Status);
         }
 
         Assert.Equal(0, (await cluster["node1"].Port.RepairProgress())!.PairsOfRepair);

@@ -3,12 +3,12 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>Whether everybody can read and use the page: on a narrow screen, by the keyboard, with enough contrast, in both themes.</summary>
+/// <summary>Accessibility: narrow screens, keyboard navigation, and contrast in both themes.</summary>
 [Collection(Browser.Collection)]
 public sealed class ReadingTests(Browser browser)
 {
-    // Every element with text of its own that is less than 4.5 to 1 (3 to 1 where it is large) above what lies behind it.
-    private const string TooFaint =
+    // Returns the number of text elements checked, then those with a contrast below 4.5:1 (3:1 for large text).
+    private const string LowContrastScript =
         """
         () => {
             const rgb = text => (text.match(/[\d.]+/g) ?? []).map(Number);
@@ -35,24 +35,24 @@ public sealed class ReadingTests(Browser browser)
     [BrowserTheory]
     [InlineData(400)]
     [InlineData(1280)]
-    public async Task Nothing_needs_scrolling_to_the_side(int width)
+    public async Task No_view_needs_horizontal_scrolling(int width)
     {
         await using var cluster = await World.Start(5);
         foreach (var text in (string[])["milk", new string('x', 400)]) await World.Put(cluster["node1"], "carts", "a key with a rather long name", text);
         await using var page = await browser.Open(width);
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node5")).ToBeVisibleAsync();
-        await Narrow(page, width);
+        await AssertFitsWidth(page, width);
         if (width == 400) await page.Shot("narrow");
         await page.Go(cluster["node1"].Url, "keys/carts/a%20key%20with%20a%20rather%20long%20name");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);
-        await Narrow(page, width);
+        await AssertFitsWidth(page, width);
         if (width == 400) await page.Shot("narrow-key");
         await page.Go(cluster["node1"].Url, "membership");
         await page["change-node"].FillAsync("a-node-with-a-long-name.example.org");
         await page["stage"].ClickAsync();
         await Expect(page["commit"]).ToBeVisibleAsync();
-        await Narrow(page, width);
+        await AssertFitsWidth(page, width);
         if (width == 400) await page.Shot("narrow-plan");
     }
 
@@ -89,7 +89,7 @@ public sealed class ReadingTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task What_has_the_focus_keeps_it_while_numbers_change()
+    public async Task Focus_is_preserved_when_the_data_refreshes()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -115,24 +115,24 @@ public sealed class ReadingTests(Browser browser)
         await using var page = await browser.Open(scheme: scheme);
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("unreachable");
-        await Readable(page);
+        await AssertContrast(page);
         await page.Go(cluster["node1"].Url, "keys/carts/alice");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);
-        await Readable(page);
+        await AssertContrast(page);
         if (scheme == ColorScheme.Dark) await page.Shot("dark-siblings");
         await page.Go(cluster["node1"].Url, "find/notes");
         await Expect(page["head-found"]).ToHaveTextAsync("12 keys");
-        await Readable(page);
+        await AssertContrast(page);
         await page.Go(cluster["node1"].Url, "membership");
         await page["change-node"].FillAsync("node4");
         await page["stage"].ClickAsync();
         await Expect(page["commit"]).ToBeVisibleAsync();
-        await Readable(page);
+        await AssertContrast(page);
         if (scheme == ColorScheme.Dark) await page.Shot("dark-plan");
     }
 
     [BrowserFact]
-    public async Task The_page_has_landmarks_headings_and_names_for_everything_that_is_used()
+    public async Task The_page_has_landmarks_headings_and_accessible_names_for_all_controls()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -145,25 +145,25 @@ public sealed class ReadingTests(Browser browser)
         foreach (var view in (string[])["ring", "keys", "membership"])
         {
             await page.Go(cluster["node1"].Url, view);
-            var used = page.Page.Locator("button:visible, a:visible, input:visible, select:visible, textarea:visible, [role=slider]:visible");
-            var count = await used.CountAsync();
+            var controls = page.Page.Locator("button:visible, a:visible, input:visible, select:visible, textarea:visible, [role=slider]:visible");
+            var count = await controls.CountAsync();
             Assert.True(count > 4, $"only {count} things can be used in {view}");
             for (var i = 0; i < count; i++)
-                Assert.Matches("\".+\"|: .+", await used.Nth(i).AriaSnapshotAsync());
+                Assert.Matches("\".+\"|: .+", await controls.Nth(i).AriaSnapshotAsync());
         }
     }
 
-    private static async Task Readable(Watched page)
+    private static async Task AssertContrast(Watched page)
     {
-        var found = await page.Page.EvaluateAsync<string[]>(TooFaint);
+        var found = await page.Page.EvaluateAsync<string[]>(LowContrastScript);
         Assert.True(int.Parse(found[0]) > 30, $"only {found[0]} texts were looked at");
         Assert.Empty(found[1..]);
     }
 
-    private static async Task Narrow(Watched page, int width) => Assert.Equal(
+    private static async Task AssertFitsWidth(Watched page, int width) => Assert.Equal(
         width, await page.Page.EvaluateAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
 
-    // Presses Tab until what is named, by its text or id, has the focus; and it must be seen to have it.
+    // Presses Tab until the element with this text or id has the focus, and checks that its outline is visible.
     private static async Task TabTo(Watched page, string name)
     {
         for (var i = 0; i < 60; i++)

@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>The ring, the nodes and what is told of them, against what the cluster itself says.</summary>
+/// <summary>Checks the ring view and the node table against the cluster's actual state.</summary>
 [Collection(Browser.Collection)]
 public sealed class RingViewTests(Browser browser)
 {
@@ -42,20 +42,20 @@ public sealed class RingViewTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task Zones_and_distances_have_columns_where_there_are_any()
+    public async Task Zone_and_round_trip_columns_appear_only_when_there_is_data()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
         await page.Go(cluster["node1"].Url);
         await Expect(page["nodes"].Locator("th[scope='col']")).ToHaveCountAsync(4);
-        // Within this process nobody is far.
+        // In-process nodes have no measurable round-trip time, so fake one.
         await page.Page.RouteAsync("**/admin/cluster", static async route =>
         {
-            var answer = await route.FetchAsync();
-            var cluster = JsonNode.Parse(await answer.TextAsync())!;
+            var response = await route.FetchAsync();
+            var cluster = JsonNode.Parse(await response.TextAsync())!;
             foreach (var member in cluster["membership"]!["nodes"]!.AsArray().Where(static m => (string?)m!["name"] == "node2"))
                 (member!["zone"], member["round_trip_ms"]) = ("<b>dublin</b>", 81);
-            await route.FulfillAsync(new RouteFulfillOptions { Response = answer, Body = cluster.ToJsonString() });
+            await route.FulfillAsync(new RouteFulfillOptions { Response = response, Body = cluster.ToJsonString() });
         });
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node2").Locator("td").Last).ToHaveTextAsync("81 ms");
@@ -91,7 +91,7 @@ public sealed class RingViewTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task Nodes_that_cannot_be_reached_are_told_and_come_back()
+    public async Task Unreachable_nodes_are_reported_until_they_recover()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -105,7 +105,7 @@ public sealed class RingViewTests(Browser browser)
         await Expect(page["ring-more"]).ToHaveTextAsync("2 of 3 nodes reachable");
         Assert.Equal(
             cluster["node1"].Port.Ring.Share(cluster["node3"].Name), await page.Page.Locator("#segments path.down").CountAsync());
-        // Each of three nodes owns every key, so each put leaves a hint for the one that is away.
+        // All three nodes own every key, so each put leaves a hint for the unreachable one.
         for (var i = 0; i < 12; i++) await World.Put(cluster["node1"], "carts", $"k{i}", "v");
         await World.Until(async () => (await cluster["node1"].Port.Status()).Hints.Values.Sum() > 0, "node1 keeps a hint");
         await Expect(page["coming"].Locator("li[data-key='node3'] b")).Not.ToHaveTextAsync("0");
@@ -119,7 +119,7 @@ public sealed class RingViewTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_partition_is_found_by_the_arrow_keys_and_by_the_pointer()
+    public async Task A_partition_is_selected_with_the_arrow_keys_or_the_pointer()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();
@@ -131,13 +131,13 @@ public sealed class RingViewTests(Browser browser)
         var ring = cluster["node1"].Port.Ring;
         var at = World.Partitions - 2;
         var owners = ring.PreferenceList(new PartitionId(at), 3).Select(static n => n.Name).ToArray();
-        var sentence = $"Partition {at}: owner {owners[0]}, replicas at {owners[1]} and {owners[2]}";
-        await Expect(drawing).ToHaveAttributeAsync("aria-valuetext", sentence);
+        var message = $"Partition {at}: owner {owners[0]}, replicas at {owners[1]} and {owners[2]}";
+        await Expect(drawing).ToHaveAttributeAsync("aria-valuetext", message);
         await Expect(drawing).ToHaveAttributeAsync("aria-valuenow", at.ToString());
-        await Expect(page["ring-said"]).ToHaveTextAsync(sentence + ".");
+        await Expect(page["ring-said"]).ToHaveTextAsync(message + ".");
         await page.Page.Keyboard.PressAsync("Escape");
 
-        // Straight right of the middle a quarter of the ring has passed.
+        // The three o'clock position is a quarter of the way around the ring.
         var box = (await drawing.BoundingBoxAsync())!;
         await page.Page.Mouse.MoveAsync(box.X + box.Width * 0.87f, box.Y + box.Height * 0.505f);
         await Expect(page["ring-said"]).ToContainTextAsync($"Partition {World.Partitions / 4}: owner ");
@@ -148,7 +148,7 @@ public sealed class RingViewTests(Browser browser)
     }
 
     [BrowserFact]
-    public async Task A_repair_is_begun_and_followed_to_its_end()
+    public async Task A_repair_is_started_and_its_progress_is_shown_until_it_finishes()
     {
         await using var cluster = await World.Start();
         for (var i = 0; i < 20; i++) await World.Put(cluster["node1"], "b", $"k{i}", "v");

@@ -4,12 +4,12 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>Bucket types, created and activated in the page, and a key of one.</summary>
+/// <summary>Creating, activating and using a bucket type in the console.</summary>
 [Collection(Browser.Collection)]
 public sealed class TypesTests(Browser browser)
 {
     [BrowserFact]
-    public async Task A_type_is_created_and_activated_by_the_page_and_its_keys_are_looked_up()
+    public async Task A_type_is_created_and_activated_in_the_console_and_its_keys_are_looked_up()
     {
         await using var cluster = await World.Start();
         await using var page = await browser.Open();

@@ -13,14 +13,14 @@ internal static class World
     public static Task<EmbeddedCluster> Start(int nodes = 3) =>
         EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = nodes, Partitions = Partitions, HttpPort = 0 });
 
-    /// <summary>Puts a text as a stranger would, without a context.</summary>
+    /// <summary>Puts a string without a context.</summary>
     public static async Task Put(EmbeddedMember at, string bucket, string key, string text)
     {
         var outcome = await at.Put(bucket, key, text);
         Assert.True(outcome.IsSuccess, outcome.Sentence);
     }
 
-    /// <summary>The texts that a node's own store holds for a key, sorted; tombstones are "†".</summary>
+    /// <summary>Returns the sorted values in a node's local store for a key; tombstones are "†".</summary>
     public static async Task<string[]> Held(EmbeddedMember member, string bucket, string key)
     {
         var local = await member.Port.Local(Key.Of(bucket, key));
@@ -31,13 +31,13 @@ internal static class World
         ];
     }
 
-    /// <summary>Waits until something holds, and says what did not when it never does.</summary>
-    public static async Task Until(Func<Task<bool>> holds, string what)
+    /// <summary>Waits for a condition, and fails with its description on timeout.</summary>
+    public static async Task Until(Func<Task<bool>> condition, string what)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!await holds())
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (!await condition())
         {
-            Assert.False(patience.IsCancellationRequested, $"It never came about that {what}.");
+            Assert.False(timeout.IsCancellationRequested, $"It never came about that {what}.");
             await Task.Delay(20, CancellationToken.None);
         }
     }

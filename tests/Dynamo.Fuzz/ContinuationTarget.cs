@@ -4,7 +4,7 @@ using Dynamo.Http;
 
 namespace Dynamo.Fuzz;
 
-/// <summary>Continuations of queries, which clients give back, as bytes before base64.</summary>
+/// <summary>Index query continuations from clients, fuzzed before base64 encoding.</summary>
 public sealed class ContinuationTarget : FuzzTarget
 {
     public override string Name => "continuation";
@@ -13,7 +13,7 @@ public sealed class ContinuationTarget : FuzzTarget
 
     public override long? MostAllocated(int inputBytes) => 20_000 + (100L * inputBytes);
 
-    public override byte[] Make(Prng random, out string kind) => Damage(random, Written(random), Written(random), out kind);
+    public override byte[] Make(Prng random, out string kind) => Damage(random, ValidContinuation(random), ValidContinuation(random), out kind);
 
     public override string Try(ReadOnlyMemory<byte> input)
     {
@@ -31,7 +31,7 @@ public sealed class ContinuationTarget : FuzzTarget
         return result;
     }
 
-    private static byte[] Written(Prng random)
+    private static byte[] ValidContinuation(Prng random)
     {
         var number = new BigInteger(Noise(random));
         var (field, term) = random.Chance(0.5) ? ("n_int", IndexField.OfNumber(number)) : ("t_bin", Noise(random));

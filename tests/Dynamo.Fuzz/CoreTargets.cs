@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Fuzz;
 
-/// <summary>Frames between nodes: all messages, whole, damaged and invented.</summary>
+/// <summary>Peer-to-peer frames of every message type: valid, corrupted and random.</summary>
 public sealed class WireTarget : FuzzTarget
 {
     private byte[] _frame = [], _other = [];
@@ -17,7 +17,7 @@ public sealed class WireTarget : FuzzTarget
 
     public override byte[] Make(Prng random, out string kind)
     {
-        // A frame is made into some inputs, every kind of message in turn.
+        // Each frame seeds 16 inputs, cycling through the message types.
         if (_made++ % 16 == 0)
         {
             _other = _frame;
@@ -34,13 +34,13 @@ public sealed class WireTarget : FuzzTarget
         var writer = new WireWriter();
         WireCodec.WriteFrame(writer, from, messages);
         if (!WireCodec.TryReadFrame(writer.Written, out _, out var again, out error)) throw new FuzzException($"Written anew it is refused: {error}");
-        var anew = new WireWriter();
-        WireCodec.WriteFrame(anew, from, again);
-        return anew.Written.SequenceEqual(writer.Written) ? "read" : throw new FuzzException("Written anew it means something else.");
+        var rewritten = new WireWriter();
+        WireCodec.WriteFrame(rewritten, from, again);
+        return rewritten.Written.SequenceEqual(writer.Written) ? "read" : throw new FuzzException("Written anew it means something else.");
     }
 }
 
-/// <summary>Records and version vectors, as rows and messages hold them.</summary>
+/// <summary>Records and version vectors as encoded in storage and messages.</summary>
 public sealed class RecordTarget : FuzzTarget
 {
     private byte[] _record = [1], _other = [1];
@@ -63,7 +63,7 @@ public sealed class RecordTarget : FuzzTarget
         var bytes = input.ToArray();
         if (!RecordCodec.TryRead(bytes, out var record)) return "refused";
         if (!RecordCodec.OfBytes(bytes).Equals(record)) throw new FuzzException("Read later it means something else.");
-        // Without the bytes that it came as, which it would go on as.
+        // Rebuild the record, because it caches its original bytes and would otherwise not be encoded again.
         return Record.TryCreate(record.Clock, record.Siblings, out var bare)
             && RecordCodec.TryRead(RecordCodec.ToBytes(bare), out var again) && again.Equals(record)
                 ? "read"
@@ -71,7 +71,7 @@ public sealed class RecordTarget : FuzzTarget
     }
 }
 
-/// <summary>Contexts of clients: damaged, of other keys, and with a good checksum around nonsense.</summary>
+/// <summary>Client contexts: corrupted, issued for another key, or garbage with a valid checksum.</summary>
 public sealed class ContextTarget : FuzzTarget
 {
     private static readonly ContextCodec Codec = new("the cluster's key"u8);
@@ -110,7 +110,7 @@ public sealed class ContextTarget : FuzzTarget
     }
 }
 
-/// <summary>What a node reads back of the membership and the buckets' properties from its own disk.</summary>
+/// <summary>The membership and bucket property metadata that a node loads from disk.</summary>
 public sealed class CellsTarget : FuzzTarget
 {
     private byte[] _cell = [1], _other = [1];
@@ -156,7 +156,7 @@ public sealed class CellsTarget : FuzzTarget
             3 => Gossip.Recall(input[1..]) is { IsEmpty: false } found ? found : null,
             _ => null,
         };
-        // A history that was read is folded, as at a start.
+        // Fold the decoded history, as a node does at startup.
         if (read is MembershipHistory history && !reader.Failed) _ = history.Fold();
         return read is not null && !reader.Failed ? "read" : "refused";
     }

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.Fuzz;
 
-/// <summary>Targets of requests: path, query, and what an operation's parameters make of it.</summary>
+/// <summary>Request targets: the path, the query string and operation parameters.</summary>
 public sealed class QueryTarget : FuzzTarget
 {
     private static readonly string[] Parts =
@@ -42,14 +42,14 @@ public sealed class QueryTarget : FuzzTarget
         }
 
         const int n = 3;
-        if (OperationQuery.Read(target, n, out var query) is { Length: > 0 } sentence) return Refused(sentence);
+        if (OperationQuery.Read(target, n, out var query) is { Length: > 0 } message) return Refused(message);
         foreach (var size in (QuorumSize[])[query.Get.R, query.Put.W])
             if (!size.IsDefault && size.Resolve(n) is < 1 or > n) throw new FuzzException($"{size} of {n} was let pass.");
         return "read";
     }
 }
 
-/// <summary>Conditional headers against what is there.</summary>
+/// <summary>Conditional headers, evaluated against an existing value.</summary>
 public sealed class PreconditionsTarget : FuzzTarget
 {
     private static readonly string[] Parts =
@@ -78,7 +78,7 @@ public sealed class PreconditionsTarget : FuzzTarget
     }
 }
 
-/// <summary>JSON bodies: properties of buckets, and changes of the membership.</summary>
+/// <summary>JSON bodies for bucket properties and membership changes.</summary>
 public sealed class JsonTarget : FuzzTarget
 {
     private static readonly string[] Parts =
@@ -113,19 +113,19 @@ public sealed class JsonTarget : FuzzTarget
 
     public override string Try(ReadOnlyMemory<byte> input)
     {
-        var sentence = PropertiesEndpoint.Apply(input, BucketProperties.Standard, out var changed);
-        if (sentence.Length == 0 && changed.Check() is { Length: > 0 }) _ = "refused by the check that follows";
+        var message = PropertiesEndpoint.Apply(input, BucketProperties.Standard, out var changed);
+        if (message.Length == 0 && changed.Check() is { Length: > 0 }) _ = "refused by the check that follows";
         foreach (var kind in (string[])["join", "leave", "remove", "replace", "weight"])
         {
             var known = MembershipBody.Known(kind);
-            if (MembershipBody.Read(input, known, out var body) is { Length: > 0 } wrong) Refused(wrong);
+            if (MembershipBody.Read(input, known, out var body) is { Length: > 0 } bodyError) Refused(bodyError);
             else
             {
                 _ = (body.Text("node"), body.Weight);
-                sentence = "";
+                message = "";
             }
         }
 
-        return sentence.Length == 0 ? "read" : Refused(sentence);
+        return message.Length == 0 ? "read" : Refused(message);
     }
 }

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.Fuzz;
 
-/// <summary>The headers that a value keeps, and what they are when it is shown; and keys of any bytes as text.</summary>
+/// <summary>Round trips of the headers stored with a value, and of binary keys through their text form.</summary>
 public sealed class KeptHeadersTarget : FuzzTarget
 {
     private static readonly string[] Parts =
@@ -36,15 +36,15 @@ public sealed class KeptHeadersTarget : FuzzTarget
         string[] names = ["Link", "X-Riak-Index-a_int", "X-Riak-Index-a_bin", "X-Riak-Meta-A", "X-Dynamo-Index-a_bin"];
         foreach (var (name, text) in names.Zip(lines))
             if (text.Length > 0) request.Headers[name] = text;
-        if (ValueHeaders.Read(request, out var value) is { Length: > 0 } sentence) return Refused(sentence);
+        if (ValueHeaders.Read(request, out var value) is { Length: > 0 } message) return Refused(message);
 
-        // What is shown can be given back, and is the same then.
+        // Writing the returned headers back must produce the same value.
         var again = new DefaultHttpContext().Request;
         again.ContentType = "a/b";
         again.Headers.Link = ValueHeaders.Links(value, "/buckets/b");
         foreach (var (name, text) in ValueHeaders.Of(value)) again.Headers[name] = text;
-        if (ValueHeaders.Read(again, out var same) is { Length: > 0 } wrong) throw new FuzzException($"What was shown is refused: {wrong}");
-        // A control character is shown as a blank, so that none begins another header: such a text is another one when it is given back.
+        if (ValueHeaders.Read(again, out var same) is { Length: > 0 } roundTripError) throw new FuzzException($"What was shown is refused: {roundTripError}");
+        // Control characters are returned as spaces to prevent header injection, so they do not round-trip.
         if (lines.Any(static line => line.Any(static c => c is < ' ' or '\u007f'))) return "read";
         if (ValueHeaders.Links(same, "/buckets/b") != ValueHeaders.Links(value, "/buckets/b")) throw new FuzzException("Links change when they are given back.");
         if (!ValueHeaders.Of(same).SequenceEqual(ValueHeaders.Of(value))) throw new FuzzException("Headers change when they are given back.");

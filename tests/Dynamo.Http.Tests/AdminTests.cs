@@ -4,11 +4,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What the command line, the console and monitoring read: pinned, because they are programs too.</summary>
+/// <summary>Pins the responses that the CLI, the console and monitoring tools parse.</summary>
 public sealed class AdminTests
 {
     [Fact]
-    public async Task The_cluster()
+    public async Task The_cluster_endpoint_lists_the_members()
     {
         await using var service = await Service.Start();
         var cluster = await service.Json("/admin/cluster");
@@ -24,7 +24,7 @@ public sealed class AdminTests
     }
 
     [Fact]
-    public async Task How_far_nodes_are_that_are_not_near()
+    public async Task Round_trip_times_are_reported_only_for_distant_nodes()
     {
         await using var service = await Service.Start();
         service.Node.RoundTrip = TimeSpan.FromMilliseconds(81.4);
@@ -37,7 +37,7 @@ public sealed class AdminTests
     }
 
     [Fact]
-    public async Task The_ring()
+    public async Task The_ring_endpoint_lists_partition_owners()
     {
         await using var service = await Service.Start();
         var ring = await service.Json("/admin/ring");
@@ -48,7 +48,7 @@ public sealed class AdminTests
     }
 
     [Fact]
-    public async Task A_preference_list()
+    public async Task The_preflist_endpoint_lists_primaries_and_fallbacks()
     {
         await using var service = await Service.Start();
         await service.Node.SetProperties("b", BucketProperties.Standard with { NVal = 2 });
@@ -68,7 +68,7 @@ public sealed class AdminTests
     }
 
     [Fact]
-    public async Task The_node()
+    public async Task The_node_endpoint_reports_status()
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("v"));
@@ -92,17 +92,17 @@ public sealed class AdminTests
     }
 
     [Fact]
-    public async Task A_repair_is_begun_and_followed()
+    public async Task A_repair_is_started_and_reports_progress()
     {
         const string done = "\"exchanges\":9,\"failed\":1,\"keys_repaired\":17}";
         await using var service = await Service.Start();
         Assert.Equal(
             """{"name":"node1","pairs":30,"pairs_of_repair":0,"pairs_left":0,""" + done,
             (await service.Ask("GET", "/admin/repair")).Body);
-        var begun = await service.Ask("POST", "/admin/repair");
+        var started = await service.Ask("POST", "/admin/repair");
         Assert.Equal(
             (202, "application/json", """{"name":"node1","pairs":30,"pairs_of_repair":30,"pairs_left":30,""" + done),
-            (begun.Status, begun.Header("Content-Type"), begun.Body));
+            (started.Status, started.Header("Content-Type"), started.Body));
         service.Node.Progress = service.Node.Progress! with { PairsLeft = 4 };
         Assert.Equal(4, (await service.Json("/admin/repair")).GetProperty("pairs_left").GetInt32());
     }
@@ -110,27 +110,27 @@ public sealed class AdminTests
     [Theory]
     [InlineData("GET")]
     [InlineData("POST")]
-    public async Task A_node_that_is_down_repairs_nothing(string method)
+    public async Task Repair_returns_503_when_the_node_is_down(string method)
     {
         await using var service = await Service.Start();
         service.Node.Progress = null;
-        var answer = await service.Ask(method, "/admin/repair");
-        Assert.Equal((503, "node1 is down.\n"), (answer.Status, answer.Body));
+        var response = await service.Ask(method, "/admin/repair");
+        Assert.Equal((503, "node1 is down.\n"), (response.Status, response.Body));
     }
 
     [Theory]
     [InlineData("PUT")]
     [InlineData("DELETE")]
-    public async Task A_repair_is_nothing_to_put_or_delete(string method)
+    public async Task Repair_rejects_PUT_and_DELETE(string method)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask(method, "/admin/repair");
-        Assert.Equal((405, "GET, HEAD, POST"), (answer.Status, answer.Header("Allow")));
+        var response = await service.Ask(method, "/admin/repair");
+        Assert.Equal((405, "GET, HEAD, POST"), (response.Status, response.Header("Allow")));
         Assert.Equal(0, service.Node.Progress!.PairsOfRepair);
     }
 
     [Fact]
-    public async Task What_this_node_holds_for_a_key()
+    public async Task The_local_endpoint_shows_the_record_and_hints_for_a_key()
     {
         await using var service = await Service.Start();
         Assert.Equal(404, (await service.Ask("GET", "/admin/local/b/k")).Status);
@@ -159,7 +159,7 @@ public sealed class AdminTests
     }
 
     [Fact]
-    public async Task A_tombstone_and_a_lone_hint_can_be_seen()
+    public async Task The_local_endpoint_shows_tombstones_and_hints_without_a_record()
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("v"));
@@ -194,9 +194,9 @@ public sealed class AdminTests
     public async Task Metrics_are_in_prometheus_format()
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask("GET", "/metrics");
-        Assert.Equal("text/plain; version=0.0.4; charset=utf-8", answer.Header("Content-Type"));
-        var lines = answer.Body.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var response = await service.Ask("GET", "/metrics");
+        Assert.Equal("text/plain; version=0.0.4; charset=utf-8", response.Header("Content-Type"));
+        var lines = response.Body.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Contains("dynamo_node_gets_total 7", lines);
         Assert.Contains("# TYPE dynamo_node_gets_total counter", lines);
         Assert.Contains("dynamo_hints{owner=\"node2\"} 5", lines);
@@ -205,7 +205,7 @@ public sealed class AdminTests
         Assert.All(lines, static line => Assert.Matches("""^(# (HELP|TYPE) [a-z_]+ .+|[a-z_]+(\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\})? \d+(\.\d+)?)$""", line));
     }
 
-    /// <summary>A clock that stands still until it is stepped; timers fire as it passes them.</summary>
+    /// <summary>A manual clock that fires every timer on each step.</summary>
     private sealed class SteppedTime : TimeProvider
     {
         private readonly List<Action> _timers = [];

@@ -2,33 +2,34 @@ using System.Text;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>One exchange out of a capture file: what was asked of a real Riak 3.2.3, and what it answered.</summary>
+/// <summary>A request to a real Riak 3.2.3 and its response, read from a capture file.</summary>
 /// <remarks>
-/// A file is a row of blocks: <c>### title</c>, the curl command, <c>--- request</c> with its head, <c>--- response</c> with
-/// head and body. The request's body is only in the command (<c>-d</c>); carriage returns have been lost. Files without a number have
-/// <c>## title</c>, and both messages whole behind <c>&gt;&gt;&gt;</c> and <c>&lt;&lt;&lt;</c>.
+/// A file is a sequence of blocks: <c>### title</c>, the curl command, <c>--- request</c> with headers, and
+/// <c>--- response</c> with headers and body. The request body appears only in the command (<c>-d</c>), and
+/// carriage returns were not recorded. Unnumbered files have <c>## title</c> instead, followed by the complete
+/// messages after <c>&gt;&gt;&gt;</c> and <c>&lt;&lt;&lt;</c>.
 /// </remarks>
 internal sealed record Capture(
     string File, string Title, string Method, string Target, List<(string Name, string Value)> Headers, string Body, RawAnswer Answer)
 {
-    /// <summary>The exchanges of a file, in order.</summary>
+    /// <summary>Reads the captures of a file, in order.</summary>
     public static List<Capture> Read(string file)
     {
         using var stream = typeof(Capture).Assembly.GetManifestResourceStream(file)!;
         var text = new StreamReader(stream, Encoding.UTF8).ReadToEnd();
         return char.IsAsciiDigit(file[0])
             ? [.. ("\n" + text).Split("\n### ").Skip(1).Select(block => Parse(file, block))]
-            : [.. text.Split("\n## ").Skip(1).Select(block => ParseWhole(file, block))];
+            : [.. text.Split("\n## ").Skip(1).Select(block => ParseUnnumbered(file, block))];
     }
 
-    private static Capture ParseWhole(string file, string block)
+    private static Capture ParseUnnumbered(string file, string block)
     {
         var parts = block.Split(["\n>>>\n", "\n<<<\n"], StringSplitOptions.None);
         var end = parts[1].IndexOf("\n\n", StringComparison.Ordinal);
         var head = parts[1][..end].Split('\n');
         var headers = head.Skip(1).Select(Split).Where(static h => h.Name is not ("Connection" or "Host")).ToList();
         var words = head[0].Split(' ');
-        return new Capture(file, parts[0], words[0], words[1], headers, parts[1][(end + 2)..].TrimEnd('\n'), ReadAnswer(parts[2] + "\n\n"));
+        return new Capture(file, parts[0], words[0], words[1], headers, parts[1][(end + 2)..].TrimEnd('\n'), ReadResponse(parts[2] + "\n\n"));
     }
 
     private static Capture Parse(string file, string block)
@@ -38,11 +39,11 @@ internal sealed record Capture(
         var lines = block[..request].Split('\n');
         var head = block[(request + 13)..response].TrimEnd('\n').Split('\n');
         var words = head[0].Split(' ');
-        var answer = ReadAnswer(block[(block.IndexOf('\n', response + 1) + 1)..].Replace("HTTP/1.1 100 Continue\n\n", ""));
+        var answer = ReadResponse(block[(block.IndexOf('\n', response + 1) + 1)..].Replace("HTTP/1.1 100 Continue\n\n", ""));
         return new Capture(file, lines[0], words[0], words[1], [.. head.Skip(1).Select(Split)], BodyOf(lines[1]), answer);
     }
 
-    private static RawAnswer ReadAnswer(string answer)
+    private static RawAnswer ReadResponse(string answer)
     {
         var end = answer.IndexOf("\n\n", StringComparison.Ordinal);
         var status = answer[..end].Split('\n');

@@ -6,14 +6,14 @@ namespace Dynamo.Http.Tests;
 /// <summary>A part of a multipart body: its vtag, and the headers that do not differ between servers.</summary>
 internal sealed record Part(string Tag, string Headers);
 
-/// <summary>Compares our answer with a captured one.</summary>
+/// <summary>Compares our response with a captured one.</summary>
 internal static class Comparison
 {
-    // Dates and names differ; that they are there must not.
+    // These values differ between servers, so only their presence is compared.
     private static readonly string[] SamePresence = ["X-Riak-Vclock", "ETag", "Last-Modified", "Location"];
     private static readonly string[] SameValue = ["X-Riak-Deleted", "X-Riak-Meta-Owner", "X-Riak-Meta-N", "Allow", "x-riak-index-age_int", "x-riak-index-mail_bin"];
 
-    /// <summary>What differs without leave, each in a few words.</summary>
+    /// <summary>Describes each unexpected difference.</summary>
     public static IEnumerable<string> Of(Capture capture, RawAnswer ours, Func<string, string> translate)
     {
         var theirs = capture.Answer;
@@ -38,14 +38,14 @@ internal static class Comparison
             yield return $"the body is not {theirs.Body.TrimEnd()}";
     }
 
-    /// <summary>The parts of a multipart answer by their bodies; empty for any other.</summary>
-    public static SortedDictionary<string, Part> Parts(RawAnswer answer)
+    /// <summary>Returns the parts of a multipart response, keyed by body; empty for other responses.</summary>
+    public static SortedDictionary<string, Part> Parts(RawAnswer response)
     {
         var parts = new SortedDictionary<string, Part>(StringComparer.Ordinal);
-        var type = answer.Header("Content-Type") ?? "";
+        var type = response.Header("Content-Type") ?? "";
         var at = type.IndexOf("boundary=", StringComparison.Ordinal);
         if (at < 0) return parts;
-        foreach (var text in answer.Body.Replace("\r\n", "\n").Split("\n--" + type[(at + 9)..]).Skip(1).SkipLast(1))
+        foreach (var text in response.Body.Replace("\r\n", "\n").Split("\n--" + type[(at + 9)..]).Skip(1).SkipLast(1))
         {
             var end = text.IndexOf("\n\n", StringComparison.Ordinal);
             var headers = text[1..end].Split('\n').ToLookup(static l => l[..l.IndexOf(':')], static l => l[(l.IndexOf(':') + 2)..]);
@@ -72,7 +72,7 @@ internal static class Comparison
         return ours.Body.TrimEnd('\n') == translate(theirs.Body).TrimEnd('\n');
     }
 
-    // In any order and in however many parts, as Riak has them.
+    // Ignores order and chunking, which vary in Riak.
     private static string Matches(string body)
     {
         var (matches, rest) = (new List<string>(), "");
@@ -89,7 +89,7 @@ internal static class Comparison
 
     private static string WithoutContext(string body) => Regex.Replace(body, "\"context\":\"[^\"]+\"", "\"context\":\"…\"").TrimEnd('\n');
 
-    // Names in any order and in any chunks; of the properties, those that both have.
+    // Ignores the order and chunking of names, and compares only the properties that we return.
     private static bool SameJson(string theirs, string ours)
     {
         var (their, our) = (Read(theirs), Read(ours));

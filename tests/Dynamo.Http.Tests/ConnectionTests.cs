@@ -2,32 +2,32 @@ using System.Net.Sockets;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Connections when the process may open few files, and requests that are meant for another node.</summary>
+/// <summary>Connection handling near the open file limit, and requests meant for another node.</summary>
 public sealed class ConnectionTests
 {
     [Fact]
-    public async Task When_files_are_scarce_the_silent_make_room_and_who_speaks_stays()
+    public async Task Near_the_file_limit_idle_connections_are_evicted_and_active_ones_are_kept()
     {
-        var isScarce = false;
-        await using var service = await Service.Start(new HttpOptions { BearerToken = "secret", Connections = new ConnectionLimiter(() => Volatile.Read(ref isScarce)) });
-        using var speaking = await Connect(service);
-        Assert.Equal(200, await Ask(speaking, "/admin/node", "Authorization: Bearer secret"));
+        var isNearLimit = false;
+        await using var service = await Service.Start(new HttpOptions { BearerToken = "secret", Connections = new ConnectionLimiter(() => Volatile.Read(ref isNearLimit)) });
+        using var active = await Connect(service);
+        Assert.Equal(200, await Ask(active, "/admin/node", "Authorization: Bearer secret"));
         using var probing = await Connect(service);
         Assert.Equal(200, await Ask(probing, "/health/ready"));
-        using var silent = await Connect(service);
-        // Whoever connects next is taken in when these are, one after the other.
+        using var idle = await Connect(service);
+        // Connections are accepted in order, so this response proves that the earlier ones were accepted.
         Assert.Equal(401, (await service.Ask("GET", "/admin/node")).Status);
-        Volatile.Write(ref isScarce, true);
+        Volatile.Write(ref isNearLimit, true);
         Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
-        await Ended(probing);
+        await WaitForClose(probing);
         Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
-        await Ended(silent);
-        // Nobody is silent any more, once those that have been answered are gone.
-        var refused = await service.Ask("GET", "/ping");
-        for (; refused.Status == 200; refused = await service.Ask("GET", "/ping")) await Task.Delay(10);
-        Assert.Equal((503, "1", "close"), (refused.Status, refused.Header("Retry-After"), refused.Header("Connection")));
-        Assert.Equal(200, await Ask(speaking, "/admin/node", "Authorization: Bearer secret"));
-        Volatile.Write(ref isScarce, false);
+        await WaitForClose(idle);
+        // Once the completed requests have disconnected, no idle connection is left to evict.
+        var rejected = await service.Ask("GET", "/ping");
+        for (; rejected.Status == 200; rejected = await service.Ask("GET", "/ping")) await Task.Delay(10);
+        Assert.Equal((503, "1", "close"), (rejected.Status, rejected.Header("Retry-After"), rejected.Header("Connection")));
+        Assert.Equal(200, await Ask(active, "/admin/node", "Authorization: Bearer secret"));
+        Volatile.Write(ref isNearLimit, false);
         Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
     }
 
@@ -39,18 +39,18 @@ public sealed class ConnectionTests
     [InlineData(421, "X-Dynamo-Node: NODE1")]
     [InlineData(421, "X-Dynamo-Node: node1", "X-Dynamo-Cluster: another")]
     [InlineData(400, "X-Dynamo-Node: node1", "X-Dynamo-Node: node3")]
-    public async Task A_request_that_is_meant_for_another_node_does_nothing(int status, params string[] headers)
+    public async Task A_misdirected_request_has_no_effect(int status, params string[] headers)
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
-        var answer = await service.Ask("POST", "/admin/backup", """{"folder":"/b"}""", ["Content-Type: application/json", "Authorization: Bearer secret", .. headers]);
-        Assert.Equal(status == 200 ? 202 : status, answer.Status);
+        var response = await service.Ask("POST", "/admin/backup", """{"folder":"/b"}""", ["Content-Type: application/json", "Authorization: Bearer secret", .. headers]);
+        Assert.Equal(status == 200 ? 202 : status, response.Status);
         Assert.Equal(status == 200 ? 1 : 0, service.Node.Backups.Count);
-        Assert.Equal(status == 421 ? "node1" : null, answer.Header("X-Dynamo-Node"));
-        if (status == 421) Assert.StartsWith("This is node1", answer.Body);
+        Assert.Equal(status == 421 ? "node1" : null, response.Header("X-Dynamo-Node"));
+        if (status == 421) Assert.StartsWith("This is node1", response.Body);
     }
 
     [Fact]
-    public async Task Who_meant_another_node_is_told_so_without_a_token()
+    public async Task A_misdirected_request_gets_421_even_without_a_token()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         Assert.Equal(421, (await service.Ask("GET", "/admin/node", "", "X-Dynamo-Node: node3")).Status);
@@ -65,17 +65,17 @@ public sealed class ConnectionTests
         return client;
     }
 
-    // The status of an answer with a short body, on a connection that stays open.
+    // Returns the status of a short response and leaves the connection open.
     private static async Task<int> Ask(TcpClient client, string target, string header = "X-Nothing: 1")
     {
         using var deadline = new CancellationTokenSource(RawHttp.Patience);
         await client.GetStream().WriteAsync(System.Text.Encoding.ASCII.GetBytes($"GET {target} HTTP/1.1\r\nHost: localhost\r\n{header}\r\n\r\n"), deadline.Token);
-        var answer = new byte[64 * 1024];
-        var read = await client.GetStream().ReadAtLeastAsync(answer, 12, cancellationToken: deadline.Token);
-        return int.Parse(System.Text.Encoding.ASCII.GetString(answer, 0, read).Split(' ')[1]);
+        var response = new byte[64 * 1024];
+        var read = await client.GetStream().ReadAtLeastAsync(response, 12, cancellationToken: deadline.Token);
+        return int.Parse(System.Text.Encoding.ASCII.GetString(response, 0, read).Split(' ')[1]);
     }
 
-    private static async Task Ended(TcpClient client)
+    private static async Task WaitForClose(TcpClient client)
     {
         using var deadline = new CancellationTokenSource(RawHttp.Patience);
         try

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>How the console's files are served; what they do is tested with a browser in Dynamo.Console.Tests.</summary>
+/// <summary>Serving of the console's files. Dynamo.Console.Tests tests their behaviour in a browser.</summary>
 public sealed class ConsoleTests
 {
     private const string Browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8";
@@ -11,34 +11,34 @@ public sealed class ConsoleTests
     [InlineData(Browser, "text/html; charset=utf-8")]
     [InlineData("Accept: application/json", "application/json")]
     [InlineData("Accept: application/json, text/html;q=0.5", "application/json")]
-    public async Task People_get_the_console_and_programs_the_resources(string accept, string type)
+    public async Task Browsers_get_the_console_and_JSON_clients_get_the_resource_list(string accept, string type)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask("GET", "/", "", accept);
-        Assert.Equal((200, type, "Accept"), (answer.Status, answer.Header("Content-Type"), answer.Header("Vary")));
-        Assert.Equal(type == "application/json", answer.Body.Contains("\"riak_kv_wm_ping\":\"/ping\"", StringComparison.Ordinal));
+        var response = await service.Ask("GET", "/", "", accept);
+        Assert.Equal((200, type, "Accept"), (response.Status, response.Header("Content-Type"), response.Header("Vary")));
+        Assert.Equal(type == "application/json", response.Body.Contains("\"riak_kv_wm_ping\":\"/ping\"", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Every_file_has_its_type_a_strict_policy_and_a_tag()
+    public async Task Every_file_has_a_content_type_a_strict_security_policy_and_an_ETag()
     {
         await using var service = await Service.Start();
         Assert.True(ConsoleFiles.Names.Count() > 10);
         foreach (var name in ConsoleFiles.Names)
         {
-            var answer = await service.Ask("GET", "/console/" + name);
+            var response = await service.Ask("GET", "/console/" + name);
             var type = Path.GetExtension(name) switch
             {
                 ".js" => "text/javascript; charset=utf-8", ".css" => "text/css; charset=utf-8", ".svg" => "image/svg+xml",
                 _ => "text/html; charset=utf-8",
             };
             Assert.Equal((200, type, "nosniff", "no-cache"),
-                (answer.Status, answer.Header("Content-Type"), answer.Header("X-Content-Type-Options"), answer.Header("Cache-Control")));
-            var policy = answer.Header("Content-Security-Policy")!;
+                (response.Status, response.Header("Content-Type"), response.Header("X-Content-Type-Options"), response.Header("Cache-Control")));
+            var policy = response.Header("Content-Security-Policy")!;
             foreach (var rule in (string[])["default-src 'none'", "script-src 'self'", "frame-ancestors 'none'", "base-uri 'none'", "form-action 'none'"])
                 Assert.Contains(rule, policy);
             Assert.DoesNotContain("unsafe", policy);
-            var again = await service.Ask("GET", "/console/" + name, "", $"If-None-Match: {answer.Header("ETag")}");
+            var again = await service.Ask("GET", "/console/" + name, "", $"If-None-Match: {response.Header("ETag")}");
             Assert.Equal((304, ""), (again.Status, again.Body));
             Assert.Equal(200, (await service.Ask("GET", "/console/" + name, "", "If-None-Match: \"other\"")).Status);
             Assert.Equal((200, ""), ((await service.Ask("HEAD", "/console/" + name)).Status, (await service.Ask("HEAD", "/console/" + name)).Body));
@@ -50,7 +50,7 @@ public sealed class ConsoleTests
     }
 
     [Fact]
-    public async Task Nothing_is_inline_and_everything_that_is_named_is_there()
+    public async Task There_is_no_inline_code_and_every_referenced_file_exists()
     {
         await using var service = await Service.Start();
         var page = (await service.Ask("GET", "/", "", Browser)).Body;
@@ -61,7 +61,7 @@ public sealed class ConsoleTests
         {
             var script = (await service.Ask("GET", "/console/" + name)).Body;
             named.AddRange(Regex.Matches(script, "from \"\\./([^\"]+)\"").Select(static m => m.Groups[1].Value));
-            // Whatever is shown of others becomes text; and nothing is fetched from anywhere else.
+            // Untrusted data must be rendered as text, and nothing may be fetched from another origin.
             Assert.DoesNotMatch(@"innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(|new Function", script);
             Assert.DoesNotMatch(@"https?://(?!www\.w3\.org/2000/svg)[a-z]", script);
         }
@@ -83,7 +83,7 @@ public sealed class ConsoleTests
     }
 
     [Fact]
-    public async Task The_page_is_there_when_the_node_is_not()
+    public async Task The_page_is_served_while_the_node_is_down()
     {
         await using var service = await Service.Start();
         service.Node.StatusFault = static () => new IOException("down");

@@ -9,7 +9,7 @@ public sealed class CounterTests
     private const string Target = "/buckets/b/counters/k";
 
     [Fact]
-    public async Task What_is_posted_is_added_and_a_get_shows_the_sum()
+    public async Task POST_increments_and_GET_returns_the_total()
     {
         await using var service = await Service.Start();
         var missing = await service.Ask("GET", Target);
@@ -34,7 +34,7 @@ public sealed class CounterTests
     [InlineData("0", 0)]
     [InlineData("9223372036854775807", long.MaxValue)]
     [InlineData("-9223372036854775808", long.MinValue)]
-    public async Task Whole_numbers_are_read(string body, long delta)
+    public async Task Integer_increments_are_parsed(string body, long delta)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Ask("POST", Target, body)).Status);
@@ -56,17 +56,17 @@ public sealed class CounterTests
     [InlineData("9223372036854775808")]
     [InlineData("00000000000000000000000000000000000000000000000000000000000000001")]
     [InlineData("\u00b2")]
-    public async Task Anything_else_is_400_and_counts_nothing(string body)
+    public async Task An_invalid_increment_is_400_and_has_no_effect(string body)
     {
         await using var service = await Service.Start();
-        var refused = await service.Ask("POST", Target, body);
-        Assert.Equal(400, refused.Status);
-        Assert.Contains("whole number", refused.Body);
+        var rejected = await service.Ask("POST", Target, body);
+        Assert.Equal(400, rejected.Status);
+        Assert.Contains("whole number", rejected.Body);
         Assert.Empty(service.Node.Requests);
     }
 
     [Fact]
-    public async Task It_takes_the_parameters_of_objects()
+    public async Task Counters_accept_the_same_query_parameters_as_objects()
     {
         await using var service = await Service.Start();
         await service.Ask("POST", Target + "?w=3&pw=1&dw=2&timeout=500", "1");
@@ -91,17 +91,17 @@ public sealed class CounterTests
     {
         await using var service = await Service.Start();
         await service.Node.SetProperties("b", new BucketProperties { AllowMult = allowMult, LastWriteWins = lastWriteWins });
-        foreach (var answer in new[] { await service.Ask("GET", Target), await service.Ask("POST", Target, "1") })
+        foreach (var response in new[] { await service.Ask("GET", Target), await service.Ask("POST", Target, "1") })
         {
-            Assert.Equal(409, answer.Status);
-            Assert.StartsWith("Counters require bucket property 'allow_mult=true'", answer.Body);
+            Assert.Equal(409, response.Status);
+            Assert.StartsWith("Counters require bucket property 'allow_mult=true'", response.Body);
         }
 
         Assert.Empty(service.Node.Requests);
     }
 
     [Fact]
-    public async Task Siblings_that_are_no_entries_count_for_nothing()
+    public async Task Siblings_that_are_not_counter_entries_are_ignored()
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("12"));
@@ -113,7 +113,7 @@ public sealed class CounterTests
     }
 
     [Fact]
-    public async Task An_entry_is_an_object_too_and_a_counter_is_deleted_as_one()
+    public async Task A_counter_can_be_read_and_deleted_as_an_object()
     {
         await using var service = await Service.Start();
         await service.Ask("POST", Target, "5");
@@ -129,12 +129,12 @@ public sealed class CounterTests
     public async Task Other_methods_are_405(string method)
     {
         await using var service = await Service.Start();
-        var refused = await service.Ask(method, Target, "1");
-        Assert.Equal((405, "GET, HEAD, POST"), (refused.Status, refused.Header("Allow")));
+        var rejected = await service.Ask(method, Target, "1");
+        Assert.Equal((405, "GET, HEAD, POST"), (rejected.Status, rejected.Header("Allow")));
     }
 
     [Fact]
-    public async Task A_failure_says_whether_it_may_count_all_the_same()
+    public async Task A_failure_reports_whether_the_increment_may_still_take_effect()
     {
         await using var service = await Service.Start();
         service.Node.Instead = static _ => Task.FromResult<Outcome>(new TimedOut(QuorumKind.W, 2, 1, MayTakeEffect: true));
@@ -146,7 +146,7 @@ public sealed class CounterTests
     }
 
     [Fact]
-    public async Task Clients_find_it_in_the_resource_list()
+    public async Task Counters_appear_in_the_resource_list()
     {
         await using var service = await Service.Start();
         var list = await service.Ask("GET", "/", "", "Accept: application/json");

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What a real Riak was asked about data types, buckets and indexes is asked of a cluster.</summary>
+/// <summary>Replays Riak's recorded data type, bucket and index requests against a cluster.</summary>
 public sealed class DataTypeReplayTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly Dictionary<string, string> _ours = [];
@@ -28,7 +28,7 @@ public sealed class DataTypeReplayTests(ITestOutputHelper output) : IAsyncLifeti
     [InlineData("http-datatypes", 20)]
     [InlineData("http-bucket", 13)]
     [InlineData("http-index", 16)]
-    public async Task Riaks_exchanges_are_answered_as_by_Riak(string file, int exchanges)
+    public async Task Responses_match_those_recorded_from_Riak(string file, int exchanges)
     {
         var captures = Capture.Read(file);
         Assert.Equal(exchanges, captures.Count);
@@ -41,20 +41,20 @@ public sealed class DataTypeReplayTests(ITestOutputHelper output) : IAsyncLifeti
             var body = Ours(capture.Body);
             foreach (var (name, value) in capture.Headers.Where(static h => h.Name != "Host"))
                 request.Append($"{name}: {(name == "Content-Length" ? body.Length.ToString() : Ours(value))}\r\n");
-            var answer = await RawHttp.Send(new Uri(_cluster["node1"].Url).Port, $"{request}\r\n{body}");
-            if (ContextOf(capture.Answer) is { } theirs && ContextOf(answer) is { } ours) _ours.TryAdd(theirs, ours);
+            var response = await RawHttp.Send(new Uri(_cluster["node1"].Url).Port, $"{request}\r\n{body}");
+            if (ContextOf(capture.Answer) is { } theirs && ContextOf(response) is { } ours) _ours.TryAdd(theirs, ours);
             var known = RiakDifferences.Of(capture);
             if (known is not null) output.WriteLine(known.Tell(capture));
             var expected = known?.Status ?? capture.Answer.Status;
-            var found = answer.Status == expected ? [] : new List<string> { $"status {answer.Status}" };
-            if (known is null) found.AddRange(Comparison.Of(capture, answer, Ours));
-            if (found.Count > 0) problems.Add($"{capture.Title}: {string.Join("; ", found)}\n{answer.Wire}");
+            var found = response.Status == expected ? [] : new List<string> { $"status {response.Status}" };
+            if (known is null) found.AddRange(Comparison.Of(capture, response, Ours));
+            if (found.Count > 0) problems.Add($"{capture.Title}: {string.Join("; ", found)}\n{response.Wire}");
         }
 
         Assert.True(problems.Count == 0, string.Join("\n\n", problems));
     }
 
-    // What the captured lists show.
+    // Creates the keys and buckets that appear in the captured listings.
     private async Task Fill()
     {
         var node = _cluster["node1"];
@@ -70,7 +70,7 @@ public sealed class DataTypeReplayTests(ITestOutputHelper output) : IAsyncLifeti
         return text;
     }
 
-    private static string? ContextOf(RawAnswer answer) =>
-        answer.Body.Split("\"context\":\"") is [_, var context] ? context.Split('"')[0]
-        : answer.Header("X-Riak-Vclock");
+    private static string? ContextOf(RawAnswer response) =>
+        response.Body.Split("\"context\":\"") is [_, var context] ? context.Split('"')[0]
+        : response.Header("X-Riak-Vclock");
 }

@@ -4,7 +4,7 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Data types over HTTP, as a cluster has them.</summary>
+/// <summary>CRDTs over HTTP, against an embedded cluster.</summary>
 public sealed class DataTypeTests : IAsyncLifetime
 {
     private const string Json = "Content-Type: application/json", Bare = "?include_context=false";
@@ -24,34 +24,34 @@ public sealed class DataTypeTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task A_bucket_without_a_type_takes_what_an_updates_form_says()
+    public async Task An_untyped_bucket_infers_the_data_type_from_the_update()
     {
-        const string place = "/buckets/carts/datatypes/";
-        Assert.Equal((404, "{\"error\":\"notfound\"}"), await Ask("GET", place + "a"));
-        Assert.Equal((204, ""), await Ask("POST", place + "a", "{\"add_all\":[\"milk\",\"bread\"]}"));
-        Assert.Equal((204, ""), await Ask("POST", place + "a", "{\"remove\":\"milk\"}"));
-        Assert.Equal((200, "{\"type\":\"set\",\"value\":[\"bread\"]}"), await Ask("GET", place + "a" + Bare));
-        Assert.Equal((204, ""), await Ask("POST", place + "a", "{\"add\":\"a b+%\"}"));
+        const string prefix = "/buckets/carts/datatypes/";
+        Assert.Equal((404, "{\"error\":\"notfound\"}"), await Ask("GET", prefix + "a"));
+        Assert.Equal((204, ""), await Ask("POST", prefix + "a", "{\"add_all\":[\"milk\",\"bread\"]}"));
+        Assert.Equal((204, ""), await Ask("POST", prefix + "a", "{\"remove\":\"milk\"}"));
+        Assert.Equal((200, "{\"type\":\"set\",\"value\":[\"bread\"]}"), await Ask("GET", prefix + "a" + Bare));
+        Assert.Equal((204, ""), await Ask("POST", prefix + "a", "{\"add\":\"a b+%\"}"));
         Assert.Equal((200, "{\"type\":\"set\",\"value\":[\"a b+%\"]}"),
-            await Ask("GET", place + "a?element=a%20b%2B%25"));
-        Assert.Equal(404, (await Ask("GET", place + "a?element=milk")).Status);
-        Assert.Equal(400, (await Ask("GET", place + "a?element=milk&type=map")).Status);
-        Assert.Equal((204, ""), await Ask("POST", place + "a", "{\"remove\":\"a b+%\"}"));
-        Assert.Equal((204, ""), await Ask("POST", place + "b", "{\"update\":{\"n_counter\":2,\"gone_flag\":true}}"));
-        Assert.Equal((204, ""), await Ask("POST", place + "b", "{\"remove\":\"gone_flag\"}"));
-        Assert.Equal((200, "{\"type\":\"map\",\"value\":{\"n_counter\":2}}"), await Ask("GET", place + "b" + Bare));
+            await Ask("GET", prefix + "a?element=a%20b%2B%25"));
+        Assert.Equal(404, (await Ask("GET", prefix + "a?element=milk")).Status);
+        Assert.Equal(400, (await Ask("GET", prefix + "a?element=milk&type=map")).Status);
+        Assert.Equal((204, ""), await Ask("POST", prefix + "a", "{\"remove\":\"a b+%\"}"));
+        Assert.Equal((204, ""), await Ask("POST", prefix + "b", "{\"update\":{\"n_counter\":2,\"gone_flag\":true}}"));
+        Assert.Equal((204, ""), await Ask("POST", prefix + "b", "{\"remove\":\"gone_flag\"}"));
+        Assert.Equal((200, "{\"type\":\"map\",\"value\":{\"n_counter\":2}}"), await Ask("GET", prefix + "b" + Bare));
         const string shown = "?returnbody=true";
         const string minus = "{\"type\":\"counter\",\"value\":-3}";
-        Assert.Equal((200, minus), await Ask("POST", place + "c" + shown, "{\"decrement\":3}"));
-        Assert.Equal((200, minus), await Ask("GET", place + "c"));
+        Assert.Equal((200, minus), await Ask("POST", prefix + "c" + shown, "{\"decrement\":3}"));
+        Assert.Equal((200, minus), await Ask("GET", prefix + "c"));
         Assert.Equal((200, "-3"), await Ask("GET", "/buckets/carts/counters/c"));
-        var grown = await Ask("POST", place + "d" + shown, "{\"type\":\"gset\",\"add\":\"x\"}");
+        var grown = await Ask("POST", prefix + "d" + shown, "{\"type\":\"gset\",\"add\":\"x\"}");
         Assert.Equal((200, "{\"type\":\"gset\",\"value\":[\"x\"]}"), grown);
         foreach (var key in "abcd")
         {
-            Assert.Equal((204, ""), await Ask("DELETE", place + key));
-            Assert.Equal((404, "{\"error\":\"notfound\"}"), await Ask("GET", place + key));
-            Assert.Equal(404, (await Ask("DELETE", place + key)).Status);
+            Assert.Equal((204, ""), await Ask("DELETE", prefix + key));
+            Assert.Equal((404, "{\"error\":\"notfound\"}"), await Ask("GET", prefix + key));
+            Assert.Equal(404, (await Ask("DELETE", prefix + key)).Status);
         }
     }
 
@@ -59,7 +59,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     [InlineData("set", "{\"add\":\"x\"}")]
     [InlineData("map", "{\"update\":{}}")]
     [InlineData("counter", "1")]
-    public async Task One_is_deleted_as_a_value_is(string kind, string update)
+    public async Task A_data_type_can_be_deleted_through_the_object_path(string kind, string update)
     {
         var (value, data) = ($"/types/{kind}s/buckets/b/keys/k", $"/types/{kind}s/buckets/b/datatypes/k");
         Assert.Equal((204, ""), await Ask("POST", data, update));
@@ -73,7 +73,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     [InlineData("set", "{\"add\":\"x\"}")]
     [InlineData("map", "{\"update\":{\"n_counter\":1}}")]
     [InlineData("counter", "1")]
-    public async Task A_plain_value_lies_beside_it_as_a_sibling(string kind, string update)
+    public async Task A_plain_value_coexists_with_a_data_type_as_a_sibling(string kind, string update)
     {
         var (value, data) = ($"/types/{kind}s/buckets/b/keys/p", $"/types/{kind}s/buckets/b/datatypes/p");
         Assert.Equal((204, ""), await Ask("PUT", value, "\"plain\""));
@@ -96,7 +96,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     [InlineData("{\"add\":\"a\",\"remove\":\"a\"}", "[]")]
     [InlineData("{\"add_all\":[\"a\",\"b\"],\"remove_all\":[\"b\",\"c\"]}", "[\"a\"]")]
     [InlineData("{\"remove\":\"a\",\"add\":\"a\"}", "[\"a\"]")]
-    public async Task What_one_update_adds_and_removes_goes_by_its_order(string update, string elements)
+    public async Task Adds_and_removes_in_one_update_are_applied_in_order(string update, string elements)
     {
         var set = $"/types/sets/buckets/order/datatypes/{Guid.NewGuid()}";
         Assert.Equal((204, ""), await Ask("POST", set, update));
@@ -105,7 +105,7 @@ public sealed class DataTypeTests : IAsyncLifetime
         Assert.Equal((204, ""), await Ask("POST", map, $"{{\"update\":{{\"s_set\":{update}}}}}"));
         Assert.Equal((200, $"{{\"type\":\"map\",\"value\":{{\"s_set\":{elements}}}}}"), await Ask("GET", map + Bare));
 
-        // A context has not seen what comes with it.
+        // The context does not cover an add in the same update, so that add survives.
         Assert.Equal((204, ""), await Ask("POST", set, "{\"add\":\"a\"}"));
         var seen = JsonDocument.Parse((await Ask("GET", set)).Body).RootElement.GetProperty("context").GetString();
         var again = $"{{\"add\":\"a\",\"remove\":\"a\",\"context\":\"{seen}\"}}";
@@ -117,7 +117,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     [InlineData("/buckets/d", "", "{\"add\":\"x\"}", "{\"add\":\"y\"}", "[\"y\"]")]
     [InlineData("/types/sets/buckets/d", "", "{\"add\":\"x\"}", "{\"add\":\"y\"}", "[\"y\"]")]
     [InlineData("/types/maps/buckets/d", "", "{\"update\":{\"a_flag\":true}}", "{\"update\":{\"b_flag\":true}}", "{\"b_flag\":true}")]
-    public async Task A_delete_with_a_context_leaves_what_came_after_it(string bucket, string query, string first, string second, string left)
+    public async Task A_delete_with_a_context_preserves_later_updates(string bucket, string query, string first, string second, string left)
     {
         foreach (var isHeader in (bool[])[true, false])
         {
@@ -138,7 +138,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task So_does_a_delete_of_it_as_a_value()
+    public async Task A_delete_through_the_object_path_preserves_later_updates()
     {
         const string value = "/types/sets/buckets/b/keys/w", data = "/types/sets/buckets/b/datatypes/w";
         await Ask("POST", data, "{\"add\":\"x\"}");
@@ -150,7 +150,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_context_of_many_elements_comes_along_and_an_update_has_a_limit()
+    public async Task A_large_context_does_not_count_towards_the_update_size_limit()
     {
         var set = _cluster["node1"].Set("carts", "many");
         await set.Add(Enumerable.Range(0, 25_000).Select(static i => $"{i:x8}-{i * 7919L:x16}-{i * 104729L:x16}"));
@@ -166,7 +166,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_names_of_new_ones_are_made_and_bytes_that_are_no_text_come_back()
+    public async Task Keys_are_generated_and_binary_field_names_round_trip()
     {
         var made = await RawHttp.Ask(Port, "POST", "/types/sets/buckets/b/datatypes", "{\"add\":\"x\"}");
         Assert.Equal(201, made.Status);
@@ -188,7 +188,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task As_a_value_it_is_its_JSON()
+    public async Task The_object_path_returns_a_data_type_as_JSON()
     {
         const string value = "/types/sets/buckets/b/keys/v";
         Assert.Equal(404, (await Ask("GET", value)).Status);
@@ -203,7 +203,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_field_that_lies_too_deep_is_refused_and_not_lost()
+    public async Task A_field_whose_path_is_too_long_is_rejected()
     {
         var deep = "{\"a_register\":\"x\"}";
         for (var i = 0; i < 12; i++) deep = $"{{\"{new string('m', 200)}_map\":{{\"update\":{deep}}}}}";
@@ -229,15 +229,15 @@ public sealed class DataTypeTests : IAsyncLifetime
     [InlineData("maps", "{\"update\":{\"vip_flag\":\"on\"}}", 400, "Invalid operation on datatype 'flag': \"on\"")]
     [InlineData("maps", "{\"remove\":7}", 400, "7 names no field")]
     [InlineData("nope", "1", 404, "Unknown bucket type: nope")]
-    public async Task What_is_no_update_is_refused_with_a_sentence(string type, string body, int status, string says)
+    public async Task An_invalid_update_is_rejected_with_a_message(string type, string body, int status, string expectedError)
     {
-        var answer = await Ask("POST", $"/types/{type}/buckets/b/datatypes/k", body);
-        Assert.Equal(status, answer.Status);
-        Assert.Contains(says, answer.Body, StringComparison.Ordinal);
+        var response = await Ask("POST", $"/types/{type}/buckets/b/datatypes/k", body);
+        Assert.Equal(status, response.Status);
+        Assert.Contains(expectedError, response.Body, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_datatype_belongs_to_a_type_from_the_beginning()
+    public async Task The_datatype_is_fixed_when_the_bucket_type_is_created()
     {
         const string own = "/types/sets/buckets/b/props";
         Assert.Contains("\"datatype\":\"set\"", (await Ask("GET", own)).Body, StringComparison.Ordinal);
@@ -245,15 +245,15 @@ public sealed class DataTypeTests : IAsyncLifetime
         Assert.Equal(400, (await Ask("PUT", own, "{\"props\":{\"datatype\":\"map\"}}")).Status);
         Assert.Equal(204, (await Ask("PUT", own, "{\"props\":{\"datatype\":\"set\",\"n_val\":2}}")).Status);
         Assert.Equal(400, (await Ask("PUT", own, "{\"props\":{\"allow_mult\":false}}")).Status);
-        var (_, refused) = await Ask("PUT", "/types/sets/props", "{\"props\":{\"datatype\":\"map\"}}");
-        Assert.Contains("stays as it is", refused, StringComparison.Ordinal);
+        var (_, rejected) = await Ask("PUT", "/types/sets/props", "{\"props\":{\"datatype\":\"map\"}}");
+        Assert.Contains("stays as it is", rejected, StringComparison.Ordinal);
     }
 
     private int Port => new Uri(_cluster["node1"].Url).Port;
 
     private async Task<(int Status, string Body)> Ask(string method, string target, string body = "")
     {
-        var answer = await RawHttp.Ask(Port, method, target, body, Json);
-        return (answer.Status, answer.Body);
+        var response = await RawHttp.Ask(Port, method, target, body, Json);
+        return (response.Status, response.Body);
     }
 }

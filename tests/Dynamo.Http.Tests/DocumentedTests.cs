@@ -6,13 +6,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Paths, methods, statuses and limits that the documents name are those of a running server.</summary>
+/// <summary>Checks the documented paths, methods, status codes and limits against a running server.</summary>
 public sealed class DocumentedTests
 {
     private const string Target = "/buckets/b/keys/k";
 
     [Fact]
-    public async Task Every_documented_path_takes_the_methods_that_stand_there()
+    public async Task Every_documented_path_accepts_its_documented_methods()
     {
         await using var service = await Service.Start();
         var seen = 0;
@@ -27,9 +27,9 @@ public sealed class DocumentedTests
                 .Select(w => w[0] == '/' ? w : path[..(path.LastIndexOf('/') + 1)] + w).Prepend(path);
             foreach (var each in paths)
             {
-                var answer = await service.Ask("FOO", Regex.Replace(each, @"\{[a-z]+\}", "x"));
-                Assert.True(answer.Status == 405, $"{cell} names {each}, which leads nowhere: {answer.Status}");
-                Assert.True(methods.TrueForAll(answer.Header("Allow")!.Split(", ").Contains), $"{each} takes {answer.Header("Allow")}, not {cell}");
+                var response = await service.Ask("FOO", Regex.Replace(each, @"\{[a-z]+\}", "x"));
+                Assert.True(response.Status == 405, $"{cell} names {each}, which leads nowhere: {response.Status}");
+                Assert.True(methods.TrueForAll(response.Header("Allow")!.Split(", ").Contains), $"{each} takes {response.Header("Allow")}, not {cell}");
                 seen++;
             }
         }
@@ -38,11 +38,11 @@ public sealed class DocumentedTests
     }
 
     [Fact]
-    public async Task Every_path_that_any_document_mentions_is_there()
+    public async Task Every_path_mentioned_in_the_docs_exists()
     {
         await using var service = await Service.Start();
-        var mentioned = ((string[])["guide", "operations", "reference"]).SelectMany(static section => Directory.GetFiles(Path.Combine(Folder(), section), "*.md"))
-            .Concat(Directory.GetFiles(Folder(), "*.md")).Append(Path.Combine(Folder(), "..", "README.md"))
+        var mentioned = ((string[])["guide", "operations", "reference"]).SelectMany(static section => Directory.GetFiles(Path.Combine(DocsDirectory(), section), "*.md"))
+            .Concat(Directory.GetFiles(DocsDirectory(), "*.md")).Append(Path.Combine(DocsDirectory(), "..", "README.md"))
             .SelectMany(static file => Regex.Matches(File.ReadAllText(file), @"(?:`(?:GET |PUT |POST |DELETE )?|:80(?:98|99)|:8100)(/(?:admin|health|stats|metrics|ping|mapred)[a-z/]*)")
                 .Select(m => (File: Path.GetFileName(file), Path: m.Groups[1].Value))).Distinct().ToList();
         Assert.True(mentioned.Count > 10, $"only {mentioned.Count} paths were found");
@@ -51,7 +51,7 @@ public sealed class DocumentedTests
     }
 
     [Fact]
-    public async Task The_statuses_in_the_document_are_those_that_a_server_gives()
+    public async Task The_documented_status_codes_match_the_server()
     {
         await using var open = await Service.Start();
         await using var closed = await Service.Start(new HttpOptions { BearerToken = "secret" });
@@ -89,32 +89,32 @@ public sealed class DocumentedTests
         given.Add((await open.Ask("GET", Target)).Status);
 
         var documented = Rows("| Status |").SelectMany(static cells => cells[0].Split(", ")).Select(int.Parse).ToList();
-        // A slow client is refused after seconds, for which no test waits.
+        // 408 takes several seconds to provoke, so it is not exercised.
         Assert.Equal(given.Append(408).Order(), documented.Order());
     }
 
     [Fact]
-    public async Task The_limits_in_the_document_are_those_that_a_server_has()
+    public async Task The_documented_limits_match_the_server()
     {
         await using var service = await Service.Start();
         var rows = Rows("| Item | Maximum |").ToList();
         Assert.Equal(11, rows.Count);
         foreach (var cells in rows)
         {
-            var most = int.Parse(Regex.Match(cells[1], "[0-9,]+").Value, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
-            var refused = int.Parse(cells[2]);
-            // Kestrel reads headers line by line and counts what it has read a little differently.
+            var max = int.Parse(Regex.Match(cells[1], "[0-9,]+").Value, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
+            var rejected = int.Parse(cells[2]);
+            // Kestrel counts header bytes slightly differently, so allow a margin.
             var margin = cells[0] == "Total header size" ? 100 : 0;
-            foreach (var size in (int[])[most - margin, most + 1 + margin])
+            foreach (var size in (int[])[max - margin, max + 1 + margin])
             {
-                var answer = await RawHttp.Send(service.Port, Request(cells[0], size));
-                Assert.True((answer.Status == refused) == (size > most), $"{cells[0]} of {size}: {answer.Status} {answer.Body}");
-                if (size > most) Assert.True(answer.Body.Length > 10, $"{cells[0]} is refused without a word");
+                var response = await RawHttp.Send(service.Port, Request(cells[0], size));
+                Assert.True((response.Status == rejected) == (size > max), $"{cells[0]} of {size}: {response.Status} {response.Body}");
+                if (size > max) Assert.True(response.Body.Length > 10, $"{cells[0]} is refused without a word");
             }
         }
     }
 
-    // A request that has just so much of a thing. The context is none, which is said in other words than that it is too long.
+    // Builds a request in which the given item has exactly this size.
     private static string Request(string what, int size)
     {
         var (target, body, headers) = (Target, "v", new List<string> { "Host: h", "Connection: close" });
@@ -142,7 +142,7 @@ public sealed class DocumentedTests
                 headers.Add($"Content-Encoding: {Filler(size)}");
                 break;
             case "Context":
-                return Contextual(size);
+                return ContextRequest(size);
             case "`timeout`":
                 target = $"{Target}?timeout={size}";
                 break;
@@ -163,8 +163,8 @@ public sealed class DocumentedTests
         return $"PUT {target} HTTP/1.1\r\n{string.Join("\r\n", headers)}\r\n\r\n{body}";
     }
 
-    // The longest context is read and found to be none; a longer one is not read.
-    private static string Contextual(int size)
+    // A context of the maximum size fails as invalid, so only the error text shows whether the limit was hit.
+    private static string ContextRequest(int size)
     {
         var codec = new ContextCodec("a cluster"u8);
         Assert.False(codec.TryDecode(Key.Of("b", "k"), new byte[size], out _, out var error));
@@ -176,12 +176,12 @@ public sealed class DocumentedTests
 
     private static string Filler(int length) => new('x', length);
 
-    // The cells of a table's rows, by how its head begins.
+    // Returns the rows of the table whose header starts with the given text.
     private static IEnumerable<string[]> Rows(string head) => Document("reference/http-api.md")
         .SkipWhile(l => !l.StartsWith(head, StringComparison.Ordinal)).Skip(2).TakeWhile(static l => l.StartsWith('|'))
         .Select(static l => l.Split('|')[1..^1].Select(static c => c.Trim()).ToArray());
 
-    private static string[] Document(string name) => File.ReadAllText(Path.Combine(Folder(), name), Encoding.UTF8).Split('\n');
+    private static string[] Document(string name) => File.ReadAllText(Path.Combine(DocsDirectory(), name), Encoding.UTF8).Split('\n');
 
-    private static string Folder([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "docs");
+    private static string DocsDirectory([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "docs");
 }

@@ -6,7 +6,7 @@ internal sealed partial class FakeNode
 {
     public List<(string Folder, long? Rate)> Backups { get; } = [];
 
-    /// <summary>What a backup is refused with; "" begins it.</summary>
+    /// <summary>The error that a backup request fails with; empty to accept it.</summary>
     public string BackupRefusal { get; set; } = "";
 
     public RestoreProgress? Restored { get; set; }

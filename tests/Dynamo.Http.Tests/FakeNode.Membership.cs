@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-// A genuine history and genuine staging; what is committed stays the ring that is coming, since there is nobody else.
+// Uses the real history and staging code. A committed ring stays pending, because there are no other nodes.
 internal sealed partial class FakeNode
 {
     private readonly StagedChanges _staged = new();
@@ -10,29 +10,29 @@ internal sealed partial class FakeNode
     /// <summary>Everything ever committed.</summary>
     public MembershipHistory History { get; set; }
 
-    /// <summary>Nodes that answer, and so are not removed without force.</summary>
+    /// <summary>The reachable nodes, which can only be removed by force.</summary>
     public SortedSet<NodeId> Reachable { get; } = [new("node1"), new("node3")];
 
-    /// <summary>What it says instead of anything about the membership; "" while it is up.</summary>
+    /// <summary>The error that all membership operations return; empty while the node is up.</summary>
     public string MembershipTrouble { get; set; } = "";
 
-    /// <summary>How far the nodes have come.</summary>
+    /// <summary>The progress of each member in the ring change.</summary>
     public List<Standing> Standings { get; } = [];
 
-    public Task<MembershipAnswer<MembershipStatus>> Membership() => Answer(Look);
+    public Task<MembershipAnswer<MembershipStatus>> Membership() => Answer(CurrentStatus);
 
     public Task<MembershipAnswer<MembershipStatus>> Stage(MembershipChange change, bool force) => Answer(() =>
     {
         var reachable = change is MembershipChange.Remove { Node: var node } && Reachable.Contains(node);
         return _staged.TryStage(change, History, reachable, force, out var error)
-            ? Look()
+            ? CurrentStatus()
             : new MembershipAnswer<MembershipStatus>(null, error);
     });
 
     public Task<MembershipAnswer<MembershipStatus>> ClearStaged() => Answer(() =>
     {
         _staged.Clear();
-        return Look();
+        return CurrentStatus();
     });
 
     public Task<MembershipAnswer<MembershipPlan>> Plan() =>
@@ -54,14 +54,14 @@ internal sealed partial class FakeNode
             : new MembershipAnswer<MembershipPlan>(plan);
     });
 
-    private MembershipAnswer<MembershipStatus> Look()
+    private MembershipAnswer<MembershipStatus> CurrentStatus()
     {
         var versions = History.Fold().Versions;
         var rings = new RingState(versions[0], versions.Length > 1 ? versions[1] : null, false, Standings.Count > 0, [], [], false, 0, NValSet.Of(3));
         return new(MembershipStatus.Of(History, rings, Standings, 7, _staged.Changes));
     }
 
-    private Task<MembershipAnswer<T>> Answer<T>(Func<MembershipAnswer<T>> answer)
+    private Task<MembershipAnswer<T>> Answer<T>(Func<MembershipAnswer<T>> response)
         where T : class => Task.FromResult(
-            MembershipTrouble.Length > 0 ? new MembershipAnswer<T>(null, MembershipTrouble, IsReady: false) : answer());
+            MembershipTrouble.Length > 0 ? new MembershipAnswer<T>(null, MembershipTrouble, IsReady: false) : response());
 }

@@ -6,7 +6,7 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>A node of three that keeps one genuine record per key in memory; tests may answer in its place.</summary>
+/// <summary>A fake member of a three-node cluster with in-memory records. Tests can override its responses.</summary>
 internal sealed partial class FakeNode : INodePort
 {
     private readonly Lock _lock = new();
@@ -39,13 +39,13 @@ internal sealed partial class FakeNode : INodePort
     /// <summary>Every request that came in, in order.</summary>
     public List<ClientRequest> Requests { get; } = [];
 
-    /// <summary>Answers in the node's place; null leaves the request to it.</summary>
+    /// <summary>Overrides the outcome of a request; returning null falls back to the normal handling.</summary>
     public Func<ClientRequest, Task<Outcome>?>? Instead { get; set; }
 
-    /// <summary>Lists in the node's place.</summary>
+    /// <summary>Overrides the pages of a listing.</summary>
     public ImmutableArray<Outcome>? Pages { get; set; }
 
-    /// <summary>What SetProperties says.</summary>
+    /// <summary>The error that SetProperties returns; empty for success.</summary>
     public string PropertiesError { get; set; } = "";
 
     public ImmutableSortedDictionary<string, long> Counters { get; set; } = ImmutableSortedDictionary<string, long>.Empty
@@ -56,15 +56,15 @@ internal sealed partial class FakeNode : INodePort
 
     public string? StorageError { get; set; }
 
-    /// <summary>Why it takes no requests; "" when it does.</summary>
+    /// <summary>The reason why the node is not serving; empty while it is.</summary>
     public string Absence { get; set; } = "";
 
     public string ClockDoubt { get; set; } = "";
 
-    /// <summary>How far node3 is.</summary>
+    /// <summary>The round-trip time to node3.</summary>
     public TimeSpan RoundTrip { get; set; }
 
-    /// <summary>Why it takes no requests about keys now; null when it does.</summary>
+    /// <summary>The overload error for key requests; null if they are admitted.</summary>
     public Overloaded? Busy { get; set; }
 
     public Overloaded? Refusal() => Busy;
@@ -151,10 +151,10 @@ internal sealed partial class FakeNode : INodePort
         IsServing = Absence.Length == 0,
     };
 
-    /// <summary>How long its requests took.</summary>
+    /// <summary>The request latencies to report.</summary>
     public ImmutableArray<RequestTimes> Took { get; set; } = [];
 
-    /// <summary>What it says of anti-entropy; null while it is down.</summary>
+    /// <summary>The anti-entropy progress to report; null simulates a node that is down.</summary>
     public SyncProgress? Progress { get; set; } = new() { Pairs = 30, Exchanges = 9, Failed = 1, KeysRepaired = 17 };
 
     public Task<SyncProgress?> Repair()
@@ -175,7 +175,7 @@ internal sealed partial class FakeNode : INodePort
         }
     }
 
-    /// <summary>What is stored, for tests that look behind the scenes.</summary>
+    /// <summary>Returns the stored record, bypassing HTTP.</summary>
     public Record? Stored(string bucket, string key) => Stored(Key.Of(bucket, key));
 
     public Record? Stored(Key key)
@@ -189,7 +189,7 @@ internal sealed partial class FakeNode : INodePort
         lock (_lock) _records[key] = record;
     }
 
-    /// <summary>Stores a value as if another client had, and gives its context.</summary>
+    /// <summary>Stores a value as another client would, and returns its context.</summary>
     public byte[] Seed(string bucket, string key, Value value, byte[]? context = null) => Seed(Key.Of(bucket, key), value, context);
 
     public byte[] Seed(Key key, Value value, byte[]? context = null)
@@ -235,7 +235,7 @@ internal sealed partial class FakeNode : INodePort
             _codec.Encode(key, new CausalContext(seen)), returnBody && !after.IsDeleted ? Live(key, after) : []);
     }
 
-    // One entry for all, as if this node had always coordinated.
+    // Keeps a single counter entry, as if this node had coordinated every increment.
     private Stored Increment(IncrementRequest increment)
     {
         var own = _records.GetValueOrDefault(increment.Key, Record.Empty).Siblings
@@ -247,7 +247,7 @@ internal sealed partial class FakeNode : INodePort
         return increment.Options.ReturnBody ? stored : new Stored(default, []);
     }
 
-    // As if this node owned every partition; no test here asks by a regular expression.
+    // Acts as the owner of every partition. Regular expressions are ignored.
     private Matches Find(FindRequest find)
     {
         var (range, isOfAll) = (find.Range, IndexField.IsOfAll(find.Range.Field));

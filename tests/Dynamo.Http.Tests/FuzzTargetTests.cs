@@ -5,14 +5,14 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>The targets of Dynamo.Fuzz, each with few inputs; the program runs millions. And that it would notice.</summary>
+/// <summary>Runs each Dynamo.Fuzz target briefly, and checks that the fuzzer detects planted bugs.</summary>
 public sealed class FuzzTargetTests(ITestOutputHelper output)
 {
     public static TheoryData<string> Names => [.. Targets.All().Select(static t => t.Name)];
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Every_target_survives_what_it_is_fed(string name)
+    public void Every_target_survives_fuzzing(string name)
     {
         var run = new FuzzRun(Targets.All().Single(t => t.Name == name), 7);
         run.Run(20_000);
@@ -25,15 +25,15 @@ public sealed class FuzzTargetTests(ITestOutputHelper output)
     [InlineData("throws", "IndexOutOfRangeException")]
     [InlineData("hoards", "made it allocate")]
     [InlineData("is tame", "no input was of the class refused")]
-    public void A_target_that_does_not_is_told_of_with_its_input(string how, string says)
+    public void A_failing_target_is_reported_with_its_input(string how, string expectedError)
     {
         var run = new FuzzRun(new Planted(how), 7);
         run.Run(20_000);
-        Assert.Contains(says, run.Failure, StringComparison.Ordinal);
+        Assert.Contains(expectedError, run.Failure, StringComparison.Ordinal);
         if (how == "is tame") return;
         Assert.Matches("--target planted --input 2A[0-9A-F]*$", run.Failure);
         var input = Convert.FromHexString(run.Failure[(run.Failure.LastIndexOf(' ') + 1)..]);
-        Assert.Contains(says, new FuzzRun(new Planted(how), 0).Replay(input), StringComparison.Ordinal);
+        Assert.Contains(expectedError, new FuzzRun(new Planted(how), 0).Replay(input), StringComparison.Ordinal);
     }
 
     // A decoder with a bug for the inputs that begin with 42.

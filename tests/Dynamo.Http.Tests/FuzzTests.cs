@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Nonsense is answered, never with a fault of ours.</summary>
+/// <summary>Random input must never cause an internal error.</summary>
 public sealed class FuzzTests
 {
     private static readonly string[] Words =
@@ -30,9 +30,9 @@ public sealed class FuzzTests
         for (var i = 0; i < 1_500; i++)
         {
             var request = Request(random);
-            var answer = await RawHttp.Send(service.Port, request);
-            Assert.True(answer.Status is >= 200 and < 500 or 503, $"{request}\n\n{answer.Wire}");
-            seen[answer.Status] = seen.GetValueOrDefault(answer.Status) + 1;
+            var response = await RawHttp.Send(service.Port, request);
+            Assert.True(response.Status is >= 200 and < 500 or 503, $"{request}\n\n{response.Wire}");
+            seen[response.Status] = seen.GetValueOrDefault(response.Status) + 1;
         }
 
         foreach (var status in (int[])[200, 204, 400, 404, 405]) Assert.True(seen.GetValueOrDefault(status) > 0, $"no {status}");
@@ -40,17 +40,17 @@ public sealed class FuzzTests
     }
 
     [Fact]
-    public void Random_queries_are_read_or_refused_with_a_sentence()
+    public void Random_queries_are_parsed_or_rejected_with_a_message()
     {
         var random = new Random(3);
-        var (read, refused) = (0, 0);
+        var (read, rejected) = (0, 0);
         for (var i = 0; i < 20_000; i++)
         {
-            var target = RequestTarget.Parse("/x?" + Nonsense(random, 8));
-            if (OperationQuery.Read(target, 3, out var query) is { Length: > 0 } sentence)
+            var target = RequestTarget.Parse("/x?" + RandomText(random, 8));
+            if (OperationQuery.Read(target, 3, out var query) is { Length: > 0 } message)
             {
-                refused++;
-                Assert.InRange(sentence.Length, 10, 200);
+                rejected++;
+                Assert.InRange(message.Length, 10, 200);
             }
             else
             {
@@ -59,11 +59,11 @@ public sealed class FuzzTests
             }
         }
 
-        Assert.True(read > 100 && refused > 100, $"{read} read, {refused} refused");
+        Assert.True(read > 100 && rejected > 100, $"{read} read, {rejected} refused");
     }
 
     [Fact]
-    public void Random_properties_are_read_or_refused_with_a_sentence()
+    public void Random_properties_are_parsed_or_rejected_without_throwing()
     {
         var random = new Random(4);
         string[] words = ["{", "}", "\"props\"", ":", ",", "\"n_val\"", "\"r\"", "1", "-5", "1e400", "\"all\"", "true", "null", "[", "]", "\"\\ud800\"", " "];
@@ -78,7 +78,7 @@ public sealed class FuzzTests
     }
 
     [Fact]
-    public void Random_updates_of_data_types_are_read_or_refused_with_a_sentence()
+    public void Random_data_type_updates_are_parsed_or_rejected_with_a_message()
     {
         string[] leaves =
         [
@@ -97,27 +97,27 @@ public sealed class FuzzTests
             using var document = System.Text.Json.JsonDocument.Parse(Any(0));
             var kind = (DataKind)random.Next(1, 8);
             if (!DataKinds.IsOfBuckets(kind)) continue;
-            var (read, refused) = seen.GetValueOrDefault(kind);
+            var (read, rejected) = seen.GetValueOrDefault(kind);
             try
             {
-                if (DataForm.Read(document.RootElement, kind, out var operation) is { Length: > 0 } sentence)
+                if (DataForm.Read(document.RootElement, kind, out var operation) is { Length: > 0 } message)
                 {
-                    Assert.InRange(sentence.Length, 10, 400);
-                    refused++;
+                    Assert.InRange(message.Length, 10, 400);
+                    rejected++;
                 }
                 else
                 {
                     read++;
-                    // What is read is an update to the cluster as well.
+                    // The cluster must be able to decode every update that the endpoint accepts.
                     if (operation.Update is { } update) Assert.NotNull(DataUpdate.Read(update.ToValue(), out _));
                 }
             }
             catch (InvalidOperationException)
             {
-                // Half a surrogate pair, which the endpoint refuses.
+                // An unpaired surrogate, which the endpoint rejects.
             }
 
-            seen[kind] = (read, refused);
+            seen[kind] = (read, rejected);
         }
 
         Assert.Equal(5, seen.Count);
@@ -132,21 +132,21 @@ public sealed class FuzzTests
         string[] methods = ["GET", "HEAD", "PUT", "POST", "DELETE", "PATCH"];
         string[] starts = ["/buckets/b/keys/k", "/buckets/b/props", "/buckets/b/keys", "/buckets/b/datatypes/k", "/riak/b/k", "/admin/local/b/", "/", ""];
         var method = methods[random.Next(random.Next(2) == 0 ? 2 : methods.Length)];
-        var target = starts[random.Next(starts.Length)] + Nonsense(random, 5);
+        var target = starts[random.Next(starts.Length)] + RandomText(random, 5);
         if (!target.StartsWith('/')) target = "/" + target;
         var text = new StringBuilder($"{method} {target.Replace(" ", "").Replace("é", "%C3%A9")} HTTP/1.1\r\nHost: h\r\nConnection: close\r\n");
         foreach (var name in HeaderNames)
-            if (random.Next(4) == 0) text.Append($"{name}: {Nonsense(random, 4)}\r\n");
-        var body = random.Next(2) == 0 ? Nonsense(random, 6) : "";
+            if (random.Next(4) == 0) text.Append($"{name}: {RandomText(random, 4)}\r\n");
+        var body = random.Next(2) == 0 ? RandomText(random, 6) : "";
         if (method is not ("GET" or "HEAD")) text.Append($"Content-Length: {body.Length}\r\n\r\n{body}");
         else text.Append("\r\n");
         return text.ToString();
     }
 
-    private static string Nonsense(Random random, int most)
+    private static string RandomText(Random random, int maxWords)
     {
         var text = new StringBuilder();
-        for (var i = random.Next(most + 1); i > 0; i--)
+        for (var i = random.Next(maxWords + 1); i > 0; i--)
             text.Append(random.Next(8) == 0 ? ((char)random.Next(33, 127)).ToString() : Words[random.Next(Words.Length)]);
         return text.ToString();
     }

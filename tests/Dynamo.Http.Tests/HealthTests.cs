@@ -4,11 +4,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Probes, stopping in order, and backups.</summary>
+/// <summary>Health probes, graceful shutdown and backups.</summary>
 public sealed partial class HealthTests
 {
     [Fact]
-    public async Task Probes_need_no_token_and_say_why_a_node_is_not_ready()
+    public async Task Probes_need_no_token_and_report_why_a_node_is_not_ready()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         Assert.Equal(401, (await service.Ask("GET", "/admin/node")).Status);
@@ -25,27 +25,27 @@ public sealed partial class HealthTests
 
         async Task NotReady(string why)
         {
-            var answer = await service.Ask("GET", "/health/ready");
-            Assert.Equal((503, why), (answer.Status, answer.Body.Trim()));
+            var response = await service.Ask("GET", "/health/ready");
+            Assert.Equal((503, why), (response.Status, response.Body.Trim()));
         }
     }
 
     [Fact]
-    public async Task A_node_that_stops_answers_what_is_under_way_and_nothing_new()
+    public async Task A_draining_node_completes_requests_in_flight_and_rejects_new_ones()
     {
         await using var service = await Service.Start();
-        var (begun, end) = (new TaskCompletionSource(), new TaskCompletionSource<Outcome>());
+        var (started, end) = (new TaskCompletionSource(), new TaskCompletionSource<Outcome>());
         service.Node.Instead = _ =>
         {
-            begun.TrySetResult();
+            started.TrySetResult();
             return end.Task;
         };
         var slow = service.Ask("GET", "/buckets/b/keys/k");
-        await begun.Task;
+        await started.Task;
         var drained = service.Drain(CancellationToken.None);
-        var refused = await service.Ask("GET", "/buckets/b/keys/k");
-        Assert.Equal((503, "close"), (refused.Status, refused.Header("Connection")));
-        Assert.Contains("node1 is stopping", refused.Body);
+        var rejected = await service.Ask("GET", "/buckets/b/keys/k");
+        Assert.Equal((503, "close"), (rejected.Status, rejected.Header("Connection")));
+        Assert.Contains("node1 is stopping", rejected.Body);
         Assert.Equal(503, (await service.Ask("GET", "/health/ready")).Status);
         Assert.Equal(200, (await service.Ask("GET", "/health/live")).Status);
         Assert.False(drained.IsCompleted);
@@ -55,17 +55,17 @@ public sealed partial class HealthTests
     }
 
     [Fact]
-    public async Task A_limit_ends_the_waiting()
+    public async Task Draining_stops_waiting_when_cancelled()
     {
         await using var service = await Service.Start();
-        var (begun, end) = (new TaskCompletionSource(), new TaskCompletionSource<Outcome>());
+        var (started, end) = (new TaskCompletionSource(), new TaskCompletionSource<Outcome>());
         service.Node.Instead = _ =>
         {
-            begun.TrySetResult();
+            started.TrySetResult();
             return end.Task;
         };
         var slow = service.Ask("GET", "/buckets/b/keys/k");
-        await begun.Task;
+        await started.Task;
         using var limit = new CancellationTokenSource();
         var drained = service.Drain(limit.Token);
         await limit.CancelAsync();
@@ -75,13 +75,13 @@ public sealed partial class HealthTests
     }
 
     [Fact]
-    public async Task Backups_are_begun_and_followed_and_a_restoration_is_shown()
+    public async Task A_backup_is_started_and_backup_and_restore_progress_are_reported()
     {
         await using var service = await Service.Start();
         var none = await service.Json("/admin/backup");
         Assert.Equal(("Null", "Null"), ($"{none.GetProperty("backup").ValueKind}", $"{none.GetProperty("restore").ValueKind}"));
-        var begun = await service.Ask("POST", "/admin/backup", """{"folder":"/b","rate":7}""", "Content-Type: application/json");
-        Assert.Equal(202, begun.Status);
+        var started = await service.Ask("POST", "/admin/backup", """{"folder":"/b","rate":7}""", "Content-Type: application/json");
+        Assert.Equal(202, started.Status);
         Assert.Equal(("/b", (long?)7), Assert.Single(service.Node.Backups));
         service.Node.Restored = new RestoreProgress(false, 16, 3, 2, 99, "node3");
         var shown = await service.Json("/admin/backup");
@@ -102,7 +102,7 @@ public sealed partial class HealthTests
     [InlineData("""{"folder":7}""", "application/json", 400)]
     [InlineData("""{"folder":"/b","speed":7}""", "application/json", 400)]
     [InlineData("""{"folder":"/b","rate":"fast"}""", "application/json", 400)]
-    public async Task What_is_no_request_for_a_backup_begins_none(string body, string type, int status)
+    public async Task An_invalid_backup_request_starts_no_backup(string body, string type, int status)
     {
         await using var service = await Service.Start();
         Assert.Equal(status, (await service.Ask("POST", "/admin/backup", body, $"Content-Type: {type}")).Status);
@@ -110,7 +110,7 @@ public sealed partial class HealthTests
     }
 
     [Fact]
-    public async Task The_paths_that_the_container_files_probe_are_there()
+    public async Task The_probe_paths_in_the_container_files_exist()
     {
         await using var service = await Service.Start();
         List<string> paths = [.. ((string[])["kubernetes.yaml", "healthcheck.sh"]).SelectMany(static file =>

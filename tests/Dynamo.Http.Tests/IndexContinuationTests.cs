@@ -19,23 +19,23 @@ public sealed class IndexContinuationTests
     [InlineData("-2147483648", "a", "g2gCYoAAAABtAAAAAWE=")]
     [InlineData("-2147483649", "a", "g2gCbgQBAQAAgG0AAAABYQ==")]
     [InlineData("18446744073709551616", "a", "g2gCbgkAAAAAAAAAAAABbQAAAAFh")]
-    public void Numbers(string term, string key, string written) =>
+    public void Integer_terms_are_encoded_as_in_Riak(string term, string key, string written) =>
         Compare("n_int", isOfRange: true, IndexField.OfNumber(BigInteger.Parse(term, CultureInfo.InvariantCulture)), key, written);
 
     [Theory]
     [InlineData("ann@x", "ann", "g2gCbQAAAAVhbm5AeG0AAAADYW5u")]
     [InlineData("", "\u00ff\0", "g2gCbQAAAABtAAAAAv8A")]
-    public void Texts(string term, string key, string written) => Compare("t_bin", isOfRange: true, Encoding.Latin1.GetBytes(term), key, written);
+    public void Binary_terms_are_encoded_as_in_Riak(string term, string key, string written) => Compare("t_bin", isOfRange: true, Encoding.Latin1.GetBytes(term), key, written);
 
     [Theory]
     [InlineData("t_bin", false)]
     [InlineData("$key", true)]
     [InlineData("$bucket", false)]
-    public void Where_the_term_is_known_or_the_key_it_is_the_key_alone(string field, bool isOfRange) =>
+    public void Exact_match_and_key_queries_encode_only_the_key(string field, bool isOfRange) =>
         Compare(field, isOfRange, "ann"u8.ToArray(), "ann", "g20AAAADYW5u");
 
     [Fact]
-    public void A_number_of_more_than_2040_bits()
+    public void An_integer_of_more_than_2040_bits_round_trips()
     {
         var number = -BigInteger.Pow(2, 2040);
         var written = IndexContinuation.Write("n_int", true, new IndexPlace(IndexField.OfNumber(number), "a"u8.ToArray()));
@@ -56,7 +56,7 @@ public sealed class IndexContinuationTests
     [InlineData("n_int", "g2gCbQAAAAVhbm5AeG0AAAADYW5u")]
     [InlineData("t_bin", "g2gCYR5tAAAAA2Fubg==")]
     [InlineData("t_bin", "not base64!")]
-    public void What_is_none_is_refused(string field, string written) =>
+    public void A_malformed_continuation_is_rejected(string field, string written) =>
         Assert.False(IndexContinuation.TryRead(written, new IndexRange("b", field, default, default), out _));
 
     private static void Compare(string field, bool isOfRange, byte[] term, string key, string written)

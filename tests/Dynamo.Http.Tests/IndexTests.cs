@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Queries by index fields: what they find, in which form, and what is refused.</summary>
+/// <summary>Secondary index queries: results, response formats and errors.</summary>
 public sealed class IndexTests
 {
     private const string Index = "/buckets/b/index/";
@@ -24,21 +24,21 @@ public sealed class IndexTests
     [InlineData("%24bucket", """{"keys":["ann","bob","cyd","eve"]}""")]
     public async Task Keys_are_found(string query, string found)
     {
-        await using var service = await Filled();
+        await using var service = await StartWithData();
         Assert.Equal(found, (await service.Ask("GET", Index + query)).Body);
         Assert.Equal(found, (await service.Ask("GET", "/types/default" + Index + query)).Body);
     }
 
     [Fact]
-    public async Task The_term_that_an_answer_shows_leads_back_to_it_even_where_it_is_no_text()
+    public async Task A_returned_binary_term_can_be_used_in_a_query()
     {
-        await using var service = await Filled();
+        await using var service = await StartWithData();
         Assert.Equal("""{"keys":["bob"]}""", (await service.Ask("GET", $"{Index}name_bin/Caf{Uri.EscapeDataString("\U0010FEE9")}")).Body);
     }
 
-    // The blank of a cluster that takes a plus for one.
+    // A cluster can be configured to decode a plus as a space.
     [Fact]
-    public async Task A_plus_is_in_a_term_what_it_is_in_a_key()
+    public async Task A_plus_in_a_term_is_decoded_as_in_a_key()
     {
         await using var service = await Service.Start();
         await service.Put("/buckets/b/keys/k", "v", "X-Riak-Index-name_bin: a b");
@@ -54,19 +54,19 @@ public sealed class IndexTests
     [InlineData("name_bin/A/z", 4)]
     [InlineData("$key/a/z", 4)]
     [InlineData("$bucket/_", 4)]
-    public async Task Pages_go_on_where_the_last_one_ended(string query, int matches)
+    public async Task Each_page_continues_where_the_previous_one_ended(string query, int matches)
     {
-        await using var service = await Filled();
+        await using var service = await StartWithData();
         var all = (await service.Json(Index + query)).GetProperty("keys").EnumerateArray().Select(static key => key.GetString()).ToList();
         Assert.Equal(matches, all.Count);
         var (found, continuation) = (new List<string?>(), "");
         for (var page = 0; page <= matches; page++)
         {
-            var answer = await service.Json($"{Index}{query}?max_results=1{continuation}");
-            var keys = answer.GetProperty("keys").EnumerateArray().Select(static key => key.GetString()).ToList();
+            var response = await service.Json($"{Index}{query}?max_results=1{continuation}");
+            var keys = response.GetProperty("keys").EnumerateArray().Select(static key => key.GetString()).ToList();
             found.AddRange(keys);
-            // As in Riak a full page has one, whether or not more follows.
-            Assert.Equal(keys.Count == 1, answer.TryGetProperty("continuation", out var next));
+            // As in Riak, a full page has a continuation even if no results follow.
+            Assert.Equal(keys.Count == 1, response.TryGetProperty("continuation", out var next));
             if (keys.Count == 1) continuation = $"&continuation={Uri.EscapeDataString(next.GetString()!)}";
         }
 
@@ -74,7 +74,7 @@ public sealed class IndexTests
     }
 
     [Fact]
-    public async Task An_answer_in_one_piece_is_of_as_many_pages_as_it_takes()
+    public async Task A_buffered_response_combines_as_many_pages_as_needed()
     {
         await using var service = await Service.Start();
         for (var i = 0; i < 2500; i++) service.Node.Seed("b", $"k{i:0000}", Service.Text("v").WithIndex("n_int", i));
@@ -88,21 +88,21 @@ public sealed class IndexTests
     [Fact]
     public async Task A_stream_has_a_part_for_each_page_and_one_for_the_continuation()
     {
-        await using var service = await Filled();
-        var answer = await service.Ask("GET", Index + "age_int/0/99?stream=true&max_results=3&return_terms=true");
-        var boundary = answer.Header("Content-Type")!.Split("multipart/mixed;boundary=")[1];
+        await using var service = await StartWithData();
+        var response = await service.Ask("GET", Index + "age_int/0/99?stream=true&max_results=3&return_terms=true");
+        var boundary = response.Header("Content-Type")!.Split("multipart/mixed;boundary=")[1];
         var head = $"\r\n--{boundary}\r\nContent-Type: application/json\r\n\r\n";
         Assert.Equal(
             [head + """{"results":[{"25":"bob"},{"30":"ann"},{"30":"cyd"}]}""", head + """{"continuation":"g2gCYR5tAAAAA2N5ZA=="}""", $"\r\n--{boundary}--\r\n"],
-            RawHttp.Chunks(answer));
-        answer = await service.Ask("GET", Index + "age_int/99?stream=true");
-        Assert.Equal((200, $"\r\n--{answer.Header("Content-Type")!.Split('=')[1]}--\r\n"), (answer.Status, answer.Body));
+            RawHttp.Chunks(response));
+        response = await service.Ask("GET", Index + "age_int/99?stream=true");
+        Assert.Equal((200, $"\r\n--{response.Header("Content-Type")!.Split('=')[1]}--\r\n"), (response.Status, response.Body));
     }
 
     [Fact]
     public async Task A_failure_is_a_status_or_the_last_part_of_a_stream_that_has_begun()
     {
-        await using var service = await Filled();
+        await using var service = await StartWithData();
         var pages = 0;
         service.Node.Instead = request => request is not FindRequest ? null : Task.FromResult<Outcome>(++pages % 2 == 1
             ? new Matches([new IndexPlace(IndexField.OfNumber(1), "k"u8.ToArray())], Last: false) : new NotReady("A sentence."));
@@ -117,23 +117,23 @@ public sealed class IndexTests
 
         async Task<(int Status, string Body)> Ask(string query)
         {
-            var answer = await service.Ask("GET", Index + query);
-            return (answer.Status, answer.Body);
+            var response = await service.Ask("GET", Index + query);
+            return (response.Status, response.Body);
         }
     }
 
-    // A search without an end: who goes ends it, and memory does.
+    // The fake node returns pages forever, so only a disconnect or the buffer limit can end the query.
     [Fact]
-    public async Task A_search_ends_when_its_reader_has_gone_and_where_one_piece_would_be_too_long()
+    public async Task A_query_ends_when_the_client_disconnects_or_the_buffer_limit_is_exceeded()
     {
         await using var service = await Service.Start();
         var longest = new IndexPlace("t"u8.ToArray(), Enumerable.Repeat((byte)'k', Key.MaxNameBytes).ToArray());
         var page = new Matches([.. Enumerable.Repeat(longest, FindRequest.MostOnPage)], Last: false);
         service.Node.Instead = request => request is FindRequest ? Task.FromResult<Outcome>(page) : null;
         await RawHttp.Leave(service.Port, $"GET {Index}name_bin/t?stream=true HTTP/1.1\r\nHost: h\r\n\r\n");
-        var answer = await service.Ask("GET", Index + "name_bin/t");
-        Assert.Equal(503, answer.Status);
-        Assert.Contains("stream=true", answer.Body, StringComparison.Ordinal);
+        var response = await service.Ask("GET", Index + "name_bin/t");
+        Assert.Equal(503, response.Status);
+        Assert.Contains("stream=true", response.Body, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -151,19 +151,19 @@ public sealed class IndexTests
     [InlineData("name_bin/a?continuation=junk", "given back as it was received")]
     [InlineData("name_bin/a?continuation=g2gCYR5tAAAAA2Fubg==", "given back as it was received")]
     [InlineData("age_int/1?term_regex=3.", "Can not use term regular expression")]
-    public async Task What_cannot_be_asked_is_refused_with_a_sentence(string query, string sentence)
+    public async Task An_invalid_query_is_rejected_with_a_message(string query, string message)
     {
-        await using var service = await Filled();
-        var answer = await service.Ask("GET", Index + query);
-        Assert.Equal(400, answer.Status);
-        Assert.Contains(sentence, answer.Body, StringComparison.Ordinal);
+        await using var service = await StartWithData();
+        var response = await service.Ask("GET", Index + query);
+        Assert.Equal(400, response.Status);
+        Assert.Contains(message, response.Body, StringComparison.Ordinal);
         Assert.Empty(service.Node.Requests.OfType<FindRequest>());
     }
 
     [Fact]
-    public async Task The_node_is_told_the_time_and_the_regular_expression_and_nothing_for_HEAD()
+    public async Task The_timeout_and_regex_reach_the_node_and_HEAD_runs_no_query()
     {
-        await using var service = await Filled();
+        await using var service = await StartWithData();
         await service.Ask("HEAD", Index + "name_bin/a");
         Assert.Empty(service.Node.Requests.OfType<FindRequest>());
         await service.Ask("GET", Index + "name_bin/a/z?timeout=1500&term_regex=%5Ea.%2B");
@@ -173,7 +173,7 @@ public sealed class IndexTests
         Assert.Equal(404, (await service.Ask("GET", "/types/none/buckets/b/index/name_bin/a")).Status);
     }
 
-    private static async Task<Service> Filled()
+    private static async Task<Service> StartWithData()
     {
         var service = await Service.Start();
         await service.Put("/buckets/b/keys/ann", "v", "X-Riak-Index-Age_int: 30", "X-Dynamo-Index-name_bin: Smith%2C%20John,Doe");

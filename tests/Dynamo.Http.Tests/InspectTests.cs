@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What the console asks for beyond what others do: a key as one document, the ring in change, latencies.</summary>
+/// <summary>Endpoints that the console needs: key inspection and ring changes.</summary>
 public sealed class InspectTests
 {
     [Fact]
-    public async Task A_key_is_shown_with_everything_that_a_put_back_needs()
+    public async Task Inspect_returns_everything_needed_to_write_a_key_back()
     {
         await using var service = await Service.Start();
         Assert.Equal(
@@ -23,7 +23,7 @@ public sealed class InspectTests
         var whole = await service.Json("/admin/inspect/b/k?whole=true");
         Assert.Equal(70_000, whole.GetProperty("siblings")[1].GetProperty("value").GetBytesFromBase64().Length);
 
-        // Its context resolves what it showed, which the context of the last put alone does not.
+        // This context covers both siblings, unlike the one from the last put.
         Assert.NotEqual(Convert.ToBase64String(context), shown.GetProperty("context").GetString());
         await service.Put("/buckets/b/keys/k", "both", $"X-Riak-Vclock: {shown.GetProperty("context").GetString()}");
         Assert.Equal(1, (await service.Json("/admin/inspect/b/k")).GetProperty("siblings").GetArrayLength());
@@ -34,7 +34,7 @@ public sealed class InspectTests
     }
 
     [Fact]
-    public async Task A_value_tells_its_index_fields_and_the_headers_that_store_it_again()
+    public async Task Inspect_returns_the_index_fields_and_headers_that_recreate_a_value()
     {
         await using var service = await Service.Start();
         await service.Ask(
@@ -52,19 +52,19 @@ public sealed class InspectTests
     }
 
     [Fact]
-    public async Task A_counter_is_a_text_and_refusals_are_those_of_a_get()
+    public async Task Inspect_returns_a_counter_as_a_string_and_fails_like_a_get()
     {
         await using var service = await Service.Start();
         await service.Ask("POST", "/buckets/b/counters/c", "-7");
         Assert.Equal("-7", (await service.Json("/admin/inspect/b/c")).GetProperty("counter").GetString());
         Assert.Equal(400, (await service.Ask("GET", "/admin/inspect/b/c?r=9")).Status);
         service.Node.Instead = static _ => Task.FromResult<Outcome>(new Unavailable(QuorumKind.R, 2, 1, false));
-        var answer = await service.Ask("GET", "/admin/inspect/b/c");
-        Assert.Equal((503, "R-value unsatisfied: 1/2.\n"), (answer.Status, answer.Body));
+        var response = await service.Ask("GET", "/admin/inspect/b/c");
+        Assert.Equal((503, "R-value unsatisfied: 1/2.\n"), (response.Status, response.Body));
     }
 
     [Fact]
-    public async Task The_ring_tells_replicas_and_what_moves()
+    public async Task The_ring_endpoint_reports_replicas_and_moving_partitions()
     {
         await using var service = await Service.Start();
         var ring = await service.Json("/admin/ring");

@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What comes with a value in headers comes back with it: links, index entries, and metadata in the bytes that its writer chose.</summary>
+/// <summary>Headers stored with a value: links, index entries, and metadata in its original encoding.</summary>
 public sealed class KeptHeaderTests
 {
     private const string Target = "/buckets/b/keys/k";
@@ -16,19 +16,19 @@ public sealed class KeptHeaderTests
     [InlineData("<https://example.org/a,b>; rel=\"up\"", "<https://example.org/a,b>; rel=\"up\", </buckets/b>; rel=\"up\"")]
     [InlineData("</buckets/b/keys/caf\u00c3\u00a9>; riaktag=\"x\"", "</buckets/b/keys/caf\u00c3\u00a9>; riaktag=\"x\", </buckets/b>; rel=\"up\"")]
     [InlineData("", "</buckets/b>; rel=\"up\"")]
-    public async Task Links_come_back_but_for_the_one_up_which_is_always_there(string sent, string shown)
+    public async Task Links_round_trip_and_the_up_link_is_always_added(string sent, string shown)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put(Target, "v", $"Link: {sent}")).Status);
-        var answer = await service.Ask("GET", Target);
-        Assert.Equal(shown, answer.Header("Link"));
-        // A client gives back what it was given, however often.
-        await service.Put(Target, "w", $"Link: {shown}", $"X-Riak-Vclock: {answer.Header("X-Riak-Vclock")}");
+        var response = await service.Ask("GET", Target);
+        Assert.Equal(shown, response.Header("Link"));
+        // Writing the returned header back must not change it.
+        await service.Put(Target, "w", $"Link: {shown}", $"X-Riak-Vclock: {response.Header("X-Riak-Vclock")}");
         Assert.Equal(shown, (await service.Ask("GET", Target)).Header("Link"));
     }
 
     [Fact]
-    public async Task Links_have_the_form_of_the_path_that_is_asked()
+    public async Task Links_use_the_URL_style_of_the_request()
     {
         await using var service = await Service.Start();
         await service.Put(Target, "v", "Link: </buckets/b/keys/a%2Fb>; riaktag=\"x\"", "Link: </riak/b/c>; riaktag=\"y\"");
@@ -40,19 +40,19 @@ public sealed class KeptHeaderTests
     }
 
     [Fact]
-    public async Task Hundreds_of_links_are_kept_and_too_many_are_refused()
+    public async Task Hundreds_of_links_are_stored_and_too_many_are_rejected()
     {
         await using var service = await Service.Start();
         static string Links(int count) =>
             string.Join(", ", Enumerable.Range(0, count).Select(static i => $"</buckets/other/keys/key{i}>; riaktag=\"caf%C3%A9\""));
         Assert.Equal(204, (await service.Put(Target, "v", $"Link: {Links(1000)}", "X-Riak-Meta-Title: Caf\u00e9")).Status);
-        var answer = await service.Ask("GET", Target);
-        Assert.Equal((Links(1000) + ", </buckets/b>; rel=\"up\"", "Caf\u00e9"), (answer.Header("Link"), answer.Header("X-Riak-Meta-Title")));
+        var response = await service.Ask("GET", Target);
+        Assert.Equal((Links(1000) + ", </buckets/b>; rel=\"up\"", "Caf\u00e9"), (response.Header("Link"), response.Header("X-Riak-Meta-Title")));
         var random = new Random(5);
         var unlike = string.Join(", ", Enumerable.Range(0, 1000).Select(_ => $"</buckets/b/keys/{random.NextInt64():x}{random.NextInt64():x}>; riaktag=\"x\""));
-        var refused = await service.Put(Target, "v", $"Link: {unlike}");
-        Assert.Equal(400, refused.Status);
-        Assert.Contains("at most 8192", refused.Body);
+        var rejected = await service.Put(Target, "v", $"Link: {unlike}");
+        Assert.Equal(400, rejected.Status);
+        Assert.Contains("at most 8192", rejected.Body);
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class KeptHeaderTests
     [InlineData("!")]
     [InlineData("AAAA")]
     [InlineData("////")]
-    public void What_was_never_packed_is_no_text(string entry) => Assert.Equal("", LongText.Unpack(entry));
+    public void Unpacking_an_invalid_entry_returns_an_empty_string(string entry) => Assert.Equal("", LongText.Unpack(entry));
 
     [Theory]
     [InlineData("age_int", "42", "42")]
@@ -69,13 +69,13 @@ public sealed class KeptHeaderTests
     [InlineData("mail_bin", "b@x, a@y, b@x", "a@y, b@x")]
     [InlineData("mail_bin", "one,term", "one,term")]
     [InlineData("$bucket", "b", "b")]
-    public async Task Index_entries_come_back_as_Riak_gives_them(string field, string sent, string shown)
+    public async Task Index_entries_are_returned_in_Riaks_format(string field, string sent, string shown)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put(Target, "v", $"X-Riak-Index-{field}: {sent}")).Status);
-        var answer = await service.Ask("GET", Target);
-        Assert.Contains(($"x-riak-index-{field.ToLowerInvariant()}", shown), answer.Headers);
-        Assert.DoesNotContain(answer.Headers, static h => h.Name.StartsWith("X-Riak-Meta", StringComparison.OrdinalIgnoreCase));
+        var response = await service.Ask("GET", Target);
+        Assert.Contains(($"x-riak-index-{field.ToLowerInvariant()}", shown), response.Headers);
+        Assert.DoesNotContain(response.Headers, static h => h.Name.StartsWith("X-Riak-Meta", StringComparison.OrdinalIgnoreCase));
     }
 
     [Theory]
@@ -85,12 +85,12 @@ public sealed class KeptHeaderTests
     [InlineData("Link: rubbish", "Invalid Link header.")]
     [InlineData("Link: </buckets/b/keys/a", "Invalid Link header.")]
     [InlineData("Link: </buckets/b/keys/a>; riaktag=\"open", "Invalid Link header.")]
-    public async Task What_is_no_link_and_no_index_entry_is_refused_with_Riaks_words(string header, string says)
+    public async Task Invalid_links_and_index_entries_are_rejected_with_Riaks_messages(string header, string expectedError)
     {
         await using var service = await Service.Start();
-        var answer = await service.Put(Target, "v", header);
-        Assert.Equal(400, answer.Status);
-        Assert.StartsWith(says, answer.Body);
+        var response = await service.Put(Target, "v", header);
+        Assert.Equal(400, response.Status);
+        Assert.StartsWith(expectedError, response.Body);
         Assert.Empty(service.Node.Requests);
     }
 
@@ -119,21 +119,21 @@ public sealed class KeptHeaderTests
     [InlineData("X-Riak-Index-name_bin: Caf\u00e9, Caf\u00c3\u00a9, \u0093x\u0094", "Caf\u00c3\u00a9, Caf\u00e9, \u0093x\u0094", null)]
     [InlineData("X-Riak-Index-name_bin: a,", null, "a%2C")]
     [InlineData("X-Dynamo-Index-age_int: 7,-3", "-3, 7", null)]
-    public async Task Every_term_comes_back_in_Riaks_header_or_in_ours(string sent, string? riaks, string? ours)
+    public async Task Every_term_round_trips_in_the_Riak_or_the_Dynamo_index_header(string sent, string? riaks, string? ours)
     {
         await using var service = await Service.Start();
         var field = sent.Split(':')[0].Split('-')[^1];
         var (headers, stored) = ((string[])[sent], (Value?)null);
-        // A client gives back what it was given.
+        // The second pass writes the returned headers back.
         for (var i = 0; i < 2; i++)
         {
             Assert.Equal(204, (await service.Put(Target, "v", headers)).Status);
             var value = Assert.Single(service.Node.Stored("b", "k")!.Siblings).Value!;
             Assert.Equal((stored ?? value).Metadata, value.Metadata);
             stored = value;
-            var answer = await service.Ask("GET", Target);
-            Assert.Equal((riaks, ours), (answer.Header($"x-riak-index-{field}"), answer.Header($"X-Dynamo-Index-{field}")));
-            headers = [.. answer.Headers.Where(static h => h.Name == "X-Riak-Vclock" || h.Name.Contains("-Index-", StringComparison.OrdinalIgnoreCase)).Select(static h => $"{h.Name}: {h.Value}")];
+            var response = await service.Ask("GET", Target);
+            Assert.Equal((riaks, ours), (response.Header($"x-riak-index-{field}"), response.Header($"X-Dynamo-Index-{field}")));
+            headers = [.. response.Headers.Where(static h => h.Name == "X-Riak-Vclock" || h.Name.Contains("-Index-", StringComparison.OrdinalIgnoreCase)).Select(static h => $"{h.Name}: {h.Value}")];
         }
     }
 
@@ -141,15 +141,15 @@ public sealed class KeptHeaderTests
     [InlineData("X-Dynamo-Index-name_bin: %zz", "two hexadecimal digits")]
     [InlineData("X-Dynamo-Index-age_int: old", "Could not parse field 'age_int', value 'old'.")]
     [InlineData("X-Dynamo-Index-age: 1", "Unknown field type for field: 'age'.")]
-    public async Task Terms_that_are_none_are_refused(string header, string sentence)
+    public async Task Invalid_terms_are_rejected(string header, string message)
     {
         await using var service = await Service.Start();
-        var answer = await service.Put(Target, "v", header);
-        Assert.Equal(400, answer.Status);
-        Assert.Contains(sentence, answer.Body, StringComparison.Ordinal);
+        var response = await service.Put(Target, "v", header);
+        Assert.Equal(400, response.Status);
+        Assert.Contains(message, response.Body, StringComparison.Ordinal);
     }
 
-    // What a released version has stored: cut at commas, and Latin-1 as text.
+    // Released versions split terms at commas and stored Latin-1 as text.
     [Fact]
     public async Task Terms_of_released_versions_are_shown_and_found_as_they_were()
     {
@@ -170,7 +170,7 @@ public sealed class KeptHeaderTests
     [InlineData("\u00ff\u00fe", "ÿþ")]
     [InlineData("\u00e2\u0082\u00ac", "€")]
     [InlineData("plain", "plain")]
-    public async Task Metadata_keeps_its_bytes_and_is_text_for_everybody(string bytes, string text)
+    public async Task Metadata_keeps_its_bytes_and_is_decoded_as_text_for_other_clients(string bytes, string text)
     {
         await using var service = await Service.Start();
         await service.Put(Target, "v", $"X-Riak-Meta-Title: {bytes}");
@@ -179,19 +179,19 @@ public sealed class KeptHeaderTests
     }
 
     [Fact]
-    public async Task What_another_client_writes_over_a_Latin_1_text_goes_out_as_it_can()
+    public async Task Metadata_marked_as_Latin_1_falls_back_to_UTF_8_if_it_cannot_be_encoded()
     {
         await using var service = await Service.Start();
         var metadata = Value.NoMetadata.Add("header:latin-1", "Title Other").Add("Title", "Ж").Add("header:\r\nX-Forged", "x").Add("header:X-Forged", "x");
         service.Node.Seed("b", "k", new Value { ContentType = "text/plain", Metadata = metadata });
-        var answer = await service.Ask("GET", Target);
-        Assert.Equal("\u00d0\u0096", answer.Header("X-Riak-Meta-Title"));
-        Assert.DoesNotContain("Forged", answer.Wire);
+        var response = await service.Ask("GET", Target);
+        Assert.Equal("\u00d0\u0096", response.Header("X-Riak-Meta-Title"));
+        Assert.DoesNotContain("Forged", response.Wire);
     }
 
-    // A node of the first release shows what names a header, and keeps the rest.
+    // The first release returns entries whose names are valid header names, and preserves the others.
     [Fact]
-    public async Task Entries_that_keep_headers_have_no_name_that_older_nodes_would_show()
+    public async Task Stored_header_entries_use_names_that_older_nodes_do_not_expose()
     {
         await using var service = await Service.Start();
         await service.Put(

@@ -4,7 +4,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Keys and buckets are read from the target as it came, byte for byte.</summary>
+/// <summary>Keys and buckets are parsed from the raw request target, byte for byte.</summary>
 public sealed class KeyBytesTests
 {
     [Fact]
@@ -21,7 +21,7 @@ public sealed class KeyBytesTests
         Assert.Equal("all bytes", (await service.Ask("GET", $"/buckets/b/keys/{Uri.EscapeDataString(listed)}")).Body);
     }
 
-    // Raw UUIDs, cut and wrong UTF-8, Latin-1, and the very characters that stand for bytes.
+    // Raw UUIDs, truncated and invalid UTF-8, Latin-1, and the private-use characters that escape bytes.
     [Theory]
     [InlineData("8F00")]
     [InlineData("00")]
@@ -34,7 +34,7 @@ public sealed class KeyBytesTests
     [InlineData("F48FBBBF61F48FBA")]
     [InlineData("F48FBFBF")]
     [InlineData("25384625303061")]
-    public async Task A_key_of_any_bytes_is_found_by_the_name_it_is_listed_under(string hex)
+    public async Task A_binary_key_can_be_fetched_by_its_listed_name(string hex)
     {
         await using var service = await Service.Start();
         var name = Convert.FromHexString(hex);
@@ -49,7 +49,7 @@ public sealed class KeyBytesTests
             Assert.Equal("v", (await service.Ask("GET", $"/buckets/u/keys/{Percent.Encode(name)}")).Body);
     }
 
-    // An answer's body is Latin-1 text here.
+    // RawHttp decodes response bodies as Latin-1.
     private static async Task<string> ListedKey(Service service, string target)
     {
         using var list = JsonDocument.Parse(Encoding.Latin1.GetBytes((await service.Ask("GET", target)).Body));
@@ -57,7 +57,7 @@ public sealed class KeyBytesTests
     }
 
     [Fact]
-    public void Names_as_text_lead_back_and_differ_where_the_names_do()
+    public void The_text_form_of_a_key_round_trips_and_is_unique()
     {
         var random = new Random(11);
         byte[][] pieces = [[0xF4, 0x8F], [0xBA, 0x80], [0xF4, 0x8F, 0xBB, 0x9F], [0xE2, 0x82, 0xAC], "a%8F"u8.ToArray(), [0xC3], [0xA9], [0]];
@@ -76,9 +76,9 @@ public sealed class KeyBytesTests
         Assert.InRange(escaped, 1_000, 4_999);
     }
 
-    // The client's bytes as they are, which is no well-formed request but a frequent one.
+    // Such a request is malformed, but clients often send it.
     [Fact]
-    public async Task Bytes_that_nobody_encoded_are_taken_as_they_are()
+    public async Task Unencoded_bytes_in_the_target_are_accepted()
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put("/buckets/caf\u00c3\u00a9/keys/\u00e9?w=1&note=\u00ff", "v")).Status);
@@ -105,7 +105,7 @@ public sealed class KeyBytesTests
     [InlineData("http://localhost/buckets/b/keys/k", "b", "k")]
     [InlineData("/types/default/buckets/b/keys/k", "b", "k")]
     [InlineData("/buckets/types/keys/default", "types", "default")]
-    public async Task Targets_name_keys(string target, string bucket, string key)
+    public async Task The_bucket_and_key_are_parsed_from_the_request_target(string target, string bucket, string key)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put(target, "v")).Status);
@@ -122,12 +122,12 @@ public sealed class KeyBytesTests
     [InlineData("/buckets/b/keys/a%2", "The key has a %")]
     [InlineData("/buckets/b%/keys/k", "The bucket has a %")]
     [InlineData("/buckets/%FF/keys/k", "The bucket is not valid UTF-8")]
-    public async Task Names_that_are_none_are_400_with_a_sentence(string target, string says)
+    public async Task Invalid_names_are_400_with_a_message(string target, string expectedError)
     {
         await using var service = await Service.Start();
-        var answer = await service.Put(target, "v");
-        Assert.Equal(400, answer.Status);
-        Assert.Contains(says, answer.Body);
+        var response = await service.Put(target, "v");
+        Assert.Equal(400, response.Status);
+        Assert.Contains(expectedError, response.Body);
         Assert.Empty(service.Node.Requests);
     }
 
@@ -135,7 +135,7 @@ public sealed class KeyBytesTests
     [InlineData(255, 4096, 204)]
     [InlineData(256, 1, 400)]
     [InlineData(1, 4097, 400)]
-    public async Task Names_have_their_limits_however_they_are_written(int bucketBytes, int keyBytes, int status)
+    public async Task Name_limits_apply_to_the_decoded_length(int bucketBytes, int keyBytes, int status)
     {
         await using var service = await Service.Start();
         var bucket = string.Concat(Enumerable.Repeat("%62", bucketBytes));
@@ -144,7 +144,7 @@ public sealed class KeyBytesTests
     }
 
     [Fact]
-    public void Percent_encoding_comes_back()
+    public void Percent_encoding_round_trips()
     {
         var random = new Random(7);
         for (var i = 0; i < 2_000; i++)
@@ -158,7 +158,7 @@ public sealed class KeyBytesTests
     }
 
     [Fact]
-    public void A_server_made_key_leads_back_to_itself()
+    public void Generated_keys_are_unique_and_need_no_escaping()
     {
         var made = Enumerable.Range(0, 1_000).Select(static _ => Vtag.Random()).ToHashSet();
         Assert.Equal(1_000, made.Count);

@@ -4,7 +4,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Listings, whole and streamed, and what happens when they fail.</summary>
+/// <summary>Buffered and streamed listings, and their failures.</summary>
 public sealed class ListTests
 {
     private static readonly Unavailable Failure = new(QuorumKind.R, 3, 2);
@@ -14,9 +14,9 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(false, "a", "b"), Page(false), Page(true, "c+<&")];
-        var answer = await service.Ask("GET", "/buckets/b/keys?keys=stream");
-        Assert.Equal((200, "application/json"), (answer.Status, answer.Header("Content-Type")));
-        Assert.Equal(["{\"keys\":[\"a\",\"b\"]}", "{\"keys\":[]}", "{\"keys\":[\"c+<&\"]}"], RawHttp.Chunks(answer));
+        var response = await service.Ask("GET", "/buckets/b/keys?keys=stream");
+        Assert.Equal((200, "application/json"), (response.Status, response.Header("Content-Type")));
+        Assert.Equal(["{\"keys\":[\"a\",\"b\"]}", "{\"keys\":[]}", "{\"keys\":[\"c+<&\"]}"], RawHttp.Chunks(response));
         Assert.Equal("{\"keys\":[\"a\",\"b\",\"c+<&\"]}", (await service.Ask("GET", "/buckets/b/keys?keys=true")).Body);
     }
 
@@ -34,7 +34,7 @@ public sealed class ListTests
     }
 
     [Fact]
-    public async Task A_failure_later_is_503_for_a_whole_list_and_a_last_object_in_a_stream()
+    public async Task A_later_failure_is_503_when_buffered_and_a_final_error_object_when_streamed()
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(false, "a"), Failure];
@@ -44,7 +44,7 @@ public sealed class ListTests
     }
 
     [Fact]
-    public async Task The_old_form_streams_properties_first()
+    public async Task The_legacy_path_streams_properties_first()
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(true, "a")];
@@ -56,16 +56,16 @@ public sealed class ListTests
 
     // Clients take the first object for the properties, whatever is in it.
     [Fact]
-    public async Task The_old_form_without_properties_streams_an_empty_object_first()
+    public async Task The_legacy_path_without_properties_streams_an_empty_object_first()
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(false, "a"), Page(true, "b")];
-        var answer = await service.Ask("GET", "/riak/b?keys=stream&props=false");
-        Assert.Equal(["{}", "{\"keys\":[\"a\"]}", "{\"keys\":[\"b\"]}"], RawHttp.Chunks(answer));
+        var response = await service.Ask("GET", "/riak/b?keys=stream&props=false");
+        Assert.Equal(["{}", "{\"keys\":[\"a\"]}", "{\"keys\":[\"b\"]}"], RawHttp.Chunks(response));
     }
 
     [Fact]
-    public async Task Keys_are_themselves_and_bytes_that_are_no_text_are_characters_for_private_use()
+    public async Task Invalid_UTF_8_in_listed_keys_is_mapped_to_private_use_characters()
     {
         await using var service = await Service.Start();
         service.Node.Pages =
@@ -82,7 +82,7 @@ public sealed class ListTests
     [InlineData("/buckets?buckets=true&timeout=x", 400)]
     [InlineData("/buckets/b/keys?keys=true&timeout=-1", 400)]
     [InlineData("/buckets/b/keys?keys=no", 200)]
-    public async Task Bad_parameters(string target, int status)
+    public async Task List_parameters_are_validated(string target, int status)
     {
         await using var service = await Service.Start();
         Assert.Equal(status, (await service.Ask("GET", target)).Status);

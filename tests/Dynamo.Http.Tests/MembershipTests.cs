@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Changes of the membership over HTTP: staged, looked at, committed, and refused in a sentence.</summary>
+/// <summary>Staging, planning and committing membership changes over HTTP.</summary>
 public sealed class MembershipTests
 {
     [Fact]
-    public async Task A_cluster_without_changes_shows_its_members_and_nothing_that_is_coming()
+    public async Task A_settled_cluster_shows_its_members_and_no_pending_ring()
     {
         await using var service = await Service.Start();
         var membership = (await service.Json("/admin/cluster")).GetProperty("membership");
@@ -63,7 +63,7 @@ public sealed class MembershipTests
     [InlineData("{}", "Content-Type: application/x-www-form-urlencoded")]
     [InlineData(" { }\r\n", "")]
     [InlineData("\u00EF\u00BB\u00BF{}", "Content-Type: application/json")]
-    public async Task Where_nothing_need_be_said_an_empty_object_says_it(string body, string type)
+    public async Task Operations_without_parameters_accept_an_empty_body_or_object(string body, string type)
     {
         await using var service = await Service.Start();
         string[] headers = type.Length == 0 ? [] : [type];
@@ -107,12 +107,12 @@ public sealed class MembershipTests
     [InlineData("replace", """{"old":"node9","new":"node8"}""", "node9 is not a member, so it cannot be replaced.")]
     [InlineData("replace", """{"old":"node1","new":"node2"}""", "node2 is a member already, so it cannot replace node1.")]
     [InlineData("weight", """{"node":"node1","weight":1}""", "node1 has the weight 1 already.")]
-    public async Task What_cannot_be_is_409_with_a_sentence(string kind, string body, string says)
+    public async Task An_impossible_change_is_409_with_a_message(string kind, string body, string expectedError)
     {
         await using var service = await Service.Start();
-        var answer = await Post(service, kind, body);
-        Assert.Equal((409, "text/plain"), (answer.Status, answer.Header("Content-Type")));
-        Assert.StartsWith(says, answer.Body);
+        var response = await Post(service, kind, body);
+        Assert.Equal((409, "text/plain"), (response.Status, response.Header("Content-Type")));
+        Assert.StartsWith(expectedError, response.Body);
     }
 
     [Fact]
@@ -158,17 +158,17 @@ public sealed class MembershipTests
     [InlineData("commit", """{"based_on":12}""")]
     [InlineData("plan", "{\"node\":\"node4\"}")]
     [InlineData("clear", "{\"node\":\"node4\"}")]
-    public async Task Nonsense_is_400_with_a_sentence_and_stages_nothing(string what, string body)
+    public async Task A_malformed_request_is_400_with_a_message_and_stages_nothing(string what, string body)
     {
         await using var service = await Service.Start();
-        var answer = await Post(service, what, body);
-        Assert.Equal((400, "text/plain"), (answer.Status, answer.Header("Content-Type")));
-        Assert.Matches(@"^\S.*\.\n$", answer.Body);
+        var response = await Post(service, what, body);
+        Assert.Equal((400, "text/plain"), (response.Status, response.Header("Content-Type")));
+        Assert.Matches(@"^\S.*\.\n$", response.Body);
         Assert.Empty((await service.Node.Membership()).Value!.Staged);
     }
 
     [Fact]
-    public async Task A_body_is_json_and_short_and_other_methods_and_paths_are_refused()
+    public async Task Wrong_content_types_oversized_bodies_and_unknown_methods_and_paths_are_rejected()
     {
         await using var service = await Service.Start();
         Assert.Equal(415, (await service.Ask("POST", "/admin/cluster/leave", """{"node":"node3"}""", "Content-Type: text/plain")).Status);
@@ -180,14 +180,14 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public async Task A_node_that_cannot_answer_now_is_503_and_the_cluster_can_still_be_seen()
+    public async Task Changes_are_503_while_the_node_is_down_but_the_cluster_can_still_be_read()
     {
         await using var service = await Service.Start();
         service.Node.MembershipTrouble = "node1 is down.";
         foreach (var what in (string[])["clear", "plan", "commit"])
         {
-            var answer = await service.Ask("POST", $"/admin/cluster/{what}");
-            Assert.Equal((503, "node1 is down.\n"), (answer.Status, answer.Body));
+            var response = await service.Ask("POST", $"/admin/cluster/{what}");
+            Assert.Equal((503, "node1 is down.\n"), (response.Status, response.Body));
         }
 
         Assert.Equal(503, (await Post(service, "leave", """{"node":"node3"}""")).Status);
@@ -197,7 +197,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public async Task How_far_each_node_has_come_is_told_in_a_word()
+    public async Task Each_node_reports_its_step_in_the_ring_change()
     {
         await using var service = await Service.Start();
         CommitElsewhere(service.Node, "node4");

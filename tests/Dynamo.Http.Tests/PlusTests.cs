@@ -2,14 +2,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What a plus in a path stands for is the cluster's to say.</summary>
+/// <summary>The plus_in_keys cluster setting, which controls how a plus in a path is decoded.</summary>
 public sealed class PlusTests
 {
     [Theory]
     [InlineData("blank", "a+b%2Bc%20d", "a b+c d")]
     [InlineData("literal", "a+b%2Bc%20d", "a+b+c d")]
     [InlineData("Blank", "+", " ")]
-    public async Task A_plus_in_a_bucket_or_key_is_what_the_cluster_says(string plus, string written, string name)
+    public async Task A_plus_in_a_bucket_or_key_is_decoded_according_to_the_cluster_setting(string plus, string written, string name)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Ask("PUT", "/admin/settings", $"{{\"plus_in_keys\":\"{plus}\"}}")).Status);
@@ -20,14 +20,14 @@ public sealed class PlusTests
             Assert.Equal(Key.Of(name, name), ((PutRequest)service.Node.Requests[^1]).Key);
         }
 
-        // Answers name keys so that they are read alike by every cluster.
+        // Responses encode keys so that they decode the same under either setting.
         var made = await service.Ask("POST", $"/buckets/{written}/keys", "v", "Content-Type: a/b");
         Assert.DoesNotContain('+', made.Header("Location")!);
         Assert.Equal("v", (await service.Ask("GET", made.Header("Location")!)).Body);
     }
 
     [Fact]
-    public async Task Who_does_not_know_yet_waits_before_he_takes_one_key_for_another()
+    public async Task A_request_with_a_plus_waits_until_the_cluster_setting_is_known()
     {
         await using var service = await Service.Start();
         await service.Node.SetProperties(ClusterSettings.Bucket, null);
@@ -46,12 +46,12 @@ public sealed class PlusTests
     [InlineData("{\"plus_in_keys\":\"maybe\"}")]
     [InlineData("{\"plus_in_keys\":true}")]
     [InlineData("{\"plus_in_keys\":\"blank\",\"more\":1}")]
-    public async Task Other_settings_are_refused(string body)
+    public async Task Invalid_settings_are_rejected(string body)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask("PUT", "/admin/settings", body);
-        Assert.Equal(400, answer.Status);
-        Assert.Contains("plus_in_keys", answer.Body);
+        var response = await service.Ask("PUT", "/admin/settings", body);
+        Assert.Equal(400, response.Status);
+        Assert.Contains("plus_in_keys", response.Body);
         Assert.Equal(400, (await service.Ask("GET", "/buckets/%00cluster/props")).Status);
     }
 }

@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Bucket properties: what is read, what is refused, what stays.</summary>
+/// <summary>Parsing, validation and updating of bucket properties.</summary>
 public sealed class PropertiesTests
 {
     private const string Json = "Content-Type: application/json";
@@ -24,12 +24,12 @@ public sealed class PropertiesTests
     [InlineData("{\"n_val\":2,\"w\":3}", "w is 3; it must be 1 to 2")]
     [InlineData("{\"allow_mult\":2}", "allow_mult must be true or false")]
     [InlineData("{\"last_write_wins\":\"maybe\"}", "last_write_wins must be true or false")]
-    public async Task Wrong_values_are_400_with_a_sentence_and_change_nothing(string props, string says)
+    public async Task Invalid_values_are_400_with_a_message_and_change_nothing(string props, string expectedError)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json);
-        Assert.Equal(400, answer.Status);
-        Assert.Contains(says, answer.Body);
+        var response = await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json);
+        Assert.Equal(400, response.Status);
+        Assert.Contains(expectedError, response.Body);
         Assert.Equal(BucketProperties.Standard, service.Node.Properties("b"));
     }
 
@@ -50,7 +50,7 @@ public sealed class PropertiesTests
     [Theory]
     [InlineData("{\"n_val\":\"5\",\"w\":\" 2 \"}")]
     [InlineData("{\"n_val\":5.0,\"w\":2e0}")]
-    public async Task Numbers_are_read_as_languages_with_one_kind_of_them_write_them(string props)
+    public async Task Integers_may_be_written_as_strings_or_floating_point_numbers(string props)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json)).Status);
@@ -61,16 +61,16 @@ public sealed class PropertiesTests
     [InlineData("{\u00E2\u0080\u009Cprops\u00E2\u0080\u009D:{}}", "Line 1, column 2: \u00E2\u0080\u009C is no quotation mark in JSON; \" is.")]
     [InlineData("{\n  'props':{}}", "Line 2, column 3: ' is no quotation mark in JSON; \" is.")]
     [InlineData(" ", "The body is empty.")]
-    public async Task Bodies_that_are_no_JSON_are_refused_with_the_cause(string body, string says)
+    public async Task Invalid_JSON_is_rejected_with_the_cause(string body, string expectedError)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask("PUT", "/buckets/b/props", body, Json);
-        Assert.Equal(400, answer.Status);
-        Assert.Contains(says, answer.Body);
+        var response = await service.Ask("PUT", "/buckets/b/props", body, Json);
+        Assert.Equal(400, response.Status);
+        Assert.Contains(expectedError, response.Body);
     }
 
     [Fact]
-    public async Task Rw_is_what_a_delete_asks_for_where_nobody_says_r_or_w()
+    public async Task A_delete_uses_rw_unless_r_or_w_is_specified()
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"rw\":\"all\"}}", Json)).Status);
@@ -85,7 +85,7 @@ public sealed class PropertiesTests
     [InlineData("1", true)]
     [InlineData("\"False\"", false)]
     [InlineData("\"true\"", true)]
-    public async Task Yes_and_no_are_read_as_languages_without_them_write_them(string written, bool allowMult)
+    public async Task Booleans_may_be_written_as_numbers_or_strings(string written, bool allowMult)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{{\"allow_mult\":{written}}}}}", Json)).Status);
@@ -108,7 +108,7 @@ public sealed class PropertiesTests
     }
 
     [Fact]
-    public async Task What_is_not_named_stays_and_what_is_shown_can_be_put_back()
+    public async Task Omitted_properties_are_preserved_and_returned_properties_can_be_written_back()
     {
         await using var service = await Service.Start();
         const string first = """{"props":{"n_val":5,"r":1,"w":"all","pr":"quorum","pw":0,"dw":"one","young_vclock":20,"precommit":[]}}""";
@@ -144,7 +144,7 @@ public sealed class PropertiesTests
     [InlineData("{\"props\":{\"N_Val\":2,\"allowMult\":false}}")]
     [InlineData("{\"props\":{\"n_val\":2,\"allow_mult\":false,},}")]
     [InlineData("{\r\n  // of the carts\r\n  \"props\": {\"NVAL\": 2, \"allow-mult\": false /* siblings */}\r\n}\r\n")]
-    public async Task Properties_are_read_as_people_write_and_save_them(string body)
+    public async Task Properties_accept_lenient_JSON_in_any_Unicode_encoding(string body)
     {
         await using var service = await Service.Start();
         foreach (var encoding in (Encoding[])[new UTF8Encoding(false), new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode, new UnicodeEncoding(false, false)])
@@ -152,8 +152,8 @@ public sealed class PropertiesTests
             using var http = new HttpClient();
             using var content = new ByteArrayContent([.. encoding.GetPreamble(), .. encoding.GetBytes(body)]);
             content.Headers.TryAddWithoutValidation("Content-Type", "application/json");
-            using var answer = await http.PutAsync(new Uri($"http://127.0.0.1:{service.Port}/buckets/{encoding.CodePage}/props"), content);
-            Assert.Equal(204, (int)answer.StatusCode);
+            using var response = await http.PutAsync(new Uri($"http://127.0.0.1:{service.Port}/buckets/{encoding.CodePage}/props"), content);
+            Assert.Equal(204, (int)response.StatusCode);
             Assert.Equal(new BucketProperties { NVal = 2, AllowMult = false }, service.Node.Properties($"{encoding.CodePage}"));
         }
     }
@@ -163,12 +163,12 @@ public sealed class PropertiesTests
     [InlineData("{\"props\":{\"last_writes_win\":true}}", "last_writes_win is not a property; last_write_wins is.")]
     [InlineData("{\"props\":{\"n_val\":2}", "Line 1, column 21 is not JSON: ")]
     [InlineData("{\"props\":\n{'n_val':2}}", "Line 2, column 2: ' is no quotation mark in JSON; \" is.")]
-    public async Task A_slip_is_named(string body, string says)
+    public async Task Typos_and_syntax_errors_are_identified(string body, string expectedError)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask("PUT", "/buckets/b/props", body, Json);
-        Assert.Equal(400, answer.Status);
-        Assert.Contains(says, answer.Body);
+        var response = await service.Ask("PUT", "/buckets/b/props", body, Json);
+        Assert.Equal(400, response.Status);
+        Assert.Contains(expectedError, response.Body);
         Assert.Equal(BucketProperties.Standard, service.Node.Properties("b"));
     }
 
@@ -180,14 +180,14 @@ public sealed class PropertiesTests
     [InlineData("\"precomit\":[1]", 400)]
     [InlineData("\"precommit\":[],\"postcommit\":[]", 204)]
     [InlineData("\"postcommit\":null", 204)]
-    public async Task Hooks_are_refused_unless_they_are_none(string hooks, int status)
+    public async Task Commit_hooks_are_rejected_unless_the_list_is_empty(string hooks, int status)
     {
         await using var service = await Service.Start();
         foreach (var path in (string[])["/buckets/b/props", "/riak/b", "/types/default/buckets/b/props"])
         {
-            var answer = await service.Ask("PUT", path, $"{{\"props\":{{\"n_val\":2,{hooks}}}}}", Json);
-            Assert.Equal(status, answer.Status);
-            if (status == 400) Assert.Contains("There are no commit hooks here", answer.Body, StringComparison.Ordinal);
+            var response = await service.Ask("PUT", path, $"{{\"props\":{{\"n_val\":2,{hooks}}}}}", Json);
+            Assert.Equal(status, response.Status);
+            if (status == 400) Assert.Contains("There are no commit hooks here", response.Body, StringComparison.Ordinal);
             Assert.Equal(status == 400 ? 3 : 2, service.Node.Properties("b").NVal);
         }
     }
@@ -204,12 +204,12 @@ public sealed class PropertiesTests
     }
 
     [Fact]
-    public async Task A_store_that_refuses_is_503_and_a_huge_body_413()
+    public async Task A_storage_failure_is_503_and_an_oversized_body_is_413()
     {
         await using var service = await Service.Start();
         service.Node.PropertiesError = "The disk is full.";
-        var refused = await service.Ask("PUT", "/buckets/b/props", """{"props":{"n_val":2}}""", Json);
-        Assert.Equal((503, "The disk is full.\n"), (refused.Status, refused.Body));
+        var rejected = await service.Ask("PUT", "/buckets/b/props", """{"props":{"n_val":2}}""", Json);
+        Assert.Equal((503, "The disk is full.\n"), (rejected.Status, rejected.Body));
         Assert.Equal(503, (await service.Ask("DELETE", "/buckets/b/props")).Status);
         Assert.Equal(413, (await service.Ask("PUT", "/buckets/b/props", new string(' ', 70_000), Json)).Status);
         Assert.Equal(400, (await service.Ask("GET", $"/buckets/{new string('b', 256)}/props")).Status);

@@ -2,10 +2,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What proxies, caches and libraries on the way make of requests, and what they learn from answers.</summary>
+/// <summary>Compatibility with proxies, caches and libraries that modify requests or cache responses.</summary>
 public sealed class ProxyTests
 {
-    private const string Target = "/buckets/b/keys/k", Whole = "Accept: multipart/mixed";
+    private const string Target = "/buckets/b/keys/k", AcceptMultipart = "Accept: multipart/mixed";
 
     [Theory]
     [InlineData("\"{0}\"")]
@@ -16,7 +16,7 @@ public sealed class ProxyTests
     [InlineData("\"{0};gz\"")] // LiteSpeed
     [InlineData("W/\"{0};gzip\"")]
     [InlineData("\"x-gzip\", \"{0}-gzip\"")]
-    public async Task A_tag_names_its_value_however_a_proxy_has_marked_it(string written)
+    public async Task An_ETag_matches_after_a_proxy_has_modified_it(string written)
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
@@ -33,7 +33,7 @@ public sealed class ProxyTests
     [InlineData("\"{0}x\"")]
     [InlineData("\"{0}gzip\"")]
     [InlineData("\"gzip-{0}\"")]
-    public async Task A_tag_that_only_looks_like_it_is_another(string written)
+    public async Task A_merely_similar_ETag_does_not_match(string written)
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
@@ -43,20 +43,20 @@ public sealed class ProxyTests
     }
 
     [Fact]
-    public async Task No_answer_leaves_a_cache_to_guess()
+    public async Task Every_response_has_Cache_Control_no_cache()
     {
         await using var service = await Service.Start();
-        (string Method, string Path, int Status)[] asked =
+        (string Method, string Path, int Status)[] requests =
         [
             ("GET", Target, 404), ("PUT", Target, 204), ("GET", Target, 200), ("HEAD", Target, 200), ("PUT", Target, 204), ("GET", Target, 300),
             ("GET", Target + "?r=9", 400), ("PATCH", Target, 405), ("GET", "/nothing", 404), ("GET", "/mapred", 501), ("GET", "/stats", 200),
             ("GET", "/buckets/b/props", 200), ("GET", "/buckets/b/datatypes/x", 404), ("GET", "/buckets/b/keys?keys=true", 200),
             ("GET", Target + "?" + new string('x', 33_000), 414),
         ];
-        foreach (var (method, path, status) in asked)
+        foreach (var (method, path, status) in requests)
         {
-            var answer = await service.Ask(method, path, method == "PUT" ? "v" : "", "Content-Type: text/plain");
-            Assert.Equal((path, status, "no-cache"), (path, answer.Status, answer.Header("Cache-Control")));
+            var response = await service.Ask(method, path, method == "PUT" ? "v" : "", "Content-Type: text/plain");
+            Assert.Equal((path, status, "no-cache"), (path, response.Status, response.Header("Cache-Control")));
         }
 
         service.Node.Instead = static _ => throw new InvalidOperationException("A fault.");
@@ -64,7 +64,7 @@ public sealed class ProxyTests
     }
 
     [Fact]
-    public async Task A_cache_that_asks_again_learns_all_that_may_have_changed_beside_the_value()
+    public async Task A_304_response_carries_the_headers_that_may_have_changed()
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
@@ -80,27 +80,27 @@ public sealed class ProxyTests
         Assert.NotNull(again.Header("X-Dynamo-Ttl"));
     }
 
-    // Both forms lie in a cache, which asks with the tags of both and shows the one that the answer names.
+    // A cache that holds both representations revalidates with both ETags and serves the one that we return.
     [Fact]
-    public async Task The_list_of_siblings_and_the_siblings_themselves_are_told_apart()
+    public async Task The_sibling_list_and_the_multipart_response_have_different_ETags()
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
         await service.Put(Target, "two");
         var list = (await service.Ask("GET", Target)).Header("ETag")!;
-        var whole = (await service.Ask("GET", Target, "", Whole)).Header("ETag")!;
-        Assert.NotEqual(list, whole);
-        Assert.Equal(300, (await service.Ask("GET", Target, "", Whole, $"If-None-Match: {list}")).Status);
-        Assert.Equal(300, (await service.Ask("GET", Target, "", $"If-None-Match: {whole}")).Status);
-        Assert.Equal(list, (await service.Ask("GET", Target, "", $"If-None-Match: {list}, {whole}")).Header("ETag"));
-        Assert.Equal(whole, (await service.Ask("GET", Target, "", Whole, $"If-None-Match: {list}, {whole}")).Header("ETag"));
-        foreach (var tag in (string[])[list, whole])
+        var multipart = (await service.Ask("GET", Target, "", AcceptMultipart)).Header("ETag")!;
+        Assert.NotEqual(list, multipart);
+        Assert.Equal(300, (await service.Ask("GET", Target, "", AcceptMultipart, $"If-None-Match: {list}")).Status);
+        Assert.Equal(300, (await service.Ask("GET", Target, "", $"If-None-Match: {multipart}")).Status);
+        Assert.Equal(list, (await service.Ask("GET", Target, "", $"If-None-Match: {list}, {multipart}")).Header("ETag"));
+        Assert.Equal(multipart, (await service.Ask("GET", Target, "", AcceptMultipart, $"If-None-Match: {list}, {multipart}")).Header("ETag"));
+        foreach (var tag in (string[])[list, multipart])
         {
-            Assert.Equal(300, (await service.Ask("GET", Target, "", Whole, $"If-Match: {tag}")).Status);
+            Assert.Equal(300, (await service.Ask("GET", Target, "", AcceptMultipart, $"If-Match: {tag}")).Status);
             Assert.Equal(412, (await service.Put(Target, "three", $"If-None-Match: {tag}")).Status);
         }
 
-        Assert.Equal(204, (await service.Put(Target, "three", $"If-Match: {whole}")).Status);
+        Assert.Equal(204, (await service.Put(Target, "three", $"If-Match: {multipart}")).Status);
     }
 
     [Theory]
@@ -111,7 +111,7 @@ public sealed class ProxyTests
     [InlineData("Content-Type: a/b; x=\"1, 2\", a/b; x=\"1, 2\"", "a/b; x=\"1, 2\"")]
     [InlineData("Content-Type: application/json, text/plain", null)]
     [InlineData("Content-Type: application/json\r\nContent-Type: text/plain", null)]
-    public async Task A_content_type_that_comes_twice_counts_once_or_is_refused(string headers, string? stored)
+    public async Task A_repeated_content_type_is_accepted_only_if_the_values_agree(string headers, string? stored)
     {
         await using var service = await Service.Start();
         var put = await service.Ask("PUT", Target, "{}", headers);
@@ -122,7 +122,7 @@ public sealed class ProxyTests
     }
 
     [Fact]
-    public async Task So_does_every_header_that_has_one_value()
+    public async Task A_repeated_single_value_header_is_accepted_only_if_the_values_agree()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         const string login = "Authorization: Bearer secret", type = "Content-Type: text/plain";
@@ -154,7 +154,7 @@ public sealed class ProxyTests
         Assert.Equal((200, "a, a", "b, b"), (shown.Status, shown.Header("X-Riak-Meta-N"), shown.Header("X-Riak-Meta-M")));
     }
 
-    // Nodes of the first release kept both.
+    // The first release stored both values.
     [Fact]
     public async Task A_type_that_was_stored_twice_is_shown_once()
     {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>An answer as it came over the wire; bytes are kept as Latin-1 text.</summary>
+/// <summary>A raw HTTP response, decoded as Latin-1 to preserve its bytes.</summary>
 internal sealed record RawAnswer(int Status, List<(string Name, string Value)> Headers, string Body, string Wire)
 {
     /// <summary>A header's value; null when absent.</summary>
@@ -11,13 +11,13 @@ internal sealed record RawAnswer(int Status, List<(string Name, string Value)> H
         Headers.Where(h => h.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(h => h.Value).FirstOrDefault();
 }
 
-/// <summary>Speaks HTTP by hand: HttpClient tidies up exactly the things that are tested here.</summary>
+/// <summary>A minimal HTTP client. HttpClient would normalize the very things under test.</summary>
 internal static class RawHttp
 {
-    /// <summary>A wait that only a hung server reaches.</summary>
+    /// <summary>A timeout that only a hung server reaches.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Sends a request and reads its answer; the connection is closed afterwards.</summary>
+    /// <summary>Sends a request, reads the response and closes the connection.</summary>
     public static Task<RawAnswer> Ask(int port, string method, string target, string body = "", params string[] headers)
     {
         List<string> lines = [$"{method} {target} HTTP/1.1", "Host: localhost", "Connection: close", .. headers];
@@ -25,9 +25,7 @@ internal static class RawHttp
         return Send(port, string.Join("\r\n", lines) + "\r\n\r\n" + body);
     }
 
-    /// <summary>Sends text as Latin-1 bytes, then reads one answer.</summary>
-    /// <param name="port">The server's port.</param>
-    /// <param name="request">The bytes.</param>
+    /// <summary>Sends text as Latin-1 bytes, then reads one response.</summary>
     public static async Task<RawAnswer> Send(int port, string request)
     {
         using var deadline = new CancellationTokenSource(Patience);
@@ -37,7 +35,7 @@ internal static class RawHttp
         await stream.WriteAsync(Encoding.Latin1.GetBytes(request), deadline.Token);
         var wire = new StringBuilder();
         var buffer = new byte[64 * 1024];
-        while (!IsWhole(wire.ToString(), request.StartsWith("HEAD ", StringComparison.Ordinal)))
+        while (!IsComplete(wire.ToString(), request.StartsWith("HEAD ", StringComparison.Ordinal)))
         {
             var length = await stream.ReadAsync(buffer, deadline.Token);
             if (length == 0) break;
@@ -47,7 +45,7 @@ internal static class RawHttp
         return Parse(wire.ToString());
     }
 
-    /// <summary>Sends text as Latin-1 bytes, says that nothing more will come, and waits until the server has closed its side.</summary>
+    /// <summary>Sends text as Latin-1 bytes, half-closes the connection and waits for the server to close it.</summary>
     public static async Task Leave(int port, string request)
     {
         using var deadline = new CancellationTokenSource(Patience);
@@ -65,16 +63,16 @@ internal static class RawHttp
         }
         catch (IOException)
         {
-            // It has reset the connection.
+            // The server reset the connection.
         }
     }
 
-    // A server that refuses a body may reset the connection later on, so nobody waits for its end.
-    private static bool IsWhole(string wire, bool isHead)
+    // A server that rejects a body may reset the connection later, so do not read to the end of the stream.
+    private static bool IsComplete(string wire, bool isHead)
     {
         var end = wire.IndexOf("\r\n\r\n", StringComparison.Ordinal);
         if (end < 0) return false;
-        if (wire.StartsWith("HTTP/1.1 100", StringComparison.Ordinal)) return IsWhole(wire[(end + 4)..], isHead);
+        if (wire.StartsWith("HTTP/1.1 100", StringComparison.Ordinal)) return IsComplete(wire[(end + 4)..], isHead);
         var head = wire[..end];
         if (isHead || head.StartsWith("HTTP/1.1 204", StringComparison.Ordinal) || head.StartsWith("HTTP/1.1 304", StringComparison.Ordinal))
             return true;
@@ -83,7 +81,7 @@ internal static class RawHttp
         return at >= 0 && wire.Length >= end + 4 + int.Parse(head[(at + 16)..].Split('\r')[0]);
     }
 
-    /// <summary>Reads an answer, passing over 100 Continue.</summary>
+    /// <summary>Parses a response, skipping 100 Continue.</summary>
     public static RawAnswer Parse(string wire)
     {
         var end = wire.IndexOf("\r\n\r\n", StringComparison.Ordinal);
@@ -96,14 +94,14 @@ internal static class RawHttp
             var colon = line.IndexOf(':');
             return (line[..colon], line[(colon + 1)..].Trim());
         }).ToList();
-        var answer = new RawAnswer(status, headers, wire[(end + 4)..], wire);
-        return answer.Header("Transfer-Encoding") == "chunked" ? answer with { Body = string.Concat(Chunks(answer)) } : answer;
+        var response = new RawAnswer(status, headers, wire[(end + 4)..], wire);
+        return response.Header("Transfer-Encoding") == "chunked" ? response with { Body = string.Concat(Chunks(response)) } : response;
     }
 
-    /// <summary>The chunks of a chunked answer.</summary>
-    public static IEnumerable<string> Chunks(RawAnswer answer)
+    /// <summary>Returns the chunks of a chunked response.</summary>
+    public static IEnumerable<string> Chunks(RawAnswer response)
     {
-        var rest = answer.Wire[(answer.Wire.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..];
+        var rest = response.Wire[(response.Wire.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..];
         while (true)
         {
             var end = rest.IndexOf("\r\n", StringComparison.Ordinal);

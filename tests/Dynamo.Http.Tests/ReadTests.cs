@@ -27,14 +27,14 @@ public sealed class ReadTests
     [InlineData("returnbody=maybe", "returnbody query parameter must be true or false")]
     [InlineData("notfound_ok=2", "notfound_ok query parameter")]
     [InlineData("basic_quorum=", "basic_quorum query parameter")]
-    public async Task Bad_parameters_are_400_with_a_sentence_for_reads_and_writes(string query, string says)
+    public async Task Invalid_parameters_are_400_with_a_message_for_reads_and_writes(string query, string expectedError)
     {
         await using var service = await Service.Start();
         foreach (var method in (string[])["GET", "PUT", "DELETE"])
         {
-            var answer = await service.Ask(method, $"{Target}?{query}", "", "Content-Type: text/plain");
-            Assert.Equal((method, 400), (method, answer.Status));
-            Assert.Contains(says, answer.Body);
+            var response = await service.Ask(method, $"{Target}?{query}", "", "Content-Type: text/plain");
+            Assert.Equal((method, 400), (method, response.Status));
+            Assert.Contains(expectedError, response.Body);
         }
 
         Assert.Empty(service.Node.Requests);
@@ -63,13 +63,13 @@ public sealed class ReadTests
         Assert.Equal(new GetOptions { R = QuorumSize.Of(2) }, delete.ReadOptions);
     }
 
-    // Python writes True, PHP 1, and people what they like.
+    // Python writes True and PHP writes 1; other clients vary.
     [Theory]
     [InlineData("notfound_ok=True&basic_quorum=False&r=Quorum&pr=ALL", true, false)]
     [InlineData("notfound_ok=0&basic_quorum=1&r=quorum&pr=all", false, true)]
     [InlineData("notfound_ok=no&basic_quorum=ON&r=QUORUM&pr=All", false, true)]
     [InlineData("notfound_ok=Default&basic_quorum=default&r=quorum&pr=all", null, null)]
-    public async Task Parameters_are_read_as_languages_write_them(string query, bool? notFoundOk, bool? basicQuorum)
+    public async Task Parameters_accept_common_boolean_spellings_in_any_case(string query, bool? notFoundOk, bool? basicQuorum)
     {
         await using var service = await Service.Start();
         await service.Ask("GET", $"{Target}?{query}");
@@ -103,14 +103,14 @@ public sealed class ReadTests
 
     [Theory]
     [MemberData(nameof(Failures))]
-    public async Task Outcomes_have_their_status_and_one_sentence(Outcome outcome, int status, string sentence)
+    public async Task Each_outcome_maps_to_a_status_and_a_message(Outcome outcome, int status, string message)
     {
         await using var service = await Service.Start();
         service.Node.Instead = _ => Task.FromResult(outcome);
         foreach (var method in (string[])["GET", "PUT", "POST", "DELETE"])
         {
-            var answer = await service.Ask(method, Target, "", "Content-Type: a/b");
-            Assert.Equal((status, sentence + "\n", "text/plain"), (answer.Status, answer.Body, answer.Header("Content-Type")));
+            var response = await service.Ask(method, Target, "", "Content-Type: a/b");
+            Assert.Equal((status, message + "\n", "text/plain"), (response.Status, response.Body, response.Header("Content-Type")));
         }
 
         var head = await service.Ask("HEAD", Target);
@@ -133,17 +133,17 @@ public sealed class ReadTests
     [InlineData("If-Modified-Since: Fri Nov 20 07:40:10 2026", 300)]
     [InlineData("If-Unmodified-Since: Fri, 20 Nov 2026 07:40:11 GMT", 300)]
     [InlineData("If-Unmodified-Since: Fri, 20 Nov 2026 07:40:10 GMT", 412)]
-    public async Task Conditions_of_a_get_see_all_siblings_as_one_state(string condition, int status)
+    public async Task A_conditional_get_treats_all_siblings_as_one_state(string condition, int status)
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("one"));
         service.Node.Seed("b", "k", Service.Text("two"));
         var siblings = service.Node.Stored("b", "k")!.Siblings;
         condition = condition.Replace("{etag}", Vtag.Of(siblings)).Replace("{one}", Vtag.Of(siblings[0].Dot));
-        var answer = await service.Ask("GET", Target, "", condition);
-        Assert.Equal(status, answer.Status);
+        var response = await service.Ask("GET", Target, "", condition);
+        Assert.Equal(status, response.Status);
         Assert.Equal(status, (await service.Ask("HEAD", Target, "", condition)).Status);
-        if (status is 300 or 304) Assert.Equal($"\"{Vtag.Of(siblings)}\"", answer.Header("ETag"));
+        if (status is 300 or 304) Assert.Equal($"\"{Vtag.Of(siblings)}\"", response.Header("ETag"));
     }
 
     [Theory]
@@ -191,8 +191,8 @@ public sealed class ReadTests
         var nasty = "\r\n--boundary--\r\n\0\u00ff";
         service.Node.Seed("b", "k", new Value { ContentType = "a/b", Body = System.Text.Encoding.Latin1.GetBytes(nasty) });
         service.Node.Seed("b", "k", new Value { ContentType = "a/c", ContentEncoding = "gzip" });
-        var answer = await service.Ask("GET", Target, "", "Accept: multipart/mixed");
-        var boundary = answer.Header("Content-Type")![^27..];
+        var response = await service.Ask("GET", Target, "", "Accept: multipart/mixed");
+        var boundary = response.Header("Content-Type")![^27..];
         var (first, second) = (service.Node.Stored("b", "k")!.Siblings[0], service.Node.Stored("b", "k")!.Siblings[1]);
         Assert.Equal(
             $"\r\n--{boundary}\r\nContent-Type: a/b\r\nLink: </buckets/b>; rel=\"up\"\r\nEtag: {Vtag.Of(first.Dot)}\r\n"
@@ -200,7 +200,7 @@ public sealed class ReadTests
             + $"\r\n--{boundary}\r\nContent-Type: a/c\r\nLink: </buckets/b>; rel=\"up\"\r\nEtag: {Vtag.Of(second.Dot)}\r\n"
             + $"Last-Modified: Fri, 20 Nov 2026 07:40:11 GMT\r\nContent-Encoding: gzip\r\n\r\n"
             + $"\r\n--{boundary}--\r\n",
-            answer.Body);
+            response.Body);
     }
 
     [Fact]

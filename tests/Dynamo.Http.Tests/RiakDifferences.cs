@@ -1,20 +1,20 @@
 namespace Dynamo.Http.Tests;
 
-/// <summary>One captured exchange that is answered differently here, on purpose.</summary>
+/// <summary>A captured request to which we deliberately respond differently from Riak.</summary>
 /// <param name="File">The capture file.</param>
-/// <param name="Title">The exchange's title, or its beginning.</param>
+/// <param name="Title">The capture's title, or a prefix of it.</param>
 /// <param name="Status">Our status; headers and body are not compared.</param>
 /// <param name="Why">The reason.</param>
 internal sealed record RiakDifference(string File, string Title, int Status, string Why)
 {
-    /// <summary>A line for who wants a list.</summary>
+    /// <summary>Formats the difference for the test output.</summary>
     public string Tell(Capture capture) => $"{File}: {capture.Title}: Riak {capture.Answer.Status}, here {Status}: {Why}.";
 }
 
-/// <summary>Every deliberate difference from Riak 3.2.3 that its captured exchanges show.</summary>
+/// <summary>Every deliberate difference from the recorded responses of Riak 3.2.3.</summary>
 /// <remarks>
-/// General ones, applied by the comparison: a 204, 201 or 304 bears X-Riak-Vclock; statuses have their standard
-/// phrases; errors are text/plain with one sentence where Riak has an HTML page; no Server header; allow_mult is true by default.
+/// The comparison also allows these everywhere: 201, 204 and 304 carry X-Riak-Vclock; reason phrases are standard;
+/// errors are text/plain where Riak has an HTML page; there is no Server header; allow_mult is true by default.
 /// </remarks>
 internal static class RiakDifferences
 {
@@ -60,7 +60,7 @@ internal static class RiakDifferences
         new("http-index", "unknown suffix", 400, "the sentence that a put has"),
     ];
 
-    /// <summary>The difference that an exchange shows; null when there must be none.</summary>
+    /// <summary>Returns the known difference for a capture, or null if the responses must match.</summary>
     public static RiakDifference? Of(Capture capture) => All
         .Where(d => d.File == capture.File && capture.Title.StartsWith(d.Title, StringComparison.Ordinal))
         .MaxBy(static d => d.Title.Length);

@@ -5,8 +5,8 @@ using Xunit.Abstractions;
 namespace Dynamo.Http.Tests;
 
 /// <summary>
-/// Replays what was captured from a real Riak 3.2.3, exchange by exchange. Status, the headers that matter and the
-/// body must be Riak's, but for the lines of <see cref="RiakDifferences"/>.
+/// Replays requests captured from a real Riak 3.2.3. The status, significant headers and body must match Riak's,
+/// except as listed in <see cref="RiakDifferences"/>.
 /// </summary>
 public sealed class RiakReplayTests(ITestOutputHelper output)
 {
@@ -26,7 +26,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
     [InlineData("10_http_types", 12)]
     [InlineData("13_http_errors", 18)]
     [InlineData("15_http_misc", 4)]
-    public async Task Riaks_exchanges_are_answered_as_by_Riak(string file, int exchanges)
+    public async Task Responses_match_those_recorded_from_Riak(string file, int exchanges)
     {
         await using var server = await DynamoHttp.StartAsync(_node, new HttpOptions());
         var captures = Capture.Read(file);
@@ -38,10 +38,10 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
         {
             var kept = _node.Stored(Typed("s"));
             Before(capture.Title);
-            var answer = await Ask(server.Port, capture);
-            Learn(capture.Answer, answer);
-            problems.AddRange(Differences(capture, answer));
-            // Riak refused this write, so that the exchanges after it do not know of it.
+            var response = await Ask(server.Port, capture);
+            Learn(capture.Answer, response);
+            problems.AddRange(Differences(capture, response));
+            // Riak rejected this write, so undo it for the requests that follow.
             if (capture.Title == "PUT returnbody adding a sibling, multipart") _node.Restore(Typed("s"), kept!);
         }
 
@@ -50,17 +50,17 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
         Assert.Empty(titles.Where(d => !captures.Exists(c => RiakDifferences.Of(c) == d)).Select(static d => d.Title));
     }
 
-    private IEnumerable<string> Differences(Capture capture, RawAnswer answer)
+    private IEnumerable<string> Differences(Capture capture, RawAnswer response)
     {
         var difference = RiakDifferences.Of(capture);
         if (difference is not null) output.WriteLine(difference.Tell(capture));
         var expected = difference?.Status ?? capture.Answer.Status;
-        var found = answer.Status == expected ? [] : new List<string> { $"status {answer.Status}, not {expected}" };
-        if (difference is null) found.AddRange(Comparison.Of(capture, answer, Ours));
-        if (found.Count > 0) yield return $"{capture.File}: {capture.Title}: {string.Join("; ", found)}\n{answer.Wire}";
+        var found = response.Status == expected ? [] : new List<string> { $"status {response.Status}, not {expected}" };
+        if (difference is null) found.AddRange(Comparison.Of(capture, response, Ours));
+        if (found.Count > 0) yield return $"{capture.File}: {capture.Title}: {string.Join("; ", found)}\n{response.Wire}";
     }
 
-    // What a file takes for granted. Riak's default buckets have allow_mult=false, which "demo" has here by hand.
+    // Sets up the state that a file assumes. Riak defaults to allow_mult=false, so "demo" sets it explicitly.
     private void Prepare(string file)
     {
         _node.SetProperties("demo", BucketProperties.Standard with { AllowMult = false });
@@ -94,7 +94,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
         }
     }
 
-    // What happened between two exchanges without being captured.
+    // Reproduces events that happened between two requests but were not captured.
     private void Before(string title)
     {
         _node.Instead = title == "GET timeout=1"
@@ -135,7 +135,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
         return RawHttp.Send(port, request.ToString());
     }
 
-    // Contexts and tags are the ones learnt from our answers.
+    // Replaces Riak's contexts and tags with the corresponding ones from our responses.
     private string Ours(string text)
     {
         foreach (var (theirs, ours) in _ours) text = text.Replace(theirs, ours);

@@ -2,12 +2,12 @@ using System.Reflection;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>What a token lets its holder do: every path and method there is, with each right.</summary>
+/// <summary>Token permissions, for every combination of path, method and permission.</summary>
 public sealed class RightsTests
 {
     private static readonly string[] Tokens = ["unknown", "reads", "writes", "administers"];
 
-    // Each path with the methods that need no token, one that may read, write and administer.
+    // For each path, the methods that need no token, or read, write or administer permission.
     private static readonly (string Path, string Open, string Read, string Write, string Administer)[] Paths =
     [
         ("/", "", "GET HEAD", "", ""), ("/console/app.js", "GET HEAD", "", "", ""),
@@ -33,48 +33,48 @@ public sealed class RightsTests
     ];
 
     [Fact]
-    public async Task Every_path_that_there_is_stands_in_the_table_with_all_its_methods()
+    public async Task The_permission_table_covers_every_route_and_method()
     {
         await using var window = new MinuteWindow(new FakeNode(), TimeProvider.System);
         var routes = new Routes(window);
         const BindingFlags all = BindingFlags.Instance | BindingFlags.Static | BindingFlags.NonPublic;
-        var there = typeof(Routes).GetFields(all).Concat(typeof(NotHere).GetFields(all)).Where(static f => f.FieldType == typeof(Route)).ToList();
-        Assert.True(there.Count > 35, $"only {there.Count} were found");
+        var uncovered = typeof(Routes).GetFields(all).Concat(typeof(NotHere).GetFields(all)).Where(static f => f.FieldType == typeof(Route)).ToList();
+        Assert.True(uncovered.Count > 35, $"only {uncovered.Count} were found");
         foreach (var (path, open, read, write, administer) in Paths)
         {
             var route = routes.Find(RequestTarget.Parse(path).Segments)!;
-            there.RemoveAll(f => ReferenceEquals(f.GetValue(f.IsStatic ? null : routes), route));
+            uncovered.RemoveAll(f => ReferenceEquals(f.GetValue(f.IsStatic ? null : routes), route));
             var needed = new[] { open, read, write, administer }.SelectMany(static (methods, right) =>
                 methods.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(method => (method, (Right)right))).Order();
             Assert.Equal(needed, route.Methods.Allow.Split(", ").Select(method => (method, route.Methods.Needs(method)!.Value)).Order());
         }
 
-        Assert.Empty(there.Select(static f => f.Name));
+        Assert.Empty(uncovered.Select(static f => f.Name));
     }
 
     [Fact]
-    public async Task A_token_is_refused_what_it_may_not_with_a_sentence_and_nothing_is_done()
+    public async Task A_request_without_permission_is_rejected_with_a_message_and_has_no_effect()
     {
         AccessToken[] tokens = [new("reader", Right.Read) { Token = "reads" }, new("shop", Right.Write) { Token = "writes" }, new("ops", Right.Administer) { Token = "administers" }];
         await using var service = await Service.Start(new HttpOptions { Tokens = tokens });
         foreach (var (path, open, read, write, administer) in Paths)
             foreach (var (methods, needed) in new[] { open, read, write, administer }.Select(static (methods, right) => (methods, (Right)right)))
                 foreach (var method in methods.Split(' ', StringSplitOptions.RemoveEmptyEntries).Where(static m => m != "HEAD"))
-                    for (var may = Right.None; may <= Right.Administer; may++)
+                    for (var granted = Right.None; granted <= Right.Administer; granted++)
                     {
                         var before = service.Node.Requests.Count;
-                        var answer = await service.Ask(method, path, method == "GET" ? "" : "{}", $"Authorization: Bearer {Tokens[(int)may]}", "Accept: application/json");
-                        var expected = needed == Right.None ? 0 : may == Right.None ? 401 : may < needed ? 403 : 0;
-                        Assert.True(expected == 0 ? answer.Status is not (401 or 403) : answer.Status == expected, $"{method} {path} of who {Tokens[(int)may]}: {answer.Status}");
+                        var response = await service.Ask(method, path, method == "GET" ? "" : "{}", $"Authorization: Bearer {Tokens[(int)granted]}", "Accept: application/json");
+                        var expected = needed == Right.None ? 0 : granted == Right.None ? 401 : granted < needed ? 403 : 0;
+                        Assert.True(expected == 0 ? response.Status is not (401 or 403) : response.Status == expected, $"{method} {path} of who {Tokens[(int)granted]}: {response.Status}");
                         if (expected > 0) Assert.Equal(before, service.Node.Requests.Count);
                         if (expected == 403)
-                            Assert.Equal($"The token \"{tokens[(int)may - 1].Name}\" may {may}; this needs one that may {needed}.\n", answer.Body, ignoreCase: true);
-                        if (expected == 401) Assert.Equal("This node does not know that bearer token.\n", answer.Body);
+                            Assert.Equal($"The token \"{tokens[(int)granted - 1].Name}\" may {granted}; this needs one that may {needed}.\n", response.Body, ignoreCase: true);
+                        if (expected == 401) Assert.Equal("This node does not know that bearer token.\n", response.Body);
                     }
     }
 
     [Fact]
-    public async Task Of_two_entries_with_one_token_the_most_counts_and_the_one_token_may_everything()
+    public async Task A_duplicate_token_gets_the_highest_permission_and_the_bearer_token_gets_all()
     {
         AccessToken[] tokens = [new("a", Right.Write) { Token = "same" }, new("b", Right.Read) { Token = "same" }];
         await using var service = await Service.Start(new HttpOptions { BearerToken = "all", Tokens = tokens });
@@ -84,7 +84,7 @@ public sealed class RightsTests
     }
 
     [Fact]
-    public async Task A_token_without_a_right_or_with_neither_text_nor_file_stops_the_start()
+    public async Task An_invalid_token_definition_fails_startup()
     {
         foreach (var token in (AccessToken[])[new("x", Right.None) { Token = "t" }, new("x", Right.Read), new("x", Right.Read) { Token = "t", File = "f" }])
             Assert.Contains("the token x ", (await Assert.ThrowsAsync<HttpStartException>(() => Service.Start(new HttpOptions { Tokens = [token] }))).Message, StringComparison.Ordinal);

@@ -1,6 +1,6 @@
 namespace Dynamo.Http.Tests;
 
-/// <summary>What pages of other sites may do when somebody opens them in a browser that reaches the node: nothing.</summary>
+/// <summary>Protection against cross-origin requests and DNS rebinding.</summary>
 public sealed class SameOriginTests
 {
     [Theory]
@@ -16,13 +16,13 @@ public sealed class SameOriginTests
     [InlineData("", 403)]
     [InlineData("localhost:{port}", 403)]
     [InlineData("file://localhost:{port}", 403)]
-    public async Task A_change_is_taken_only_from_a_page_of_this_node(string origin, int status)
+    public async Task A_change_is_accepted_only_from_the_same_origin(string origin, int status)
     {
         await using var service = await Service.Start();
-        var answer = await Send(service, "POST", "/admin/repair", $"localhost:{service.Port}", $"Origin: {origin.Replace("{port}", $"{service.Port}")}");
-        Assert.Equal(status, answer.Status);
+        var response = await Send(service, "POST", "/admin/repair", $"localhost:{service.Port}", $"Origin: {origin.Replace("{port}", $"{service.Port}")}");
+        Assert.Equal(status, response.Status);
         Assert.Equal(status == 202 ? 30 : 0, service.Node.Progress!.PairsOfRepair);
-        if (status == 403) Assert.Contains("page of another site", answer.Body);
+        if (status == 403) Assert.Contains("page of another site", response.Body);
     }
 
     [Theory]
@@ -34,17 +34,17 @@ public sealed class SameOriginTests
     [InlineData("DELETE", "/riak/b/k")]
     [InlineData("POST", "/buckets/b/counters/k")]
     [InlineData("PUT", "/buckets/b/props")]
-    public async Task Every_way_to_change_something_is_closed_to_other_pages(string method, string target)
+    public async Task Every_mutating_endpoint_rejects_cross_origin_requests(string method, string target)
     {
         await using var service = await Service.Start();
         Assert.Equal(403, (await Send(service, method, target, "localhost", "Origin: http://evil.example")).Status);
         Assert.Empty(service.Node.Requests);
-        // A program says nothing of an origin.
+        // Clients other than browsers send no Origin header.
         Assert.NotEqual(403, (await Send(service, method, target, "localhost", "Content-Type: application/json")).Status);
     }
 
     [Fact]
-    public async Task The_port_of_the_scheme_need_not_be_named()
+    public async Task The_default_port_may_be_omitted()
     {
         await using var service = await Service.Start();
         Assert.Equal(202, (await Send(service, "POST", "/admin/repair", "127.0.0.1", "Origin: http://127.0.0.1")).Status);
@@ -54,11 +54,11 @@ public sealed class SameOriginTests
     }
 
     [Fact]
-    public async Task Two_origins_are_none()
+    public async Task Conflicting_Origin_headers_are_rejected()
     {
         await using var service = await Service.Start();
-        var answer = await Send(service, "POST", "/admin/repair", "localhost", "Origin: http://localhost\r\nOrigin: http://evil.example");
-        Assert.Equal(403, answer.Status);
+        var response = await Send(service, "POST", "/admin/repair", "localhost", "Origin: http://localhost\r\nOrigin: http://evil.example");
+        Assert.Equal(403, response.Status);
     }
 
     [Theory]
@@ -70,14 +70,14 @@ public sealed class SameOriginTests
     [InlineData("rebound.evil.example:8098", 403)]
     [InlineData("127.0.0.1.evil.example", 403)]
     [InlineData("localhost.evil.example", 403)]
-    public async Task A_foreign_name_that_leads_to_loopback_reads_nothing(string host, int status)
+    public async Task DNS_rebinding_to_loopback_is_rejected(string host, int status)
     {
         await using var service = await Service.Start();
         foreach (var target in (string[])["/admin/cluster", "/buckets?buckets=true", "/"])
         {
             Assert.Equal(status, (await Send(service, "GET", target, host, "Accept-Language: en")).Status);
             Assert.Equal(status, (await Send(service, "GET", target, host, "Accept-Language: ")).Status);
-            // No browser: nobody can have led it here.
+            // Without Accept-Language the client is not a browser, so rebinding does not apply.
             Assert.Equal(200, (await Send(service, "GET", target, host, "Accept: */*")).Status);
         }
 
@@ -86,7 +86,7 @@ public sealed class SameOriginTests
     }
 
     [Fact]
-    public async Task With_a_token_every_name_will_do()
+    public async Task Any_host_name_is_accepted_when_a_token_is_required()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         Assert.Equal(200, (await Send(service, "GET", "/stats", "db.example.org", "Authorization: Bearer secret\r\nAccept-Language: en")).Status);

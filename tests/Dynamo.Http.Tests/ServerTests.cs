@@ -3,11 +3,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Starting, stopping, limits, the token, and faults: what surrounds every request.</summary>
+/// <summary>Startup, shutdown, limits, authentication and internal errors.</summary>
 public sealed class ServerTests
 {
     [Fact]
-    public async Task A_port_in_use_is_one_sentence_that_names_it()
+    public async Task The_error_for_a_port_in_use_names_the_port()
     {
         await using var first = await Service.Start();
         var fault = await Assert.ThrowsAsync<HttpStartException>(() => Service.Start(new HttpOptions { Port = first.Port }));
@@ -27,15 +27,15 @@ public sealed class ServerTests
     [Theory]
     [InlineData("203.0.113.7", "is not an address of this machine")]
     [InlineData("no.such.host.invalid", "has no address")]
-    public async Task A_host_that_cannot_be_had_is_one_sentence(string host, string says)
+    public async Task An_unusable_host_fails_startup_with_a_message(string host, string expectedError)
     {
         var fault = await Assert.ThrowsAsync<HttpStartException>(() => Service.Start(new HttpOptions { Host = host }));
-        Assert.Contains(says, fault.Message);
+        Assert.Contains(expectedError, fault.Message);
         Assert.Contains("port 0", fault.Message);
     }
 
     [Fact]
-    public async Task All_wrong_options_are_named_at_once()
+    public async Task All_invalid_options_are_reported_together()
     {
         var options = new HttpOptions { Host = " ", Port = 70_000, MaxValueBytes = 0, MaxConcurrentRequests = 0, BearerToken = "" };
         var fault = await Assert.ThrowsAsync<HttpStartException>(() => Service.Start(options));
@@ -52,11 +52,11 @@ public sealed class ServerTests
     [InlineData("0.0.0.0", "secret", null, "without TLS")]
     [InlineData("*", null, "node.pfx", "without a bearer token:")]
     [InlineData("0.0.0.0", "secret", "node.pfx", "")]
-    public void Listening_outside_without_both_a_token_and_TLS_is_warned_of(string host, string? token, string? certificate, string says)
+    public void Listening_beyond_loopback_without_both_a_token_and_TLS_produces_a_warning(string host, string? token, string? certificate, string expectedError)
     {
         var warning = new HttpOptions { Host = host, BearerToken = token, Certificate = certificate }.Warning;
-        Assert.Equal(says.Length > 0, warning.Length > 0);
-        Assert.Contains(says, warning);
+        Assert.Equal(expectedError.Length > 0, warning.Length > 0);
+        Assert.Contains(expectedError, warning);
         Assert.DoesNotContain("secret", warning);
     }
 
@@ -65,7 +65,7 @@ public sealed class ServerTests
     [InlineData("localhost", "http://127.0.0.1:")]
     [InlineData("0.0.0.0", "http://127.0.0.1:")]
     [InlineData("*", "http://127.0.0.1:")]
-    public async Task The_url_is_one_that_works(string host, string prefix)
+    public async Task The_reported_URL_is_reachable(string host, string prefix)
     {
         await using var http = await DynamoHttp.StartAsync(new FakeNode(), new HttpOptions { Host = host });
         Assert.StartsWith(prefix, http.Url);
@@ -74,7 +74,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task The_environment_does_not_say_where_to_listen()
+    public async Task Environment_variables_do_not_override_the_listen_address()
     {
         Environment.SetEnvironmentVariable("ASPNETCORE_URLS", "http://127.0.0.1:1");
         Environment.SetEnvironmentVariable("Kestrel__Endpoints__Http__Url", "http://127.0.0.1:1");
@@ -110,30 +110,30 @@ public sealed class ServerTests
     [InlineData("/stats", "Basic !", 401)]
     [InlineData("/stats", "Basic", 401)]
     [InlineData("/ping", null, 200)]
-    public async Task A_token_is_asked_of_everything_but_ping(string target, string? authorization, int status)
+    public async Task Everything_except_ping_requires_the_token(string target, string? authorization, int status)
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         string[] headers = authorization is null ? [] : [$"Authorization: {authorization}"];
-        var answer = await service.Ask("GET", target, "", headers);
-        Assert.Equal(status, answer.Status);
-        if (status == 401) Assert.Equal("Bearer", answer.Header("WWW-Authenticate"));
+        var response = await service.Ask("GET", target, "", headers);
+        Assert.Equal(status, response.Status);
+        if (status == 401) Assert.Equal("Bearer", response.Header("WWW-Authenticate"));
     }
 
     [Fact]
-    public async Task A_token_may_have_colons_and_other_letters_and_only_programs_are_offered_a_login()
+    public async Task A_token_may_contain_colons_and_non_ASCII_and_browsers_get_no_Basic_challenge()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "pass:wört" });
         var login = Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes("me:pass:wört"));
         Assert.Equal(200, (await service.Ask("GET", "/stats", "", $"Authorization: Basic {login}")).Status);
         Assert.Equal(200, (await service.Ask("GET", "/stats", "", "Authorization: Bearer pass:w\u00c3\u00b6rt")).Status);
-        static IEnumerable<string> Offered(RawAnswer answer) =>
-            answer.Headers.Where(static h => h.Name == "WWW-Authenticate").Select(static h => h.Value.Split(' ')[0]);
+        static IEnumerable<string> Offered(RawAnswer response) =>
+            response.Headers.Where(static h => h.Name == "WWW-Authenticate").Select(static h => h.Value.Split(' ')[0]);
         Assert.Equal(["Bearer", "Basic"], Offered(await service.Ask("GET", "/stats")));
         Assert.Equal(["Bearer"], Offered(await service.Ask("GET", "/stats", "", "Accept-Language: en")));
     }
 
     [Fact]
-    public async Task Without_the_token_no_path_and_no_method_tells_or_does_anything()
+    public async Task Without_the_token_every_protected_path_and_method_is_401()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         string[] paths =
@@ -147,10 +147,10 @@ public sealed class ServerTests
         foreach (var path in paths)
             foreach (var method in (string[])["GET", "PUT", "POST", "DELETE"])
             {
-                var answer = await service.Ask(method, path, method == "GET" ? "" : "{}", "Content-Type: application/json");
-                Assert.True(answer.Status == 401, $"{method} {path}: {answer.Status}");
-                Assert.Equal("Bearer", answer.Header("WWW-Authenticate"));
-                Assert.StartsWith("This node asks for a bearer token in the Authorization header", answer.Body);
+                var response = await service.Ask(method, path, method == "GET" ? "" : "{}", "Content-Type: application/json");
+                Assert.True(response.Status == 401, $"{method} {path}: {response.Status}");
+                Assert.Equal("Bearer", response.Header("WWW-Authenticate"));
+                Assert.StartsWith("This node asks for a bearer token in the Authorization header", response.Body);
             }
     }
 
@@ -184,32 +184,32 @@ public sealed class ServerTests
     [InlineData("PUT", "/buckets/b/keys/k")]
     [InlineData("DELETE", "/riak/b/k")]
     [InlineData("POST", "/buckets/b/counters/k")]
-    public async Task An_overloaded_node_refuses_before_it_reads_a_body_and_can_still_be_administered(string method, string target)
+    public async Task An_overloaded_node_rejects_before_reading_the_body_and_still_serves_admin_requests(string method, string target)
     {
         await using var service = await Service.Start(new HttpOptions());
         service.Node.Busy = new Overloaded("Too much.");
-        // A body is announced and never sent: whoever waited for it would not answer.
-        var answer = await service.Ask(method, target, "", method == "DELETE" ? ["Content-Length: 100000"] : []);
-        Assert.Equal((503, "Too much.\n", "1"), (answer.Status, answer.Body, answer.Header("Retry-After")));
+        // The body is announced but never sent, so a server that waited for it would not respond.
+        var response = await service.Ask(method, target, "", method == "DELETE" ? ["Content-Length: 100000"] : []);
+        Assert.Equal((503, "Too much.\n", "1"), (response.Status, response.Body, response.Header("Retry-After")));
         Assert.Empty(service.Node.Requests);
         foreach (var path in (string[])["/ping", "/stats", "/metrics", "/admin/node", "/buckets/b/props"])
             Assert.Equal(200, (await service.Ask("GET", path)).Status);
 
         service.Node.Busy = null;
         service.Node.Instead = static _ => Task.FromResult<Outcome>(new Overloaded("Too much by now."));
-        answer = await service.Ask("GET", "/buckets/b/keys/k");
-        Assert.Equal((503, "Too much by now.\n", "1"), (answer.Status, answer.Body, answer.Header("Retry-After")));
+        response = await service.Ask("GET", "/buckets/b/keys/k");
+        Assert.Equal((503, "Too much by now.\n", "1"), (response.Status, response.Body, response.Header("Retry-After")));
     }
 
     [Fact]
-    public async Task A_fault_of_the_node_is_500_with_a_sentence_and_is_logged()
+    public async Task An_internal_error_is_500_and_is_logged_but_not_exposed()
     {
         var log = new ListLog();
         await using var service = await Service.Start(new HttpOptions { Log = log });
         service.Node.Instead = static _ => throw new InvalidOperationException("planted");
-        var answer = await service.Ask("GET", "/buckets/b/keys/k");
-        Assert.Equal(500, answer.Status);
-        Assert.DoesNotContain("planted", answer.Body);
+        var response = await service.Ask("GET", "/buckets/b/keys/k");
+        Assert.Equal(500, response.Status);
+        Assert.DoesNotContain("planted", response.Body);
         Assert.Contains("planted", Assert.Single(log.Faults).Message);
 
         service.Node.StatusFault = static () => new IOException("planted too");
@@ -220,7 +220,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task Requests_under_way_end_before_the_server_stops()
+    public async Task Requests_in_flight_complete_before_the_server_stops()
     {
         var service = await Service.Start();
         var arrived = new TaskCompletionSource();
@@ -230,11 +230,11 @@ public sealed class ServerTests
             arrived.SetResult();
             return release.Task;
         };
-        var asked = service.Ask("GET", "/buckets/b/keys/k");
+        var pending = service.Ask("GET", "/buckets/b/keys/k");
         await arrived.Task.WaitAsync(RawHttp.Patience);
         var stopping = service.DisposeAsync();
         release.SetResult(NotFound.Nothing);
-        Assert.Equal(404, (await asked).Status);
+        Assert.Equal(404, (await pending).Status);
         await stopping;
     }
 
@@ -263,12 +263,12 @@ public sealed class ServerTests
     [InlineData("GET", "/buckets/b/keys/k/_,friend,1", 501)]
     [InlineData("GET", "/riak/b/k/b,_,_/_,_,1", 501)]
     [InlineData("GET", "/solr/b/select?q=x", 501)]
-    public async Task Paths_and_methods_that_lead_nowhere_say_so(string method, string target, int status)
+    public async Task Unknown_paths_and_unsupported_methods_get_the_right_status(string method, string target, int status)
     {
         await using var service = await Service.Start();
-        var answer = await service.Ask(method, target);
-        Assert.Equal(status, answer.Status);
-        Assert.Equal(status == 405, answer.Header("Allow") is not null);
+        var response = await service.Ask(method, target);
+        Assert.Equal(status, response.Status);
+        Assert.Equal(status == 405, response.Header("Allow") is not null);
     }
 
     private sealed class ListLog : ILogger

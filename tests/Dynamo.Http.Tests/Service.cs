@@ -33,10 +33,10 @@ internal sealed class Service : IAsyncDisposable
 
     public async Task<JsonElement> Json(string target)
     {
-        var answer = await Ask("GET", target);
-        Assert.Equal(200, answer.Status);
-        Assert.Equal("application/json", answer.Header("Content-Type"));
-        using var document = JsonDocument.Parse(answer.Body);
+        var response = await Ask("GET", target);
+        Assert.Equal(200, response.Status);
+        Assert.Equal("application/json", response.Header("Content-Type"));
+        using var document = JsonDocument.Parse(response.Body);
         return document.RootElement.Clone();
     }
 

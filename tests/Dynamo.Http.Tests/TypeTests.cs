@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Bucket types over HTTP: created, activated and used, and what is said of those that are not there.</summary>
+/// <summary>Creating, activating and using bucket types over HTTP.</summary>
 public sealed class TypeTests
 {
     private const string Json = "Content-Type: application/json";
@@ -53,18 +53,18 @@ public sealed class TypeTests
     [InlineData("create", "kv", 400, "Line 1, column 1 is not JSON")]
     [InlineData("activate", "{\"type\":\"x\"}", 404, "x is not an existing bucket type.")]
     [InlineData("update", "{\"type\":\"default\",\"props\":{\"datatype\":\"set\"}}", 400, "create a type with it")]
-    public async Task What_cannot_be_is_refused_with_a_sentence(string verb, string body, int status, string says)
+    public async Task An_invalid_type_operation_is_rejected_with_a_message(string verb, string body, int status, string expectedError)
     {
         await using var service = await Service.Start();
         service.Node.Create("kv", BucketProperties.Standard);
-        var answer = await service.Ask("POST", $"/admin/types/{verb}", body, Json);
-        Assert.Equal(status, answer.Status);
-        Assert.Contains(says, answer.Body, StringComparison.Ordinal);
+        var response = await service.Ask("POST", $"/admin/types/{verb}", body, Json);
+        Assert.Equal(status, response.Status);
+        Assert.Contains(expectedError, response.Body, StringComparison.Ordinal);
         Assert.Single(service.Node.BucketTypes);
     }
 
     [Fact]
-    public async Task The_type_default_is_that_of_all_buckets_that_nobody_has_configured()
+    public async Task The_default_type_applies_to_unconfigured_buckets()
     {
         await using var service = await Service.Start();
         await service.Ask("PUT", "/buckets/own/props", "{\"props\":{\"n_val\":2}}", Json);
@@ -86,7 +86,7 @@ public sealed class TypeTests
     }
 
     [Fact]
-    public async Task A_keys_preference_list_names_a_fallback_for_an_owner_that_is_away()
+    public async Task A_preference_list_has_a_fallback_for_an_unreachable_owner()
     {
         await using var service = await Service.Start();
         await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"n_val\":2}}", Json);
@@ -101,7 +101,7 @@ public sealed class TypeTests
         Assert.Equal(["True False", "True True"], seen.Order());
     }
 
-    // The bytes by which the cluster names typed buckets, and what else might be taken for them.
+    // The internal encoding of typed bucket names, and paths that could be confused with it.
     [Theory]
     [InlineData("/buckets/%FFkv%FFb/keys/k", 400)]
     [InlineData("/buckets/%ED%BF%BFkv%ED%BF%BFb/keys/k", 400)]
@@ -111,7 +111,7 @@ public sealed class TypeTests
     [InlineData("/types/kv/buckets/%FFkv%FFb/keys/k", 400)]
     [InlineData("/types/kv/buckets/%FF/keys/k", 400)]
     [InlineData("/types//buckets/b/keys/k", 404)]
-    public async Task No_path_leads_to_a_typed_bucket_but_by_its_type(string path, int status)
+    public async Task A_typed_bucket_is_accessible_only_through_its_type(string path, int status)
     {
         await using var service = await Service.Start();
         service.Node.Create("kv", BucketProperties.Standard);
@@ -123,5 +123,5 @@ public sealed class TypeTests
 
     private static async Task<(int Status, string Body)> Put(Service service, string path) => Of(await service.Put(path, "v"));
 
-    private static (int Status, string Body) Of(RawAnswer answer) => (answer.Status, answer.Body);
+    private static (int Status, string Body) Of(RawAnswer response) => (response.Status, response.Body);
 }

@@ -12,17 +12,17 @@ public sealed class WriteTests
     public async Task A_body_that_is_not_well_formed_is_400_and_stores_nothing()
     {
         await using var service = await Service.Start();
-        var answer = await RawHttp.Send(
+        var response = await RawHttp.Send(
             service.Port, $"PUT {Target} HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\nrubbish\r\n");
-        Assert.Equal(400, answer.Status);
-        Assert.Contains("cut short", answer.Body);
+        Assert.Equal(400, response.Status);
+        Assert.Contains("cut short", response.Body);
         Assert.Empty(service.Node.Requests);
     }
 
     [Theory]
     [InlineData("Content-Length: 10\r\n\r\nshort")]
     [InlineData("Transfer-Encoding: chunked\r\n\r\n5\r\nshort\r\n")]
-    public async Task A_body_cut_short_stores_nothing(string rest)
+    public async Task A_truncated_body_stores_nothing(string rest)
     {
         await using var service = await Service.Start();
         await RawHttp.Leave(service.Port, $"PUT {Target} HTTP/1.1\r\nHost: h\r\nContent-Type: text/plain\r\n{rest}");
@@ -51,12 +51,12 @@ public sealed class WriteTests
     [InlineData("5 parsecs")]
     [InlineData("1e99")]
     [InlineData("99999999999999999999999w")]
-    public async Task What_is_no_time_to_live_is_400_and_stores_nothing(string written)
+    public async Task An_invalid_TTL_is_400_and_stores_nothing(string written)
     {
         await using var service = await Service.Start();
-        var answer = await service.Put(Target, "x", $"X-Dynamo-Ttl: {written}");
-        Assert.Equal(400, answer.Status);
-        Assert.Contains("time to live", answer.Body);
+        var response = await service.Put(Target, "x", $"X-Dynamo-Ttl: {written}");
+        Assert.Equal(400, response.Status);
+        Assert.Contains("time to live", response.Body);
         Assert.Empty(service.Node.Requests);
     }
 
@@ -79,29 +79,29 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public async Task A_length_over_the_limit_is_refused_before_the_body_comes()
+    public async Task A_length_over_the_limit_is_rejected_before_the_body_is_sent()
     {
         await using var service = await Service.Start();
-        var answer = await RawHttp.Send(
+        var response = await RawHttp.Send(
             service.Port,
             $"PUT {Target} HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: a/b\r\nExpect: 100-continue\r\nContent-Length: 1048577\r\n\r\n");
-        Assert.StartsWith("HTTP/1.1 413", answer.Wire);
-        Assert.Equal("The value has more than 1048576 bytes, the limit.\n", answer.Body);
+        Assert.StartsWith("HTTP/1.1 413", response.Wire);
+        Assert.Equal("The value has more than 1048576 bytes, the limit.\n", response.Body);
     }
 
     [Fact]
-    public async Task Type_encoding_and_metadata_come_back_as_they_were()
+    public async Task Content_type_encoding_and_metadata_round_trip()
     {
         await using var service = await Service.Start();
         await service.Ask(
             "PUT", Target, "{}", "Content-Type: application/json; charset=UTF-8", "Content-Encoding: gzip",
             "X-Riak-Meta-Owner: me", "x-riak-meta-Two: a", "X-Riak-Meta-two: b", "X-Riak-Meta-Name: Zo\u00c3\u00ab");
-        var answer = await service.Ask("GET", Target);
-        Assert.Equal("application/json; charset=UTF-8", answer.Header("Content-Type"));
-        Assert.Equal("gzip", answer.Header("Content-Encoding"));
-        Assert.Equal("me", answer.Header("X-Riak-Meta-Owner"));
-        Assert.Equal("a, b", answer.Header("X-Riak-Meta-Two"));
-        Assert.Equal("Zo\u00c3\u00ab", answer.Header("X-Riak-Meta-Name")); // UTF-8, seen here as Latin-1
+        var response = await service.Ask("GET", Target);
+        Assert.Equal("application/json; charset=UTF-8", response.Header("Content-Type"));
+        Assert.Equal("gzip", response.Header("Content-Encoding"));
+        Assert.Equal("me", response.Header("X-Riak-Meta-Owner"));
+        Assert.Equal("a, b", response.Header("X-Riak-Meta-Two"));
+        Assert.Equal("Zo\u00c3\u00ab", response.Header("X-Riak-Meta-Name")); // UTF-8, seen here as Latin-1
         Assert.Equal("Zoë", service.Node.Stored("b", "k")!.Siblings[0].Value!.Metadata["Name"]);
     }
 
@@ -117,9 +117,9 @@ public sealed class WriteTests
         Assert.Equal(400, (await service.Ask("PUT", Target, "v", [.. headers])).Status);
     }
 
-    // Another client can store texts that would break out of a header.
+    // Other APIs can store strings with line breaks, which must not become new headers.
     [Fact]
-    public async Task Stored_texts_cannot_forge_headers()
+    public async Task Stored_strings_cannot_inject_headers()
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", new Value
@@ -130,9 +130,9 @@ public sealed class WriteTests
         service.Node.Seed("b", "k", Service.Text("other"));
         foreach (var accept in (string[])["*/*", "multipart/mixed"])
         {
-            var answer = await service.Ask("GET", Target, "", $"Accept: {accept}");
-            Assert.Equal(300, answer.Status);
-            Assert.DoesNotContain("\nX-Forged", answer.Wire);
+            var response = await service.Ask("GET", Target, "", $"Accept: {accept}");
+            Assert.Equal(300, response.Status);
+            Assert.DoesNotContain("\nX-Forged", response.Wire);
         }
 
         var single = await service.Ask("GET", $"{Target}?vtag={Vtag.Of(service.Node.Stored("b", "k")!.Siblings[0].Dot)}");
@@ -141,7 +141,7 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public async Task Contexts_go_round_by_every_answer()
+    public async Task The_context_of_any_response_can_be_used_in_the_next_write()
     {
         await using var service = await Service.Start();
         var put = await service.Put(Target, "one");
@@ -161,7 +161,7 @@ public sealed class WriteTests
     [InlineData("/types/default/buckets/b/keys", "/types/default/buckets/b/keys/")]
     [InlineData("/riak/a%2Fb", "/riak/a%2Fb/")]
     [InlineData("/riak/a%2Fb/", "/riak/a%2Fb/")]
-    public async Task A_server_made_key_is_where_location_says(string target, string prefix)
+    public async Task The_Location_header_points_to_the_generated_key(string target, string prefix)
     {
         await using var service = await Service.Start();
         var made = await service.Ask("POST", target, "v", "Content-Type: text/plain");
@@ -189,7 +189,7 @@ public sealed class WriteTests
     [InlineData("v", "If-Unmodified-Since: Fri, 01 Jan 2100 00:00:00 GMT", 204, 2)]
     [InlineData("v", "If-Unmodified-Since: not a date", 204, 2)]
     [InlineData("v", "If-Modified-Since: Fri, 01 Jan 2100 00:00:00 GMT", 204, 2)]
-    public async Task Conditions_of_a_put(string? before, string condition, int status, int siblings)
+    public async Task A_put_honours_conditional_headers(string? before, string condition, int status, int siblings)
     {
         await using var service = await Service.Start();
         if (before is not null) service.Node.Seed("b", "k", Service.Text(before));
@@ -199,7 +199,7 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public async Task A_condition_names_all_siblings_and_a_given_context_is_used_as_it_is()
+    public async Task If_Match_covers_all_siblings_and_an_explicit_context_is_used_unchanged()
     {
         await using var service = await Service.Start();
         var old = service.Node.Seed("b", "k", Service.Text("one"));
@@ -222,7 +222,7 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public async Task Conditions_hold_for_a_delete()
+    public async Task A_delete_honours_conditional_headers()
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("one"));
@@ -233,17 +233,17 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public async Task A_condition_that_cannot_be_read_stops_the_write()
+    public async Task A_conditional_write_fails_if_its_read_fails()
     {
         await using var service = await Service.Start();
         service.Node.Instead = static r => r is GetRequest ? Task.FromResult<Outcome>(new Unavailable(QuorumKind.R, 2, 1)) : null;
-        var answer = await service.Put(Target, "v", "If-Match: *");
-        Assert.Equal((503, "R-value unsatisfied: 1/2.\n"), (answer.Status, answer.Body));
+        var response = await service.Put(Target, "v", "If-Match: *");
+        Assert.Equal((503, "R-value unsatisfied: 1/2.\n"), (response.Status, response.Body));
         Assert.IsType<GetRequest>(Assert.Single(service.Node.Requests));
     }
 
     [Fact]
-    public async Task A_context_names_what_is_replaced_whatever_hints_the_node_that_made_it_has_put_beside_the_versions()
+    public async Task If_not_modified_compares_only_the_version_vector_of_the_context()
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
@@ -260,7 +260,7 @@ public sealed class WriteTests
     [InlineData("node_confirms=all&w=1", "all")]
     [InlineData("node_confirms=2&w=3", "3")]
     [InlineData("node_confirms=0", "default")]
-    public async Task Nodes_that_must_confirm_are_a_least_w_of_values_and_counters(string query, string w)
+    public async Task Node_confirms_sets_a_minimum_w_for_values_and_counters(string query, string w)
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put($"{Target}?{query}", "v")).Status);
@@ -271,7 +271,7 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public async Task If_not_modified_names_what_is_replaced_by_its_context()
+    public async Task If_not_modified_requires_the_current_context()
     {
         await using var service = await Service.Start();
         Assert.Equal(409, (await service.Put(Target, "none yet", "X-Riak-If-Not-Modified: ")).Status);
@@ -288,13 +288,13 @@ public sealed class WriteTests
     [InlineData("X-Riak-Vclock: cnViYmlzaA==", "context")]
     [InlineData("X-Riak-Vclock: AcHbStnFh97TBW5vZGUxAQAFbm9kZTH//wAAAAAAAQEA", "context")]
     [InlineData("X-Riak-If-Not-Modified: x", "X-Riak-If-Not-Modified is not base64")]
-    public async Task Contexts_that_are_none_are_400(string header, string says)
+    public async Task Invalid_contexts_are_400(string header, string expectedError)
     {
         await using var service = await Service.Start();
-        foreach (var answer in new[] { await service.Put(Target, "v", header), await service.Ask("DELETE", Target, "", header) })
+        foreach (var response in new[] { await service.Put(Target, "v", header), await service.Ask("DELETE", Target, "", header) })
         {
-            Assert.Equal(400, answer.Status);
-            Assert.Contains(says, answer.Body);
+            Assert.Equal(400, response.Status);
+            Assert.Contains(expectedError, response.Body);
         }
 
         Assert.Null(service.Node.Stored("b", "k"));

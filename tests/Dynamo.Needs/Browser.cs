@@ -3,29 +3,29 @@ using Xunit;
 
 namespace Dynamo.Needs;
 
-/// <summary>One headless Chromium for all tests; each test has a page of its own, with storage of its own.</summary>
+/// <summary>A headless Chromium shared by all tests. Each test gets its own page and storage.</summary>
 public sealed class Browser : IAsyncLifetime, IAsyncDisposable
 {
     /// <summary>The name of the collection, whose tests run one after the other.</summary>
     public const string Collection = "browser";
 
-    // A wait that only a page that hangs reaches.
-    private const float Patience = 30_000;
+    // In milliseconds; only a hung page reaches it.
+    private const float TimeoutMs = 30_000;
 
     private IPlaywright? _playwright;
     private IBrowser? _browser;
     private string? _script;
 
-    /// <summary>A command that starts it somewhere else, such as in another network; "" for none.</summary>
+    /// <summary>A command that wraps the browser, for example to run it in a network namespace; empty for none.</summary>
     public string Wrapper { get; init; } = "";
 
     public async Task InitializeAsync()
     {
-        // Where there is none every test of the collection is skipped, and says so.
+        // Without a browser, every test in the collection is skipped.
         if (Chromium.Find() is not { } program) return;
         if (Wrapper.Length > 0) program = Wrapped(program);
         Environment.SetEnvironmentVariable("PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD", "1");
-        Assertions.SetDefaultExpectTimeout(Patience);
+        Assertions.SetDefaultExpectTimeout(TimeoutMs);
         _playwright = await Playwright.CreateAsync();
         _browser = await _playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
         {
@@ -56,7 +56,7 @@ public sealed class Browser : IAsyncLifetime, IAsyncDisposable
         return _script;
     }
 
-    /// <summary>Opens a page that keeps every complaint of the browser: script errors, refused files, broken policies.</summary>
+    /// <summary>Opens a page that records script errors, blocked files and policy violations.</summary>
     public async Task<Watched> Open(int width = 1280, int height = 900, ColorScheme scheme = ColorScheme.Light)
     {
         var context = await _browser!.NewContextAsync(new BrowserNewContextOptions
@@ -65,12 +65,12 @@ public sealed class Browser : IAsyncLifetime, IAsyncDisposable
             ColorScheme = scheme,
             ReducedMotion = ReducedMotion.Reduce,
         });
-        context.SetDefaultTimeout(Patience);
+        context.SetDefaultTimeout(TimeoutMs);
         return new Watched(await context.NewPageAsync());
     }
 }
 
-/// <summary>A page, and what the browser had to complain of.</summary>
+/// <summary>A page and the errors that the browser reported for it.</summary>
 public sealed class Watched : IAsyncDisposable
 {
     public Watched(IPage page)
@@ -79,7 +79,7 @@ public sealed class Watched : IAsyncDisposable
         page.PageError += (_, error) => Complaints.Add(error);
         page.Console += (_, message) =>
         {
-            // A status that is no success is written there too, and is what some tests are about.
+            // The browser also logs HTTP error statuses, which some tests provoke deliberately.
             if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
                 Complaints.Add(message.Text);
         };
@@ -95,7 +95,7 @@ public sealed class Watched : IAsyncDisposable
     /// <summary>Goes to a view of a node's console.</summary>
     public Task Go(string url, string view = "ring") => Page.GotoAsync($"{url}/#{view}");
 
-    /// <summary>Where CONSOLE_SCREENSHOTS names a folder, leaves a picture of the whole page there.</summary>
+    /// <summary>Saves a full-page screenshot if CONSOLE_SCREENSHOTS is set to a directory.</summary>
     public async Task Shot(string name)
     {
         if (Environment.GetEnvironmentVariable("CONSOLE_SCREENSHOTS") is not { Length: > 0 } folder) return;

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Dynamo.Needs;
 
-/// <summary>A test that drives a Chromium; where there is none it is skipped, and the reason says what to install.</summary>
+/// <summary>A test that drives Chromium. It is skipped, with installation advice, if none is found.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserFactAttribute : FactAttribute
 {
@@ -10,7 +10,7 @@ public sealed class BrowserFactAttribute : FactAttribute
     public BrowserFactAttribute() => Skip = Missing.Browser;
 }
 
-/// <summary>Such a test with data.</summary>
+/// <summary>The theory counterpart of <see cref="BrowserFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserTheoryAttribute : TheoryAttribute
 {

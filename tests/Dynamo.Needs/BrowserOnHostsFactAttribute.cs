@@ -2,10 +2,10 @@ using Xunit;
 
 namespace Dynamo.Needs;
 
-/// <summary>A test that needs both a browser and hosts of its own.</summary>
+/// <summary>A test that needs both a browser and network namespaces.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserOnHostsFactAttribute : FactAttribute
 {
-    /// <summary>A test that is skipped where either is missing.</summary>
+    /// <summary>Skips the test if either is unavailable.</summary>
     public BrowserOnHostsFactAttribute() => Skip = Missing.Hosts ?? Missing.Browser;
 }

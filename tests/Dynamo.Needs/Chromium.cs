@@ -6,27 +6,27 @@ public static class Chromium
     private static readonly string[] Names =
         ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome", "microsoft-edge", "msedge"];
 
-    /// <summary>What to do where there is none.</summary>
+    /// <summary>The advice shown when no browser is found.</summary>
     public const string Advice = "no Chromium was found; install one, or name its program in CHROMIUM";
 
     /// <summary>
-    /// The program: the one named in CHROMIUM, else one on the path, else what Playwright has installed; null when there is none.
+    /// Returns the executable set in CHROMIUM, else one on PATH, else one installed by Playwright, else null.
     /// </summary>
-    public static string? Find() => Find(Environment.GetEnvironmentVariable, Playwrights());
+    public static string? Find() => Find(Environment.GetEnvironmentVariable, PlaywrightDirectory());
 
-    /// <summary>The same with the environment and Playwright's folder given.</summary>
-    public static string? Find(Func<string, string?> environment, string? playwrights)
+    /// <summary>Searches with the given environment and Playwright directory.</summary>
+    public static string? Find(Func<string, string?> environment, string? playwrightDirectory)
     {
-        // Who names a program that is not there is told so by finding none, and not by a run in another one.
+        // If CHROMIUM points to a missing file, do not silently fall back to another browser.
         if (environment("CHROMIUM") is { Length: > 0 } named) return File.Exists(named) ? named : null;
-        var endings = OperatingSystem.IsWindows() ? (string[])[".exe"] : [""];
+        var extensions = OperatingSystem.IsWindows() ? (string[])[".exe"] : [""];
         var folders = (environment("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
         var onPath =
             from name in Names
             from folder in folders
-            from ending in endings
-            select Path.Combine(folder, name + ending);
-        return onPath.Concat(Installed(playwrights)).FirstOrDefault(File.Exists);
+            from extension in extensions
+            select Path.Combine(folder, name + extension);
+        return onPath.Concat(Installed(playwrightDirectory)).FirstOrDefault(File.Exists);
     }
 
     private static IEnumerable<string> Installed(string? folder) => folder is null || !Directory.Exists(folder)
@@ -39,7 +39,7 @@ public static class Chromium
           ]
           select Path.Combine([version, .. program.Split('/')]);
 
-    private static string? Playwrights()
+    private static string? PlaywrightDirectory()
     {
         if (Environment.GetEnvironmentVariable("PLAYWRIGHT_BROWSERS_PATH") is { Length: > 0 } named) return named;
         var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);

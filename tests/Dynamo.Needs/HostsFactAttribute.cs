@@ -2,10 +2,10 @@ using Xunit;
 
 namespace Dynamo.Needs;
 
-/// <summary>A test with hosts of its own, network namespaces of Linux; only root may make those, elsewhere it is skipped.</summary>
+/// <summary>A test that simulates hosts with Linux network namespaces, which requires root.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class HostsFactAttribute : FactAttribute
 {
-    /// <summary>A test that is skipped unless this process is root's, on Linux, with the command <c>ip</c>.</summary>
+    /// <summary>Skips the test unless it runs as root on Linux with the <c>ip</c> command installed.</summary>
     public HostsFactAttribute() => Skip = Missing.Hosts;
 }

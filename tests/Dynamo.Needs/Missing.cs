@@ -1,8 +1,8 @@
 namespace Dynamo.Needs;
 
-/// <summary>Why a test cannot run here; null when it can.</summary>
+/// <summary>Skip reasons for missing test prerequisites; each is null if its prerequisite is met.</summary>
 /// <remarks>
-/// The whole run counts a test as skipped when its reason begins with "Needs ", and any other skipped test as a failure.
+/// The test runner accepts a skip only if its reason starts with "Needs "; any other skip counts as a failure.
 /// </remarks>
 internal static class Missing
 {

@@ -6,40 +6,40 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>Requests count alike, and are refused alike, whether they come over HTTP or as protocol buffers.</summary>
+/// <summary>HTTP and Protocol Buffers requests share the same metrics and admission control.</summary>
 public sealed class CountedTests
 {
     private static readonly ByteString Bucket = ByteString.CopyFromUtf8("b"), Name = ByteString.CopyFromUtf8("k");
 
     [Fact]
-    public async Task Metrics_count_both()
+    public async Task Metrics_count_requests_of_both_protocols()
     {
         await using var cluster = await Start(NodeSettings.Standard);
-        await Count(cluster["node1"], OverHttp, gets: 1, puts: 2, deletes: 1, refused: 0);
-        await Count(cluster["node1"], OverProtocolBuffers, gets: 1, puts: 2, deletes: 1, refused: 0);
+        await Count(cluster["node1"], OverHttp, gets: 1, puts: 2, deletes: 1, rejected: 0);
+        await Count(cluster["node1"], OverProtocolBuffers, gets: 1, puts: 2, deletes: 1, rejected: 0);
     }
 
     [Fact]
-    public async Task A_node_with_too_much_to_do_refuses_both()
+    public async Task An_overloaded_node_rejects_requests_of_both_protocols()
     {
         await using var cluster = await Start(NodeSettings.Standard with { MaxRequestsInFlight = 0 });
-        await Count(cluster["node1"], OverHttp, gets: 0, puts: 0, deletes: 0, refused: 3);
-        await Count(cluster["node1"], OverProtocolBuffers, gets: 0, puts: 0, deletes: 0, refused: 3);
+        await Count(cluster["node1"], OverHttp, gets: 0, puts: 0, deletes: 0, rejected: 3);
+        await Count(cluster["node1"], OverProtocolBuffers, gets: 0, puts: 0, deletes: 0, rejected: 3);
     }
 
-    // A delete is a put as well. What the door refuses is counted when the node comes to it.
+    // A delete also counts as a put. Requests shed by admission control are counted asynchronously.
     private static async Task Count(
-        EmbeddedMember node, Func<EmbeddedMember, Task> ask, int gets, int puts, int deletes, int refused)
+        EmbeddedMember node, Func<EmbeddedMember, Task> send, int gets, int puts, int deletes, int rejected)
     {
         var before = node.Port.Reading().Counters;
-        await ask(node);
+        await send(node);
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (Rise(CounterNames.NodePuts) + Rise(CounterNames.ShedAtDoor) < puts + refused)
+        while (Increase(CounterNames.NodePuts) + Increase(CounterNames.ShedAtDoor) < puts + rejected)
             await Task.Delay(5, limit.Token);
-        Assert.Equal((gets, deletes), (Rise(CounterNames.NodeGets), Rise(CounterNames.NodeDeletes)));
-        Assert.Equal((puts, refused), (Rise(CounterNames.NodePuts), Rise(CounterNames.ShedAtDoor)));
+        Assert.Equal((gets, deletes), (Increase(CounterNames.NodeGets), Increase(CounterNames.NodeDeletes)));
+        Assert.Equal((puts, rejected), (Increase(CounterNames.NodePuts), Increase(CounterNames.ShedAtDoor)));
 
-        long Rise(string name) =>
+        long Increase(string name) =>
             node.Port.Reading().Counters.GetValueOrDefault(name) - before.GetValueOrDefault(name);
     }
 

@@ -4,11 +4,11 @@ using FieldKind = Dynamo.Riak.Messages.MapField.Types.MapFieldType;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>Operations on data types as clients may send them, damaged ones among them.</summary>
+/// <summary>Fuzzing of data type operations.</summary>
 public sealed class DataMessagesTests
 {
     [Fact]
-    public void Damaged_operations_are_read_or_refused_with_a_sentence()
+    public void Corrupt_operations_are_parsed_or_rejected_with_a_message()
     {
         var name = ByteString.CopyFromUtf8("a");
         var inner = new MapOp { Removes = { new MapField { Name = name, Type = FieldKind.Set } } };
@@ -27,7 +27,7 @@ public sealed class DataMessagesTests
             },
         }.ToByteArray();
         var random = new Random(1);
-        var (read, refused, broken) = (0, 0, 0);
+        var (read, rejected, broken) = (0, 0, 0);
         for (var i = 0; i < 50_000; i++)
         {
             var damaged = whole.ToArray();
@@ -35,10 +35,10 @@ public sealed class DataMessagesTests
                 damaged[random.Next(damaged.Length)] = (byte)random.Next(random.Next(2) == 0 ? 8 : 256);
             try
             {
-                if (DataMessages.Read(DtOp.Parser.ParseFrom(damaged), hasContext: false, out _) is { Length: > 0 } sentence)
+                if (DataMessages.Read(DtOp.Parser.ParseFrom(damaged), hasContext: false, out _) is { Length: > 0 } message)
                 {
-                    Assert.InRange(sentence.Length, 10, 400);
-                    refused++;
+                    Assert.InRange(message.Length, 10, 400);
+                    rejected++;
                 }
                 else
                 {
@@ -51,7 +51,7 @@ public sealed class DataMessagesTests
             }
         }
 
-        Assert.True(read > 1000 && refused > 1000 && broken > 1000, $"{read} read, {refused} refused, {broken} broken");
+        Assert.True(read > 1000 && rejected > 1000 && broken > 1000, $"{read} read, {rejected} refused, {broken} broken");
 
         MapUpdate Of(FieldKind kind, MapUpdate update)
         {

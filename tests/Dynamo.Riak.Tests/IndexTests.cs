@@ -6,7 +6,7 @@ using Kind = Dynamo.Riak.Messages.RpbIndexReq.Types.IndexQueryType;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>Index fields over protocol buffers, where a term may have any bytes; HTTP finds the same.</summary>
+/// <summary>Secondary indexes over Protocol Buffers, where a term may contain any bytes.</summary>
 public sealed class IndexTests : IAsyncLifetime
 {
     private static readonly ByteString Bucket = Text("b");
@@ -26,7 +26,7 @@ public sealed class IndexTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_text_with_a_comma_is_one_term_and_any_bytes_are_a_term()
+    public async Task A_term_may_contain_commas_and_arbitrary_bytes()
     {
         ByteString[] terms = [ByteString.Empty, Text(" \n"), Text("Doe"), Text("Smith, John"), Text("é"), ByteString.CopyFrom(0xFF, 0)];
         await Put("k", [.. terms.Select(static term => ("Name_Bin", term))]);
@@ -37,13 +37,13 @@ public sealed class IndexTests : IAsyncLifetime
         foreach (var term in terms) Assert.Equal(["k"], await Find("name_bin", term));
         Assert.Empty(await Find("name_bin", Text("Smith")));
 
-        // A client that gives back what it was given changes nothing.
+        // Writing the fetched content back must not change it.
         await _wire.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Text("k"), Vclock = read.Vclock, Content = read.Content[0] }, RpbPutResp.Parser);
         Assert.Equal(read.Content[0].Indexes, (await _wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Text("k") }, RpbGetResp.Parser)).Content[0].Indexes);
     }
 
     [Fact]
-    public async Task HTTP_and_protocol_buffers_find_the_same()
+    public async Task HTTP_and_Protocol_Buffers_queries_return_the_same_results()
     {
         await Put("pb", ("name_bin", Text("Smith, John")), ("age_int", Text("7")));
         using var http = new HttpClient { BaseAddress = new Uri(_cluster["node2"].Url) };
@@ -62,47 +62,47 @@ public sealed class IndexTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Pages_go_on_at_any_node_and_whole_answers_are_of_many(bool isStreamed)
+    public async Task Paging_continues_on_any_node_and_a_full_result_spans_several_pages(bool isStreamed)
     {
         const int keys = 1100;
         for (var i = 0; i < keys; i++) await _cluster["node1"].Put(Key.Of("b", $"k{i:0000}"), new Value { Body = "v"u8.ToArray() }.WithIndex("n_int", i / 3));
-        var ask = new RpbIndexReq { Bucket = Bucket, Index = Text("n_int"), Qtype = Kind.Range, RangeMin = Text("0"), RangeMax = Text("999"), Stream = isStreamed };
+        var request = new RpbIndexReq { Bucket = Bucket, Index = Text("n_int"), Qtype = Kind.Range, RangeMin = Text("0"), RangeMax = Text("999"), Stream = isStreamed };
         var expected = Enumerable.Range(0, keys).Select(static i => $"k{i:0000}").ToList();
-        Assert.Equal(expected, Keys(await Answer(_wire, ask)));
-        ask.MaxResults = 400;
+        Assert.Equal(expected, Keys(await Query(_wire, request)));
+        request.MaxResults = 400;
         var found = new List<string>();
         foreach (var node in (string[])["node1", "node2", "node3"])
         {
             using var wire = new Wire(_cluster[node].RiakPort);
-            var answer = await Answer(wire, ask);
-            found.AddRange(Keys(answer));
-            Assert.Equal(node != "node3", answer.HasContinuation);
-            if (answer.HasContinuation) ask.Continuation = answer.Continuation;
+            var response = await Query(wire, request);
+            found.AddRange(Keys(response));
+            Assert.Equal(node != "node3", response.HasContinuation);
+            if (response.HasContinuation) request.Continuation = response.Continuation;
         }
 
         Assert.Equal(expected, found);
     }
 
     [Fact]
-    public async Task A_regular_expression_and_a_type_choose()
+    public async Task Results_are_filtered_by_regex_and_bucket_type()
     {
         await _cluster.CreateBucketType("other");
         await Put("a", ("name_bin", Text("ann")));
         await Put("b", ("name_bin", Text("bob")));
-        var ask = new RpbIndexReq { Bucket = Bucket, Index = Text("NAME_bin"), Qtype = Kind.Range, RangeMin = Text("a"), RangeMax = Text("z"), TermRegex = Text("^b+o"), ReturnTerms = true };
-        var pair = Assert.Single((await Answer(_wire, ask)).Results);
+        var request = new RpbIndexReq { Bucket = Bucket, Index = Text("NAME_bin"), Qtype = Kind.Range, RangeMin = Text("a"), RangeMax = Text("z"), TermRegex = Text("^b+o"), ReturnTerms = true };
+        var pair = Assert.Single((await Query(_wire, request)).Results);
         Assert.Equal(("bob", "b"), (pair.Key.ToStringUtf8(), pair.Value.ToStringUtf8()));
-        ask.Type = Text("other");
-        Assert.Empty((await Answer(_wire, ask)).Results);
-        ask.Type = Text("none");
-        Assert.Equal("No bucket-type named 'none'", await _wire.Refused(Codes.Index, ask));
+        request.Type = Text("other");
+        Assert.Empty((await Query(_wire, request)).Results);
+        request.Type = Text("none");
+        Assert.Equal("No bucket-type named 'none'", await _wire.Refused(Codes.Index, request));
     }
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
 
     private static string Hex(ByteString bytes) => Convert.ToHexString(bytes.Span);
 
-    private static List<string> Keys(RpbIndexResp answer) => [.. answer.Keys.Select(static key => key.ToStringUtf8())];
+    private static List<string> Keys(RpbIndexResp response) => [.. response.Keys.Select(static key => key.ToStringUtf8())];
 
     private async Task Put(string key, params (string Field, ByteString Term)[] indexes)
     {
@@ -111,13 +111,13 @@ public sealed class IndexTests : IAsyncLifetime
     }
 
     private async Task<List<string>> Find(string field, ByteString term) =>
-        Keys(await Answer(_wire, new RpbIndexReq { Bucket = Bucket, Index = Text(field), Qtype = Kind.Eq, Key = term }));
+        Keys(await Query(_wire, new RpbIndexReq { Bucket = Bucket, Index = Text(field), Qtype = Kind.Eq, Key = term }));
 
-    // All messages of a stream as one.
-    private static async Task<RpbIndexResp> Answer(Wire wire, RpbIndexReq ask)
+    // Merges all messages of a stream into one.
+    private static async Task<RpbIndexResp> Query(Wire wire, RpbIndexReq request)
     {
-        var all = await wire.Ask(Codes.Index, ask, RpbIndexResp.Parser);
-        while (ask.Stream && !all.Done) all.MergeFrom((await wire.Read())!.Value.Message);
+        var all = await wire.Ask(Codes.Index, request, RpbIndexResp.Parser);
+        while (request.Stream && !all.Done) all.MergeFrom((await wire.Read())!.Value.Message);
         return all;
     }
 }

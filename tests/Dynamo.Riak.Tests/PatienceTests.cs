@@ -6,7 +6,7 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>Clients that stop in the middle: others are served, and after a minute they are cut off.</summary>
+/// <summary>Stalled clients do not block others and are disconnected after a minute.</summary>
 public sealed class PatienceTests : IAsyncLifetime
 {
     private static readonly ByteString Bucket = ByteString.CopyFromUtf8("b"), Name = ByteString.CopyFromUtf8("k");
@@ -31,7 +31,7 @@ public sealed class PatienceTests : IAsyncLifetime
     [InlineData(1)]
     [InlineData(5)]
     [InlineData(10)]
-    public async Task Half_a_message_is_waited_for_for_a_minute(int sent)
+    public async Task A_partial_message_times_out_after_a_minute(int sent)
     {
         using var other = new Wire(_riak.Port);
         using var wire = new Wire(_riak.Port);
@@ -48,12 +48,12 @@ public sealed class PatienceTests : IAsyncLifetime
         }
 
         await PassMinutes();
-        Assert.Null(await Last(wire));
+        Assert.Null(await ReadOrNull(wire));
         await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
     }
 
     [Fact]
-    public async Task Between_messages_a_client_may_rest()
+    public async Task A_client_may_be_idle_between_messages()
     {
         using var wire = new Wire(_riak.Port);
         await wire.Ask(Codes.Ping, null, RpbGetResp.Parser);
@@ -62,55 +62,55 @@ public sealed class PatienceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_has_not_logged_in_may_not_rest()
+    public async Task An_idle_unauthenticated_client_is_disconnected()
     {
         await using var closed = await DynamoRiak.StartAsync(_cluster["node1"].Port, new HttpOptions { Time = _time, BearerToken = "secret" });
-        using var silent = new Wire(closed.Port);
-        using var known = new Wire(closed.Port);
-        await known.Ask(Codes.Authenticate, new RpbAuthReq { User = ByteString.CopyFromUtf8("u"), Password = ByteString.CopyFromUtf8("secret") }, RpbGetResp.Parser);
+        using var idle = new Wire(closed.Port);
+        using var authenticated = new Wire(closed.Port);
+        await authenticated.Ask(Codes.Authenticate, new RpbAuthReq { User = ByteString.CopyFromUtf8("u"), Password = ByteString.CopyFromUtf8("secret") }, RpbGetResp.Parser);
         await PassMinutes();
-        Assert.Null(await Last(silent));
-        await known.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        Assert.Null(await ReadOrNull(idle));
+        await authenticated.Ask(Codes.Get, Get, RpbGetResp.Parser);
     }
 
     [Fact]
-    public async Task When_files_are_scarce_silent_connections_make_room_and_then_new_ones_are_refused()
+    public async Task Near_the_file_limit_idle_connections_are_evicted_and_then_new_ones_are_rejected()
     {
-        var isScarce = false;
-        await using var small = await DynamoRiak.StartAsync(_cluster["node1"].Port, new HttpOptions { Connections = new ConnectionLimiter(() => Volatile.Read(ref isScarce)) });
-        using var speaking = new Wire(small.Port);
-        await speaking.Ask(Codes.Get, Get, RpbGetResp.Parser);
-        using var silent = new Wire(small.Port);
+        var isNearLimit = false;
+        await using var small = await DynamoRiak.StartAsync(_cluster["node1"].Port, new HttpOptions { Connections = new ConnectionLimiter(() => Volatile.Read(ref isNearLimit)) });
+        using var active = new Wire(small.Port);
+        await active.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        using var idle = new Wire(small.Port);
         using var next = new Wire(small.Port);
         await next.Ask(Codes.Get, Get, RpbGetResp.Parser);
-        Volatile.Write(ref isScarce, true);
+        Volatile.Write(ref isNearLimit, true);
         using var last = new Wire(small.Port);
         await last.Ask(Codes.Get, Get, RpbGetResp.Parser);
-        Assert.Null(await Last(silent));
-        using var refused = new Wire(small.Port);
-        Assert.Equal("This node can have no more connections at the moment.", await refused.Refused(Codes.Get, Get));
-        await speaking.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        Assert.Null(await ReadOrNull(idle));
+        using var rejected = new Wire(small.Port);
+        Assert.Equal("This node can have no more connections at the moment.", await rejected.Refused(Codes.Get, Get));
+        await active.Ask(Codes.Get, Get, RpbGetResp.Parser);
     }
 
     [Fact]
-    public async Task Who_stops_reading_is_cut_off_after_a_minute()
+    public async Task A_client_that_stops_reading_is_disconnected_after_a_minute()
     {
         using var other = new Wire(_riak.Port);
         var value = new RpbContent { Value = ByteString.CopyFrom(new byte[1 << 20]) };
         await other.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = value }, RpbPutResp.Parser);
         using var wire = new Wire(_riak.Port);
-        const int asked = 100;
-        for (var i = 0; i < asked; i++) await wire.Send(Wire.Frame(Codes.Get, Get));
+        const int requests = 100;
+        for (var i = 0; i < requests; i++) await wire.Send(Wire.Frame(Codes.Get, Get));
         await Until(() => _time.Waiting > 0);
         await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
         await PassMinutes();
         var read = 0;
-        while (await Last(wire) is not null) read++;
-        Assert.InRange(read, 0, asked - 1);
+        while (await ReadOrNull(wire) is not null) read++;
+        Assert.InRange(read, 0, requests - 1);
         await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
     }
 
-    // What waited when somebody looked may have been another wait: the one that is meant begins a moment later.
+    // The timer seen earlier may not be the one under test, which can start slightly later, so step repeatedly.
     private async Task PassMinutes()
     {
         for (var i = 0; i < 20; i++)
@@ -120,8 +120,8 @@ public sealed class PatienceTests : IAsyncLifetime
         }
     }
 
-    // The next answer; null when there is none, however the connection ended.
-    private static async Task<(byte Code, byte[] Message)?> Last(Wire wire)
+    // Returns the next response, or null if the connection was closed or reset.
+    private static async Task<(byte Code, byte[] Message)?> ReadOrNull(Wire wire)
     {
         try
         {

@@ -7,10 +7,10 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>What a real Riak was asked is asked here, frame by frame, and the answers are held against its own.</summary>
+/// <summary>Replays the frames sent to a real Riak and compares our responses with the recorded ones.</summary>
 public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    // Each difference that stays: whose answer ours is, and why. Docs: What differs from Riak.
+    // Accepted differences from Riak: a fragment that our response must contain, and the reason.
     private static readonly (string File, string Title, string Ours, string Why)[] Differences =
     [
         ("put-get", "put without a content type", "application/octet-stream", "as over HTTP, a value has a type"),
@@ -76,7 +76,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("dt-set", 14)]
     [InlineData("dt-map", 8)]
     [InlineData("dt-hll-gset", 8)]
-    public async Task Riaks_exchanges_are_answered_as_by_Riak(string file, int atLeast)
+    public async Task Responses_match_those_recorded_from_Riak(string file, int atLeast)
     {
         foreach (var bucket in (string[])["fruit", "cnt0", "plain"])
             Assert.Equal("", await _cluster["node1"].Port.SetProperties(bucket, BucketProperties.Standard with { AllowMult = false }));
@@ -86,33 +86,33 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
             await _cluster.CreateBucketType(DataKinds.NameOf(kind) + "s", new BucketProperties { DataType = kind });
         if (file == "list") await Fill();
         if (file == "errors") await _cluster["node1"].Put("fruit", "apple", "x");
-        var wrong = new StringBuilder();
+        var mismatches = new StringBuilder();
         var (compared, wire) = (0, new Wire(_cluster["node1"].RiakPort));
         foreach (var capture in Capture.Read(file))
         {
             if (capture.Ask.Length < 5) continue;
             compared++;
             await wire.Send(Ask(capture.Ask));
-            var theirs = capture.Answers.Select(static answer => (answer[4], answer[5..])).ToList();
+            var theirs = capture.Answers.Select(static response => (response[4], response[5..])).ToList();
             var ours = await Read(wire, capture, Math.Max(1, theirs.Count));
             if (ours.Count == 0) (wire, _) = (new Wire(_cluster["node1"].RiakPort), wire);
-            var (their, our) = (Shown(theirs, isOurs: false), Shown(ours, isOurs: true));
-            // An error of its own, with a trace of its stack that was not kept whole.
+            var (their, our) = (Format(theirs, isOurs: false), Format(ours, isOurs: true));
+            // An internal error in Riak, whose stack trace was truncated in the recording.
             if (theirs.Count == 0 && our.StartsWith("0 ", StringComparison.Ordinal)) continue;
             var known = Differences.FirstOrDefault(d => d.File == file && d.Title == capture.Title);
-            if (Missing(capture.Ask[4]) is { } missing) known = (file, capture.Title, "0 ", missing);
+            if (Unsupported(capture.Ask[4]) is { } missing) known = (file, capture.Title, "0 ", missing);
             if (their != our && known.Title is not null) output.WriteLine($"{file}: {capture.Title}: Riak {their}, here {our}: {known.Why}.");
             if (their != our && (known.Title is null || !our.Contains(known.Ours, StringComparison.Ordinal)))
-                wrong.AppendLine($"## {capture.Title}\n  Riak: {their}\n  here: {our}");
+                mismatches.AppendLine($"## {capture.Title}\n  Riak: {their}\n  here: {our}");
         }
 
         wire.Dispose();
-        Assert.True(wrong.Length == 0, wrong.ToString());
+        Assert.True(mismatches.Length == 0, mismatches.ToString());
         Assert.True(compared >= atLeast, $"{compared} exchanges of {file} were compared.");
     }
 
-    // What none of Riak's requests of a kind finds here.
-    private static string? Missing(byte code) => code switch
+    // Returns the reason if the request type is not supported.
+    private static string? Unsupported(byte code) => code switch
     {
         Codes.MapReduce => "there is no MapReduce",
         _ => null,
@@ -126,7 +126,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
         await _cluster["node1"].Put(Key.Of("multi", "sib", "cart"), "v");
     }
 
-    // Contexts are those learnt from our answers to the same questions.
+    // Replaces Riak's contexts with those from our responses to the same requests.
     private byte[] Ask(byte[] frame)
     {
         switch (frame[4])
@@ -167,24 +167,24 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
     {
         var streams = capture.Ask[4] == Codes.ListKeys || (capture.Ask[4] == Codes.ListBuckets && capture.Answers.Count > 1)
             || (capture.Ask[4] == Codes.Index && RpbIndexReq.Parser.ParseFrom(capture.Ask.AsSpan(5)).Stream);
-        List<(byte, byte[])> answers = [];
-        while (streams || answers.Count < count)
+        List<(byte, byte[])> responses = [];
+        while (streams || responses.Count < count)
         {
-            if (await wire.Read() is not { } answer) break;
-            answers.Add(answer);
-            if (answer.Code == Codes.Error || (streams && IsLast(answer))) break;
+            if (await wire.Read() is not { } response) break;
+            responses.Add(response);
+            if (response.Code == Codes.Error || (streams && IsLast(response))) break;
         }
 
-        if (answers is [var (code, message)] && capture.Answers is [var theirs])
+        if (responses is [var (code, message)] && capture.Answers is [var theirs])
             foreach (var (their, our) in Vclocks(theirs[4], theirs[5..]).Zip(Vclocks(code, message))) _ours[their.ToBase64()] = our;
-        return answers;
+        return responses;
     }
 
-    private static bool IsLast((byte Code, byte[] Message) answer) => answer.Code switch
+    private static bool IsLast((byte Code, byte[] Message) response) => response.Code switch
     {
-        Codes.ListKeys + 1 => RpbListKeysResp.Parser.ParseFrom(answer.Message).Done,
-        Codes.Index + 1 => RpbIndexResp.Parser.ParseFrom(answer.Message).Done,
-        _ => RpbListBucketsResp.Parser.ParseFrom(answer.Message).Done,
+        Codes.ListKeys + 1 => RpbListKeysResp.Parser.ParseFrom(response.Message).Done,
+        Codes.Index + 1 => RpbIndexResp.Parser.ParseFrom(response.Message).Done,
+        _ => RpbListBucketsResp.Parser.ParseFrom(response.Message).Done,
     };
 
     private static IEnumerable<ByteString> Vclocks(byte code, byte[] message) =>
@@ -194,29 +194,29 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
         : code == Codes.UpdateData + 1 ? [DtUpdateResp.Parser.ParseFrom(message).Context]
         : [];
 
-    // An answer as text: what differs from run to run is there or not.
-    private static string Shown(List<(byte Code, byte[] Message)> answers, bool isOurs)
+    // Formats a response for comparison. For values that vary between runs, only their presence is shown.
+    private static string Format(List<(byte Code, byte[] Message)> responses, bool isOurs)
     {
-        if (answers.Count == 0) return "the end";
-        if (answers[0].Code is Codes.ListKeys + 1 or Codes.ListBuckets + 1) return Names(answers);
-        if (answers[0].Code == Codes.Index + 1) return Matches(answers);
-        return string.Join(" / ", answers.Select(answer => $"{answer.Code} " + answer.Code switch
+        if (responses.Count == 0) return "the end";
+        if (responses[0].Code is Codes.ListKeys + 1 or Codes.ListBuckets + 1) return Names(responses);
+        if (responses[0].Code == Codes.Index + 1) return Matches(responses);
+        return string.Join(" / ", responses.Select(response => $"{response.Code} " + response.Code switch
         {
-            Codes.Error => Error(answer.Message),
-            Codes.Get + 1 => Shown(RpbGetResp.Parser.ParseFrom(answer.Message)),
-            Codes.Put + 1 => Shown(RpbPutResp.Parser.ParseFrom(answer.Message)),
-            Codes.FetchData + 1 => Shown(DtFetchResp.Parser.ParseFrom(answer.Message)),
-            // Names and numbers are the cluster's own.
+            Codes.Error => Error(response.Message),
+            Codes.Get + 1 => Format(RpbGetResp.Parser.ParseFrom(response.Message)),
+            Codes.Put + 1 => Format(RpbPutResp.Parser.ParseFrom(response.Message)),
+            Codes.FetchData + 1 => Format(DtFetchResp.Parser.ParseFrom(response.Message)),
+            // Node names and partition numbers differ between clusters.
             Codes.Preflist + 1 => string.Join(
-                ',', RpbGetBucketKeyPreflistResp.Parser.ParseFrom(answer.Message).Preflist.Select(static item => item.Primary)),
-            Codes.UpdateData + 1 => Shown(DtUpdateResp.Parser.ParseFrom(answer.Message)),
-            Codes.GetBucket + 1 => Without(RpbGetBucketResp.Parser, answer.Message),
-            Codes.GetServerInfo + 1 => isOurs ? RpbGetServerInfoResp.Parser.ParseFrom(answer.Message).ServerVersion.ToStringUtf8() : "a Riak",
-            _ => Convert.ToHexString(answer.Message),
+                ',', RpbGetBucketKeyPreflistResp.Parser.ParseFrom(response.Message).Preflist.Select(static item => item.Primary)),
+            Codes.UpdateData + 1 => Format(DtUpdateResp.Parser.ParseFrom(response.Message)),
+            Codes.GetBucket + 1 => WithoutUnknownFields(RpbGetBucketResp.Parser, response.Message),
+            Codes.GetServerInfo + 1 => isOurs ? RpbGetServerInfoResp.Parser.ParseFrom(response.Message).ServerVersion.ToStringUtf8() : "a Riak",
+            _ => Convert.ToHexString(response.Message),
         }));
     }
 
-    // Riak ends the connection after a message that it cannot read, with a trace of its stack.
+    // After an unreadable message, Riak sends a stack trace and closes the connection.
     private static string Error(byte[] message)
     {
         var text = Encoding.UTF8.GetString(message);
@@ -225,40 +225,40 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
             : RpbErrorResp.Parser.ParseFrom(message).Errmsg.ToStringUtf8();
     }
 
-    private static string Names(List<(byte Code, byte[] Message)> answers) => string.Join(
-        ',', answers.SelectMany(static a => a.Code == Codes.ListKeys + 1
+    private static string Names(List<(byte Code, byte[] Message)> responses) => string.Join(
+        ',', responses.SelectMany(static a => a.Code == Codes.ListKeys + 1
                 ? RpbListKeysResp.Parser.ParseFrom(a.Message).Keys : RpbListBucketsResp.Parser.ParseFrom(a.Message).Buckets)
             .Select(static name => name.ToStringUtf8()).Where(static name => name is not ("cnt0" or "plain")).Order(StringComparer.Ordinal));
 
-    // In however many answers, and in any order, as Riak has them.
-    private static string Matches(List<(byte Code, byte[] Message)> answers)
+    // Ignores order and chunking, which vary in Riak.
+    private static string Matches(List<(byte Code, byte[] Message)> responses)
     {
         var all = new RpbIndexResp();
-        foreach (var (_, message) in answers) all.MergeFrom(message);
+        foreach (var (_, message) in responses) all.MergeFrom(message);
         var matches = all.Keys.Select(static key => key.ToStringUtf8())
             .Concat(all.Results.Select(static pair => $"{pair.Key.ToStringUtf8()}={pair.Value.ToStringUtf8()}")).Order(StringComparer.Ordinal);
         return string.Join(',', matches) + (all.HasContinuation ? $", then {all.Continuation.ToStringUtf8()}" : "") + (all.Done ? ", done" : "");
     }
 
-    private static string Without<T>(MessageParser<T> parser, byte[] message)
+    private static string WithoutUnknownFields<T>(MessageParser<T> parser, byte[] message)
         where T : IMessage<T> =>
         parser.WithDiscardUnknownFields(true).ParseFrom(message).ToString()!;
 
-    private static string Shown(RpbGetResp answer) => $"{Shown(answer.Content)} {(answer.HasVclock ? "vclock" : "")} {answer.Unchanged}";
+    private static string Format(RpbGetResp response) => $"{Format(response.Content)} {(response.HasVclock ? "vclock" : "")} {response.Unchanged}";
 
-    private static string Shown(RpbPutResp answer) => $"{Shown(answer.Content)} {(answer.HasVclock ? "vclock" : "")} {(answer.HasKey ? "key" : "")}";
+    private static string Format(RpbPutResp response) => $"{Format(response.Content)} {(response.HasVclock ? "vclock" : "")} {(response.HasKey ? "key" : "")}";
 
-    private static string Shown(DtFetchResp answer) => $"{answer.Type} {(answer.HasContext ? "context" : "")} {answer.Value}";
+    private static string Format(DtFetchResp response) => $"{response.Type} {(response.HasContext ? "context" : "")} {response.Value}";
 
-    private static string Shown(DtUpdateResp answer)
+    private static string Format(DtUpdateResp response)
     {
-        var (context, key) = (answer.HasContext ? "context" : "", answer.HasKey ? "key" : "");
-        answer.ClearContext();
-        answer.ClearKey();
-        return $"{context} {key} {answer}";
+        var (context, key) = (response.HasContext ? "context" : "", response.HasKey ? "key" : "");
+        response.ClearContext();
+        response.ClearKey();
+        return $"{context} {key} {response}";
     }
 
-    private static string Shown(IEnumerable<RpbContent> contents) => string.Join(" + ", contents.Select(static content =>
+    private static string Format(IEnumerable<RpbContent> contents) => string.Join(" + ", contents.Select(static content =>
     {
         var links = content.Links.Select(static l => $"{l.Bucket.ToStringUtf8()}/{l.Key.ToStringUtf8()}/{l.Tag.ToStringUtf8()}");
         var meta = content.Usermeta.Concat(content.Indexes)

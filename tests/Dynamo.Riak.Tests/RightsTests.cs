@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>What a token lets its holder do over protocol buffers, and tokens that change.</summary>
+/// <summary>Token permissions and token rotation over Protocol Buffers.</summary>
 public sealed class RightsTests
 {
     private static readonly ByteString Bucket = ByteString.CopyFromUtf8("b"), Name = ByteString.CopyFromUtf8("k");
@@ -28,7 +28,7 @@ public sealed class RightsTests
     };
 
     [Fact]
-    public async Task Every_message_that_is_served_needs_the_right_that_the_table_has()
+    public async Task Every_supported_message_requires_the_permission_in_the_table()
     {
         var codes = typeof(Codes).GetFields(BindingFlags.Public | BindingFlags.Static)
             .ToDictionary(static f => f.Name, static f => (byte)f.GetRawConstantValue()!);
@@ -42,14 +42,14 @@ public sealed class RightsTests
             foreach (var (needed, names) in Needed.Where(static n => n.Key > Right.None))
                 foreach (var name in names)
                 {
-                    // An empty message: whoever passes is told what it lacks, or is answered.
+                    // The message is empty, so an authorized client gets either a validation error or a result.
                     using var wire = new Wire(riak.Port);
                     await wire.Ask(Codes.Authenticate, Login(token.Token), RpbGetResp.Parser);
                     await wire.Send(Wire.Frame(codes[name]));
                     var (code, bytes) = (await wire.Read())!.Value;
-                    var said = code == Codes.Error ? RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8() : "";
+                    var reported = code == Codes.Error ? RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8() : "";
                     var denied = $"Permission denied: The token \"{token.Name}\" may {token.May.ToString().ToLowerInvariant()}; this needs one that may {needed.ToString().ToLowerInvariant()}.";
-                    Assert.True((said == denied) == (token.May < needed), $"{name} of {token.Name}: {said}");
+                    Assert.True((reported == denied) == (token.May < needed), $"{name} of {token.Name}: {reported}");
                 }
 
             using var other = new Wire(riak.Port);
@@ -59,7 +59,7 @@ public sealed class RightsTests
     }
 
     [Fact]
-    public async Task Tokens_of_a_file_change_while_connections_last_and_half_a_file_changes_nothing()
+    public async Task Token_file_changes_apply_to_open_connections_and_a_partial_file_is_ignored()
     {
         var (file, time, log) = (Path.GetTempFileName(), new SteppedTime(), new List<NodeEvent>());
         await File.WriteAllTextAsync(file, "old");
@@ -68,29 +68,29 @@ public sealed class RightsTests
             cluster["node1"].Port, new HttpOptions { Time = time, Log = new HttpLog(log.Add), Tokens = [new("shop", Right.Write) { File = file }] });
         using var wire = new Wire(riak.Port);
         await wire.Ask(Codes.Authenticate, Login("old"), RpbGetResp.Parser);
-        await Holds("old\nnew\n");
+        await WriteTokenFile("old\nnew\n");
         using var next = new Wire(riak.Port);
         await next.Ask(Codes.Authenticate, Login("new"), RpbGetResp.Parser);
         foreach (var good in (Wire[])[wire, next]) await good.Ask(Codes.Put, Put, RpbPutResp.Parser);
 
         foreach (var half in (string[])["", "two words", "\n\n"])
         {
-            await Holds(half);
+            await WriteTokenFile(half);
             foreach (var good in (Wire[])[wire, next]) await good.Ask(Codes.Get, Get, RpbGetResp.Parser);
         }
 
-        await Holds("new");
+        await WriteTokenFile("new");
         await next.Ask(Codes.Get, Get, RpbGetResp.Parser);
         Assert.Contains("no longer taken", await wire.Refused(Codes.Get, Get), StringComparison.Ordinal);
-        // Its client connects again, with the other token if it has that.
+        // The node closes the connection, so that the client reconnects with its new token.
         Assert.Null(await wire.Read());
         using var late = new Wire(riak.Port);
         Assert.Equal("Authentication failed", await late.Refused(Codes.Authenticate, Login("old")));
         File.Delete(file);
-        Assert.Equal(["secret_taken", "secret_refused", "secret_refused", "secret_refused", "secret_taken"], log.Select(static said => said.Name));
+        Assert.Equal(["secret_taken", "secret_refused", "secret_refused", "secret_refused", "secret_taken"], log.Select(static reported => reported.Name));
         Assert.Equal($"The Protocol Buffers port loaded 2 tokens from {file}.", log[0].Sentence);
 
-        async Task Holds(string text)
+        async Task WriteTokenFile(string text)
         {
             await File.WriteAllTextAsync(file, text);
             time.Step(TimeSpan.FromSeconds(1));

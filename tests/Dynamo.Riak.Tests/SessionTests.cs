@@ -8,13 +8,13 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>What a connection bears: tokens, TLS, bounds, and clients that go in the middle.</summary>
+/// <summary>Protocol Buffers sessions: requests, authentication, TLS, limits and disconnects.</summary>
 public sealed class SessionTests
 {
     private static readonly ByteString Bucket = ByteString.CopyFromUtf8("b"), Name = ByteString.CopyFromUtf8("k");
 
     [Fact]
-    public async Task What_HTTP_stores_is_read_here_and_the_other_way_round()
+    public async Task Values_written_over_either_protocol_are_readable_over_the_other()
     {
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node2"].RiakPort);
@@ -33,22 +33,22 @@ public sealed class SessionTests
 
         content.Charset = ByteString.CopyFromUtf8("utf-8");
         await wire.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Vclock = read.Vclock, Content = content }, RpbPutResp.Parser);
-        using var answer = await http.GetAsync(new Uri("/buckets/b/keys/k", UriKind.Relative));
-        Assert.Equal("image/png; charset=utf-8", answer.Content.Headers.ContentType!.ToString());
-        Assert.Equal("red", Assert.Single(answer.Headers.GetValues("X-Riak-Meta-Colour")));
-        Assert.Contains("</buckets/b/keys/other%20one>; riaktag=\"next\"", answer.Headers.GetValues("Link").First(), StringComparison.Ordinal);
+        using var response = await http.GetAsync(new Uri("/buckets/b/keys/k", UriKind.Relative));
+        Assert.Equal("image/png; charset=utf-8", response.Content.Headers.ContentType!.ToString());
+        Assert.Equal("red", Assert.Single(response.Headers.GetValues("X-Riak-Meta-Colour")));
+        Assert.Contains("</buckets/b/keys/other%20one>; riaktag=\"next\"", response.Headers.GetValues("Link").First(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Every_write_reads_how_many_nodes_must_confirm_it()
+    public async Task Every_write_validates_node_confirms()
     {
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
-        var (most, tooMany) = ((uint)BucketProperties.Standard.NVal, "{n_val_violation,3}");
-        var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = Name }, NodeConfirms = most + 1 };
-        var count = new RpbCounterUpdateReq { Bucket = Bucket, Key = Bucket, Amount = 1, NodeConfirms = most + 1 };
+        var (max, tooMany) = ((uint)BucketProperties.Standard.NVal, "{n_val_violation,3}");
+        var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = Name }, NodeConfirms = max + 1 };
+        var count = new RpbCounterUpdateReq { Bucket = Bucket, Key = Bucket, Amount = 1, NodeConfirms = max + 1 };
         Assert.Equal((tooMany, tooMany), (await wire.Refused(Codes.Put, put), await wire.Refused(Codes.UpdateCounter, count)));
-        (put.NodeConfirms, count.NodeConfirms) = (most, most);
+        (put.NodeConfirms, count.NodeConfirms) = (max, max);
         await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
         await wire.Ask(Codes.UpdateCounter, count, RpbCounterResp.Parser);
         var update = new DtUpdateReq
@@ -56,17 +56,17 @@ public sealed class SessionTests
             Bucket = Bucket,
             Key = Name,
             Type = ByteString.CopyFromUtf8("sets"),
-            NodeConfirms = most + 1,
+            NodeConfirms = max + 1,
             Op = new DtOp { SetOp = new SetOp { Adds = { Name } } },
         };
         await cluster.CreateBucketType("sets", new BucketProperties { DataType = DataKind.Set });
         Assert.Equal(tooMany, await wire.Refused(Codes.UpdateData, update));
-        update.NodeConfirms = most;
+        update.NodeConfirms = max;
         await wire.Ask(Codes.UpdateData, update, DtUpdateResp.Parser);
     }
 
     [Fact]
-    public async Task A_bucket_whose_name_is_no_text_comes_back_as_it_was()
+    public async Task A_binary_bucket_name_round_trips()
     {
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
@@ -84,7 +84,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Counts_of_a_bucket_come_back_as_they_were_told_on_every_node()
+    public async Task Quorum_properties_round_trip_unchanged_on_every_node()
     {
         const uint one = uint.MaxValue - 1;
         await using var cluster = await Start();
@@ -103,7 +103,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Without_the_token_nothing_is_answered_but_pings()
+    public async Task Only_ping_is_served_before_authentication()
     {
         await using var cluster = await Start("secret");
         using var wire = new Wire(cluster["node1"].RiakPort);
@@ -116,7 +116,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Messages_beyond_the_limit_are_passed_over_and_the_connection_serves_on()
+    public async Task Oversized_messages_are_rejected_and_the_connection_stays_usable()
     {
         await using var cluster = await Start(settings: NodeSettings.Standard with { MaxValueBytes = 1000 });
         using var wire = new Wire(cluster["node1"].RiakPort);
@@ -130,7 +130,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Messages_that_lack_a_part_are_refused_with_a_sentence()
+    public async Task Messages_that_lack_a_required_field_are_rejected_with_an_error()
     {
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
@@ -143,7 +143,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Clients_that_go_in_the_middle_cost_nobody_anything()
+    public async Task Clients_that_disconnect_in_mid_message_do_not_affect_others()
     {
         await using var cluster = await Start();
         using var other = new Wire(cluster["node1"].RiakPort);
@@ -161,7 +161,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task A_connection_goes_on_within_TLS_when_its_client_asks_for_it()
+    public async Task StartTLS_upgrades_the_connection()
     {
         using var key = RSA.Create(2048);
         using var certificate = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
@@ -191,7 +191,7 @@ public sealed class SessionTests
     [Theory]
     [InlineData("secret")]
     [InlineData(null)]
-    public async Task Who_begins_TLS_can_log_in_whether_or_not_there_is_a_token(string? token)
+    public async Task A_client_can_authenticate_after_StartTLS_whether_or_not_a_token_is_configured(string? token)
     {
         using var key = RSA.Create(2048);
         using var certificate = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
@@ -218,20 +218,20 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Hooks_are_refused_unless_they_are_none()
+    public async Task Commit_hooks_are_rejected_unless_the_list_is_empty()
     {
         await using var cluster = await Start();
         await cluster.CreateBucketType("kv");
         using var wire = new Wire(cluster["node1"].RiakPort);
         var hook = new RpbCommitHook { Modfun = new RpbModFun { Module = Name, Function = Name } };
-        RpbBucketProps[] refused =
+        RpbBucketProps[] rejected =
         [
             new() { NVal = 2, HasPrecommit = true, Precommit = { hook } },
             new() { NVal = 2, HasPostcommit = true, Postcommit = { hook, hook } },
             new() { NVal = 2, Precommit = { new RpbCommitHook { Name = Name } } },
         ];
         var type = ByteString.CopyFromUtf8("kv");
-        foreach (var props in refused)
+        foreach (var props in rejected)
         {
             Assert.StartsWith("There are no commit hooks here", await wire.Refused(Codes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }), StringComparison.Ordinal);
             Assert.StartsWith("There are no commit hooks here", await wire.Refused(Codes.SetBucketType, new RpbSetBucketTypeReq { Type = type, Props = props }), StringComparison.Ordinal);
@@ -249,7 +249,7 @@ public sealed class SessionTests
     [InlineData("application/json, application/json", "application/json")]
     [InlineData("text/plain,Text/Plain", "text/plain")]
     [InlineData("application/json, text/plain", null)]
-    public async Task A_content_type_that_is_told_twice_counts_once_or_is_refused(string written, string? stored)
+    public async Task A_repeated_content_type_is_accepted_only_if_the_values_agree(string written, string? stored)
     {
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
@@ -266,7 +266,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public async Task Metadata_of_several_lines_comes_back_whole_and_is_one_entry_over_HTTP()
+    public async Task Multiline_metadata_round_trips_and_is_one_header_over_HTTP()
     {
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
@@ -276,11 +276,11 @@ public sealed class SessionTests
         var read = await wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
         Assert.Equal(note, Assert.Single(read.Content[0].Usermeta));
         using var http = new HttpClient { BaseAddress = new Uri(cluster["node1"].Url) };
-        using var answer = await http.GetAsync(new Uri("/buckets/b/keys/k", UriKind.Relative));
-        Assert.Equal("a  b: 5", Assert.Single(answer.Headers.GetValues("X-Riak-Meta-note")));
+        using var response = await http.GetAsync(new Uri("/buckets/b/keys/k", UriKind.Relative));
+        Assert.Equal("a  b: 5", Assert.Single(response.Headers.GetValues("X-Riak-Meta-note")));
     }
 
-    // With a context a remove takes what that has seen, and never what comes with it.
+    // With a context, a remove affects only the adds that the context covers, not those in the same update.
     [Theory]
     [InlineData("a", "a", "", "a")]
     [InlineData("a b", "b c", "a", "a b")]
@@ -290,16 +290,16 @@ public sealed class SessionTests
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
         var set = new SetOp { Adds = { Words(adds) }, Removes = { Words(removes) } };
-        var ask = new DtUpdateReq { Bucket = Bucket, Key = Name, Op = new DtOp { SetOp = set }, ReturnBody = true, IncludeContext = true };
-        var shown = await wire.Ask(Codes.UpdateData, ask, DtUpdateResp.Parser);
+        var request = new DtUpdateReq { Bucket = Bucket, Key = Name, Op = new DtOp { SetOp = set }, ReturnBody = true, IncludeContext = true };
+        var shown = await wire.Ask(Codes.UpdateData, request, DtUpdateResp.Parser);
         Assert.Equal(Words(left), shown.SetValue);
-        ask.Context = shown.Context;
-        Assert.Equal(Words(withContext), (await wire.Ask(Codes.UpdateData, ask, DtUpdateResp.Parser)).SetValue);
+        request.Context = shown.Context;
+        Assert.Equal(Words(withContext), (await wire.Ask(Codes.UpdateData, request, DtUpdateResp.Parser)).SetValue);
 
         var field = new MapField { Name = Name, Type = MapField.Types.MapFieldType.Set };
         var map = new MapOp { Updates = { new MapUpdate { Field = field, SetOp = set } } };
-        ask = new DtUpdateReq { Bucket = Bucket, Key = Name, Op = new DtOp { MapOp = map }, ReturnBody = true };
-        Assert.Equal(Words(left), Assert.Single((await wire.Ask(Codes.UpdateData, ask, DtUpdateResp.Parser)).MapValue).SetValue);
+        request = new DtUpdateReq { Bucket = Bucket, Key = Name, Op = new DtOp { MapOp = map }, ReturnBody = true };
+        Assert.Equal(Words(left), Assert.Single((await wire.Ask(Codes.UpdateData, request, DtUpdateResp.Parser)).MapValue).SetValue);
     }
 
     private static IEnumerable<ByteString> Words(string words) =>

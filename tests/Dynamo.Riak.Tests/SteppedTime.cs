@@ -1,13 +1,13 @@
 namespace Dynamo.Riak.Tests;
 
-/// <summary>A clock that stands still until it is stepped.</summary>
+/// <summary>A clock that advances only when it is stepped.</summary>
 internal sealed class SteppedTime : TimeProvider
 {
     private readonly Lock _lock = new();
     private readonly List<Timer> _timers = [];
     private TimeSpan _now;
 
-    /// <summary>How many timers wait.</summary>
+    /// <summary>The number of pending timers.</summary>
     public int Waiting
     {
         get
@@ -42,7 +42,7 @@ internal sealed class SteppedTime : TimeProvider
 
         public TimeSpan Due { get; private set; }
 
-        /// <summary>Whether it rings again, a period later.</summary>
+        /// <summary>Reschedules a periodic timer; returns false for a one-shot timer.</summary>
         public bool Repeats(TimeSpan now)
         {
             if (_period == Timeout.InfiniteTimeSpan || _period == TimeSpan.Zero) return false;

@@ -7,10 +7,10 @@ using Google.Protobuf;
 
 namespace Dynamo.Riak.Tests;
 
-/// <summary>A client that says frames as they are told, and shows them as they come.</summary>
+/// <summary>A minimal Protocol Buffers client that sends and receives raw frames.</summary>
 internal sealed class Wire : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private readonly TcpClient _client = new();
     private Stream _stream;
 
@@ -30,28 +30,28 @@ internal sealed class Wire : IDisposable
         return frame;
     }
 
-    public async Task Send(ReadOnlyMemory<byte> bytes) => await _stream.WriteAsync(bytes).AsTask().WaitAsync(Patience);
+    public async Task Send(ReadOnlyMemory<byte> bytes) => await _stream.WriteAsync(bytes).AsTask().WaitAsync(Timeout);
 
     /// <summary>The next frame; null when the other side has closed the connection.</summary>
     public async Task<(byte Code, byte[] Message)?> Read()
     {
         var head = new byte[5];
-        if (await _stream.ReadAtLeastAsync(head, 5, throwOnEndOfStream: false).AsTask().WaitAsync(Patience) < 5) return null;
+        if (await _stream.ReadAtLeastAsync(head, 5, throwOnEndOfStream: false).AsTask().WaitAsync(Timeout) < 5) return null;
         var message = new byte[BinaryPrimitives.ReadInt32BigEndian(head) - 1];
-        await _stream.ReadExactlyAsync(message).AsTask().WaitAsync(Patience);
+        await _stream.ReadExactlyAsync(message).AsTask().WaitAsync(Timeout);
         return (head[4], message);
     }
 
-    /// <summary>Asks and reads an answer of a kind; an error is thrown with its words.</summary>
+    /// <summary>Sends a request and parses the response. Throws if the response is an error.</summary>
     public async Task<T> Ask<T>(byte code, IMessage? message, MessageParser<T> parser)
         where T : IMessage<T>
     {
         await Send(Frame(code, message));
-        var (answer, bytes) = await Read() ?? throw new IOException("The connection has ended.");
-        return answer == Codes.Error ? throw new InvalidOperationException(RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8()) : parser.ParseFrom(bytes);
+        var (response, bytes) = await Read() ?? throw new IOException("The connection has ended.");
+        return response == Codes.Error ? throw new InvalidOperationException(RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8()) : parser.ParseFrom(bytes);
     }
 
-    /// <summary>Asks for what is refused: the words.</summary>
+    /// <summary>Sends a request that must fail, and returns the error message.</summary>
     public async Task<string> Refused(byte code, IMessage? message = null) =>
         (await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(code, message, RpbErrorResp.Parser))).Message;
 
