@@ -30,7 +30,7 @@ public sealed class DataTypeTests(Browser browser)
         await Expect(elements).ToHaveCountAsync(2);
         await Button(page, "Remove bread").ClickAsync();
         await Expect(elements).ToHaveCountAsync(1);
-        await Button(page, "Delete all of it").ClickAsync();
+        await Button(page, "Delete the whole value").ClickAsync();
         await Button(page, "Yes, delete it now").ClickAsync();
         await Expect(page["key-result"]).ToContainTextAsync("Nothing is stored under this key.");
         Assert.False((await cart.Get()).Exists);

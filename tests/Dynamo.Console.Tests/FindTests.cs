@@ -58,7 +58,7 @@ public sealed class FindTests(Browser browser)
         await keys.Last.GetByRole(AriaRole.Link).ClickAsync();
         await Expect(page.Page.Locator(".sibling pre")).ToHaveTextAsync("v");
         await Find(page, "name_bin", "nobody");
-        await Expect(page["head-found"]).ToHaveTextAsync("No key is found");
+        await Expect(page["head-found"]).ToHaveTextAsync("No keys found");
         await Find(page, "name", "x");
         await Expect(page["key-result"].GetByRole(AriaRole.Alert)).ToContainTextAsync("Unknown field type");
         Assert.Empty(page.Complaints);

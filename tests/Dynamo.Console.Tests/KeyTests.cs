@@ -20,7 +20,7 @@ public sealed class KeyTests(Browser browser)
         await World.LookUp(page, "carts", "alice");
         var siblings = page.Page.Locator(".sibling");
         await Expect(siblings).ToHaveCountAsync(2);
-        await Expect(page["key-result"]).ToContainTextAsync("2 siblings: versions that were written without knowing of each other.");
+        await Expect(page["key-result"]).ToContainTextAsync("2 siblings: versions from concurrent writes.");
         await page.Shot("siblings");
 
         await siblings.Filter(new() { HasText = "bread" }).GetByRole(AriaRole.Button).ClickAsync();
@@ -28,7 +28,7 @@ public sealed class KeyTests(Browser browser)
         await Expect(siblings.Locator("pre")).ToHaveTextAsync("bread");
         await Expect(siblings).ToContainTextAsync("text/plain; charset=utf-8");
         foreach (var member in cluster.Nodes)
-            await World.Until(async () => await World.Held(member, "carts", "alice") is ["bread"], $"{member.Name} holds bread alone");
+            await World.Until(async () => await World.Held(member, "carts", "alice") is ["bread"], $"{member.Name} holds only bread");
         Assert.Empty(page.Complaints);
     }
 
@@ -58,7 +58,7 @@ public sealed class KeyTests(Browser browser)
         await page["delete"].ClickAsync();
         await Expect(page["delete"]).ToHaveTextAsync("Yes, delete it now");
         await page["delete"].ClickAsync();
-        await Expect(page["key-result"]).ToContainTextAsync("Deleted: a tombstone is left, and its context.");
+        await Expect(page["key-result"]).ToContainTextAsync("Deleted: only a tombstone and its context remain.");
         Assert.IsType<NotFound>(await cluster["node1"].Get("carts", "bob"));
         Assert.Empty(page.Complaints);
     }
@@ -73,7 +73,7 @@ public sealed class KeyTests(Browser browser)
         // Isolate one owner and one fallback from the node that serves the page.
         var here = cluster[list[0].Name];
         cluster.Partition([list[0].Name, list[2].Name, list[3].Name], [list[1].Name, list[4].Name]);
-        await World.Until(() => Task.FromResult(!here.CanReach(list[1]) && !here.CanReach(list[4])), "the cut is noticed");
+        await World.Until(() => Task.FromResult(!here.CanReach(list[1]) && !here.CanReach(list[4])), "the partition is detected");
         await using var page = await browser.Open();
         await page.Go(here.Url, "keys/b/k");
         var chain = page.Page.Locator(".chain li");
@@ -87,10 +87,10 @@ public sealed class KeyTests(Browser browser)
             else await Expect(link).ToHaveAttributeAsync("href", $"{cluster[list[i].Name].Url}/?node={list[i].Name}&cluster={cluster["node1"].Port.Founding.ClusterId}#keys/b/k");
         }
 
-        await Expect(page["head-local"]).ToHaveTextAsync($"What {list[0].Name} itself holds");
+        await Expect(page["head-local"]).ToHaveTextAsync($"Local copy on {list[0].Name}");
         await Expect(page.Page.Locator(".clock li")).ToHaveCountAsync(1);
         await chain.Nth(2).GetByRole(AriaRole.Link).ClickAsync();
-        await Expect(page["head-local"]).ToHaveTextAsync($"What {list[2].Name} itself holds");
+        await Expect(page["head-local"]).ToHaveTextAsync($"Local copy on {list[2].Name}");
         await Expect(page.Page.Locator(".version")).ToHaveCountAsync(1);
     }
 

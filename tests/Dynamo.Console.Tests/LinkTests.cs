@@ -16,11 +16,11 @@ public sealed class LinkTests(Browser browser)
         await page.Go(here["node1"].Url, "membership");
         await Expect(page["link"]).ToContainTextAsync("not linked");
         await here.Link(there);
-        await Expect(page["link"].Locator(".chip")).ToHaveTextAsync("well");
+        await Expect(page["link"].Locator(".chip")).ToHaveTextAsync("healthy");
 
         here.CutLink();
         await World.Put(here["node1"], "carts", "alice", "milk");
-        await Expect(page["banners"]).ToContainTextAsync("Writes wait for frankfurt. No node of frankfurt answers.");
+        await Expect(page["banners"]).ToContainTextAsync("Replication to frankfurt is delayed. No node of frankfurt is responding.");
         await Expect(page["link"].Locator("dd").Nth(2)).ToHaveTextAsync("1");
 
         here.Heal();

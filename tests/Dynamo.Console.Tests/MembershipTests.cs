@@ -15,7 +15,7 @@ public sealed class MembershipTests(Browser browser)
         for (var i = 0; i < 300; i++) await World.Put(cluster["node1"], "b", $"k{i}", new string('v', 100));
         await using var page = await browser.Open();
         await page.Go(cluster["node1"].Url, "membership");
-        await Expect(page["settled"]).ToContainTextAsync("Every node works by ring 0");
+        await Expect(page["settled"]).ToContainTextAsync("Every node uses ring 0");
         await page["change-node"].FillAsync("node4");
         await page["change-weight"].FillAsync("2");
         await page["stage"].ClickAsync();
@@ -49,7 +49,7 @@ public sealed class MembershipTests(Browser browser)
         await page.Shot("join-progress");
 
         cluster.Heal();
-        await Expect(page["settled"]).ToContainTextAsync("Every node works by ring 1, after 1 commit.");
+        await Expect(page["settled"]).ToContainTextAsync("Every node uses ring 1, after 1 commit.");
         await cluster.WhenSettled();
         await page.Page.GetByRole(AriaRole.Link, new() { Name = "Ring" }).First.ClickAsync();
         var share = cluster["node1"].Port.Ring.Share(cluster["node4"].Name);
@@ -120,11 +120,11 @@ public sealed class MembershipTests(Browser browser)
         using var body = new StringContent("""{"node":"node2","weight":4}""", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
         (await client.PostAsync(new Uri(cluster["node1"].Url + "/admin/cluster/weight"), body)).EnsureSuccessStatusCode();
         await page["commit"].ClickAsync();
-        await Expect(page["announce"]).ToContainTextAsync("has changed since this plan was made");
+        await Expect(page["announce"]).ToContainTextAsync("have changed since this plan was made");
         Assert.Equal(0, (await cluster["node1"].Port.Membership()).Value!.Commits);
         await page.Page.UnrouteAsync("**/admin/cluster");
         await Expect(page["plan"].Locator("tr[data-key='node2'] td").Last).ToHaveTextAsync("1 → 4");
-        await Expect(page["plan"].GetByRole(AriaRole.Alert)).ToContainTextAsync("has changed since this plan was made");
+        await Expect(page["plan"].GetByRole(AriaRole.Alert)).ToContainTextAsync("have changed since this plan was made");
     }
 
     [BrowserFact]
@@ -151,7 +151,7 @@ public sealed class MembershipTests(Browser browser)
         });
         await page.Go(cluster["node1"].Url, "membership");
         await Expect(page["progress"]).ToContainTextAsync(
-            "node4 was never started, and the ring waits for it. Start it, or take its join back: remove it, and commit.");
+            "node4 was never started, and the ring waits for it. Start it, or cancel the join by staging its removal and committing.");
         await Expect(page["progress"].Locator("tr[data-key='node4'] td").First).ToContainTextAsync("never started");
     }
 

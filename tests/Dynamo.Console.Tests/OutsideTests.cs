@@ -21,7 +21,7 @@ public sealed class OutsideTests(Browser browser)
         await Expect(page["token-dialog"]).ToBeVisibleAsync();
         await page["token"].FillAsync("falsch");
         await page.Page.Keyboard.PressAsync("Enter");
-        await Expect(page["token-wrong"]).ToHaveTextAsync("The node does not take that token.");
+        await Expect(page["token-wrong"]).ToHaveTextAsync("The node rejected that token.");
         await page["token"].FillAsync("geheim");
         await page.Page.Keyboard.PressAsync("Enter");
         await Expect(page["token-dialog"]).ToBeHiddenAsync();
@@ -90,8 +90,8 @@ public sealed class OutsideTests(Browser browser)
         await page.Go(http.Url);
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await http.DisposeAsync();
-        await Expect(page["banners"]).ToContainTextAsync("node1 does not answer: the connection failed. What is shown is from ");
-        await Expect(page["pulse"]).ToHaveTextAsync("no answer");
+        await Expect(page["banners"]).ToContainTextAsync("node1 is not responding: the connection failed. Showing data from ");
+        await Expect(page["pulse"]).ToHaveTextAsync("no response");
         await Expect(page.Page.Locator("#segments path")).ToHaveCountAsync(World.Partitions);
 
         await using var again = await DynamoHttp.StartAsync(cluster["node1"].Port, new HttpOptions { Port = http.Port });
@@ -100,7 +100,7 @@ public sealed class OutsideTests(Browser browser)
 
         // The HTTP server is up but the node is down, so the server's error message is shown.
         cluster.Kill("node1");
-        await Expect(page["banners"]).ToContainTextAsync("node1 does not answer: The node failed to answer");
+        await Expect(page["banners"]).ToContainTextAsync("node1 is not responding: Internal error");
         cluster.Restart("node1");
         await Expect(page["banners"]).ToBeEmptyAsync();
     }
@@ -114,17 +114,17 @@ public sealed class OutsideTests(Browser browser)
         var polls = 0;
         page.Page.Request += (_, request) => { if (request.Url.EndsWith("/stats", StringComparison.Ordinal)) Interlocked.Increment(ref polls); };
         await page.Go(cluster["node1"].Url);
-        await World.Until(() => Task.FromResult(polls == 1), "the page asks once");
+        await World.Until(() => Task.FromResult(polls == 1), "the page polls once");
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await page.Page.Clock.RunForAsync(2000);
-        await World.Until(() => Task.FromResult(polls == 2), "it asks again after two seconds");
+        await World.Until(() => Task.FromResult(polls == 2), "it polls again after two seconds");
 
         await Hide(page, true);
         var before = polls;
         await page.Page.Clock.RunForAsync(60_000);
         Assert.Equal(before, polls);
         await Hide(page, false);
-        await World.Until(() => Task.FromResult(polls == before + 1), "it asks at once when it is seen again");
+        await World.Until(() => Task.FromResult(polls == before + 1), "it polls as soon as it is visible again");
     }
 
     [BrowserFact]

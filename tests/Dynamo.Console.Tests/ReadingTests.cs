@@ -75,7 +75,7 @@ public sealed class ReadingTests(Browser browser)
         await page.Page.Keyboard.TypeAsync("alice");
         await page.Page.Keyboard.PressAsync("Enter");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);
-        await TabTo(page, "Keep sibling 2 alone");
+        await TabTo(page, "Keep only sibling 2");
         await page.Page.Keyboard.PressAsync("Space");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(1);
         await Expect(page["head-versions"]).ToBeFocusedAsync();
@@ -97,7 +97,7 @@ public sealed class ReadingTests(Browser browser)
         var button = World.Row(page, "node2").GetByRole(AriaRole.Button);
         await button.FocusAsync();
         await World.Put(cluster["node1"], "b", "k", "v");
-        await Expect(page["here"]).ToContainTextAsync("Puts that failed of 10");
+        await Expect(page["here"]).ToContainTextAsync("Failed puts of 10");
         cluster.Partition(["node1", "node2"], ["node3"]);
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("unreachable");
         await Expect(button).ToBeFocusedAsync();
@@ -147,7 +147,7 @@ public sealed class ReadingTests(Browser browser)
             await page.Go(cluster["node1"].Url, view);
             var controls = page.Page.Locator("button:visible, a:visible, input:visible, select:visible, textarea:visible, [role=slider]:visible");
             var count = await controls.CountAsync();
-            Assert.True(count > 4, $"only {count} things can be used in {view}");
+            Assert.True(count > 4, $"only {count} controls were found in {view}");
             for (var i = 0; i < count; i++)
                 Assert.Matches("\".+\"|: .+", await controls.Nth(i).AriaSnapshotAsync());
         }
@@ -156,7 +156,7 @@ public sealed class ReadingTests(Browser browser)
     private static async Task AssertContrast(Watched page)
     {
         var found = await page.Page.EvaluateAsync<string[]>(LowContrastScript);
-        Assert.True(int.Parse(found[0]) > 30, $"only {found[0]} texts were looked at");
+        Assert.True(int.Parse(found[0]) > 30, $"only {found[0]} text elements were checked");
         Assert.Empty(found[1..]);
     }
 

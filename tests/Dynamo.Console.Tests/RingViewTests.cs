@@ -35,7 +35,7 @@ public sealed class RingViewTests(Browser browser)
         Assert.Equal(3, owners.Distinct().Count());
         await Expect(page["here"]).ToContainTextAsync($"partitions{(await cluster["node1"].Port.Status()).Keys}");
         await Expect(page["here"]).ToContainTextAsync("Storage memoryhealthy");
-        await Expect(page["here"]).ToContainTextAsync("Puts that failed of 400");
+        await Expect(page["here"]).ToContainTextAsync("Failed puts of 400");
         await Expect(page["coming"]).ToContainTextAsync("None: the ring is settled.");
         await Expect(page["banners"]).ToBeEmptyAsync();
         Assert.Empty(page.Complaints);
@@ -114,7 +114,7 @@ public sealed class RingViewTests(Browser browser)
         cluster.Heal();
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("reachable");
         await Expect(page["banners"]).ToBeEmptyAsync();
-        await Expect(page["coming"]).ToContainTextAsync("None: nobody was away");
+        await Expect(page["coming"]).ToContainTextAsync("None: no writes are waiting for handoff");
         Assert.Empty(page.Complaints);
     }
 

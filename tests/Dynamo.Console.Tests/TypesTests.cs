@@ -21,7 +21,7 @@ public sealed class TypesTests(Browser browser)
         await page.Page.GetByRole(AriaRole.Button, new() { Name = "Activate" }).ClickAsync();
         await Expect(page["types"].Locator(".chip")).ToHaveCountAsync(2);
         await page["create-type"].ClickAsync();
-        await Expect(page["type-wrong"]).ToHaveTextAsync("a <b>type</b> is an active bucket type already.");
+        await Expect(page["type-wrong"]).ToHaveTextAsync("a <b>type</b> is already an active bucket type.");
         Assert.Equal(2, cluster["node1"].Port.BucketTypes["a <b>type</b>"].Properties.NVal);
 
         var key = Key.Of("a <b>type</b>", "carts", "alice");

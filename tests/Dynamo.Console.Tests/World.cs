@@ -37,7 +37,7 @@ internal static class World
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while (!await condition())
         {
-            Assert.False(timeout.IsCancellationRequested, $"It never came about that {what}.");
+            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting until {what}.");
             await Task.Delay(20, CancellationToken.None);
         }
     }

@@ -25,7 +25,7 @@ public sealed class ContinuationTarget : FuzzTarget
             if (!IndexContinuation.TryRead(text, range, out var place)) continue;
             result = "read";
             if (!IndexContinuation.TryRead(IndexContinuation.Write(field, isOfRange: true, place), range, out var again) || !again.Equals(place))
-                throw new FuzzException("Written anew it means another place.");
+                throw new FuzzException("Re-encoding changed the position.");
         }
 
         return result;

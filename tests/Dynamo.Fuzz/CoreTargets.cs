@@ -33,10 +33,10 @@ public sealed class WireTarget : FuzzTarget
         if (!WireCodec.TryReadFrame(input.Span, out var from, out var messages, out var error)) return Refused(error);
         var writer = new WireWriter();
         WireCodec.WriteFrame(writer, from, messages);
-        if (!WireCodec.TryReadFrame(writer.Written, out _, out var again, out error)) throw new FuzzException($"Written anew it is refused: {error}");
+        if (!WireCodec.TryReadFrame(writer.Written, out _, out var again, out error)) throw new FuzzException($"The re-encoded frame is rejected: {error}");
         var rewritten = new WireWriter();
         WireCodec.WriteFrame(rewritten, from, again);
-        return rewritten.Written.SequenceEqual(writer.Written) ? "read" : throw new FuzzException("Written anew it means something else.");
+        return rewritten.Written.SequenceEqual(writer.Written) ? "read" : throw new FuzzException("Re-encoding changed the value.");
     }
 }
 
@@ -62,12 +62,12 @@ public sealed class RecordTarget : FuzzTarget
     {
         var bytes = input.ToArray();
         if (!RecordCodec.TryRead(bytes, out var record)) return "refused";
-        if (!RecordCodec.OfBytes(bytes).Equals(record)) throw new FuzzException("Read later it means something else.");
+        if (!RecordCodec.OfBytes(bytes).Equals(record)) throw new FuzzException("Lazy decoding gives a different record.");
         // Rebuild the record, because it caches its original bytes and would otherwise not be encoded again.
         return Record.TryCreate(record.Clock, record.Siblings, out var bare)
             && RecordCodec.TryRead(RecordCodec.ToBytes(bare), out var again) && again.Equals(record)
                 ? "read"
-                : throw new FuzzException("Written anew it means something else.");
+                : throw new FuzzException("Re-encoding changed the value.");
     }
 }
 
@@ -106,7 +106,7 @@ public sealed class ContextTarget : FuzzTarget
         if (!Codec.TryDecode(Key, input.Span, out var context, out var error)) return Refused(error);
         return Codec.TryDecode(Key, Codec.Encode(Key, context), out var again, out _) && again.Vector.Equals(context.Vector)
             ? "read"
-            : throw new FuzzException("Written anew it means something else.");
+            : throw new FuzzException("Re-encoding changed the value.");
     }
 }
 

@@ -36,7 +36,7 @@ public sealed class QueryTarget : FuzzTarget
         {
             if (!Percent.TryDecode(segment, false, out var bytes)) continue;
             if (!Percent.TryDecode(Percent.Encode(bytes), false, out var again) || !again.AsSpan().SequenceEqual(bytes))
-                throw new FuzzException($"{segment} written anew means something else.");
+                throw new FuzzException($"{segment} changed when it was re-encoded.");
             if (Percent.TryText(bytes, out var text)) _ = Key.CheckBucket(text);
             Key.TryCreate("b", bytes, out _, out _);
         }
@@ -44,7 +44,7 @@ public sealed class QueryTarget : FuzzTarget
         const int n = 3;
         if (OperationQuery.Read(target, n, out var query) is { Length: > 0 } message) return Refused(message);
         foreach (var size in (QuorumSize[])[query.Get.R, query.Put.W])
-            if (!size.IsDefault && size.Resolve(n) is < 1 or > n) throw new FuzzException($"{size} of {n} was let pass.");
+            if (!size.IsDefault && size.Resolve(n) is < 1 or > n) throw new FuzzException($"{size} of {n} was accepted.");
         return "read";
     }
 }

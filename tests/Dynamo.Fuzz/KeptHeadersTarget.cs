@@ -29,7 +29,7 @@ public sealed class KeptHeadersTarget : FuzzTarget
     public override string Try(ReadOnlyMemory<byte> input)
     {
         if (!KeyText.Bytes(Encoding.UTF8.GetBytes(KeyText.Of(input.Span))).AsSpan().SequenceEqual(input.Span))
-            throw new FuzzException("A key's text leads to another key.");
+            throw new FuzzException("A key's text form decodes to a different key.");
         var lines = Encoding.Latin1.GetString(input.Span).Split('\n');
         var request = new DefaultHttpContext().Request;
         request.ContentType = "a/b";
@@ -43,11 +43,11 @@ public sealed class KeptHeadersTarget : FuzzTarget
         again.ContentType = "a/b";
         again.Headers.Link = ValueHeaders.Links(value, "/buckets/b");
         foreach (var (name, text) in ValueHeaders.Of(value)) again.Headers[name] = text;
-        if (ValueHeaders.Read(again, out var same) is { Length: > 0 } roundTripError) throw new FuzzException($"What was shown is refused: {roundTripError}");
+        if (ValueHeaders.Read(again, out var same) is { Length: > 0 } roundTripError) throw new FuzzException($"The returned headers are rejected: {roundTripError}");
         // Control characters are returned as spaces to prevent header injection, so they do not round-trip.
         if (lines.Any(static line => line.Any(static c => c is < ' ' or '\u007f'))) return "read";
-        if (ValueHeaders.Links(same, "/buckets/b") != ValueHeaders.Links(value, "/buckets/b")) throw new FuzzException("Links change when they are given back.");
-        if (!ValueHeaders.Of(same).SequenceEqual(ValueHeaders.Of(value))) throw new FuzzException("Headers change when they are given back.");
+        if (ValueHeaders.Links(same, "/buckets/b") != ValueHeaders.Links(value, "/buckets/b")) throw new FuzzException("Links change when they are written back.");
+        if (!ValueHeaders.Of(same).SequenceEqual(ValueHeaders.Of(value))) throw new FuzzException("Headers change when they are written back.");
         return "read";
     }
 }

@@ -81,9 +81,9 @@ public sealed class AdminTests
         Assert.Contains("\"clock_doubt\":null", (await service.Ask("GET", "/admin/node")).Body, StringComparison.Ordinal);
         service.Node.ClockDoubt = "node2's clock is 60 min ahead of most members'.";
         Assert.Equal(service.Node.ClockDoubt, (await service.Json("/admin/node")).GetProperty("clock_doubt").GetString());
-        service.Node.Absence = "node1 is no member of the cluster any more: it has left.";
+        service.Node.Absence = "node1 is no longer a member of the cluster: it has left.";
         Assert.StartsWith(
-            """{"name":"node1","pid":4711,"serving":false,"absence":"node1 is no member of the cluster any more: it has left.",""",
+            """{"name":"node1","pid":4711,"serving":false,"absence":"node1 is no longer a member of the cluster: it has left.",""",
             (await service.Ask("GET", "/admin/node")).Body, StringComparison.Ordinal);
         Assert.Contains("dynamo_serving 0", (await service.Ask("GET", "/metrics")).Body, StringComparison.Ordinal);
         Assert.Equal(

@@ -39,20 +39,20 @@ internal sealed record Capture(
         var lines = block[..request].Split('\n');
         var head = block[(request + 13)..response].TrimEnd('\n').Split('\n');
         var words = head[0].Split(' ');
-        var answer = ReadResponse(block[(block.IndexOf('\n', response + 1) + 1)..].Replace("HTTP/1.1 100 Continue\n\n", ""));
-        return new Capture(file, lines[0], words[0], words[1], [.. head.Skip(1).Select(Split)], BodyOf(lines[1]), answer);
+        var parsed = ReadResponse(block[(block.IndexOf('\n', response + 1) + 1)..].Replace("HTTP/1.1 100 Continue\n\n", ""));
+        return new Capture(file, lines[0], words[0], words[1], [.. head.Skip(1).Select(Split)], BodyOf(lines[1]), parsed);
     }
 
-    private static RawAnswer ReadResponse(string answer)
+    private static RawAnswer ReadResponse(string text)
     {
-        var end = answer.IndexOf("\n\n", StringComparison.Ordinal);
-        var status = answer[..end].Split('\n');
+        var end = text.IndexOf("\n\n", StringComparison.Ordinal);
+        var status = text[..end].Split('\n');
         var headers = status.Skip(1).Select(Split).ToList();
         var length = headers.FirstOrDefault(static h => h.Name == "Content-Length").Value;
-        var body = answer[(end + 2)..];
+        var body = text[(end + 2)..];
         if (length is not null && !headers.Any(static h => h.Value.StartsWith("multipart/", StringComparison.Ordinal)))
             body = body[..Math.Min(body.Length, int.Parse(length))];
-        return new RawAnswer(int.Parse(status[0].Split(' ')[1]), headers, body, answer);
+        return new RawAnswer(int.Parse(status[0].Split(' ')[1]), headers, body, text);
     }
 
     private static (string Name, string Value) Split(string line)

@@ -61,7 +61,7 @@ public sealed class CounterTests
         await using var service = await Service.Start();
         var rejected = await service.Ask("POST", Target, body);
         Assert.Equal(400, rejected.Status);
-        Assert.Contains("whole number", rejected.Body);
+        Assert.Contains("64-bit integer", rejected.Body);
         Assert.Empty(service.Node.Requests);
     }
 

@@ -216,18 +216,18 @@ public sealed class DataTypeTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("sets", "{\"add\":5}", 400, "An element is a text in quotation marks, and 5 is none.")]
+    [InlineData("sets", "{\"add\":5}", 400, "An element must be a JSON string, but got 5.")]
     [InlineData("sets", "5", 400, "Invalid operation on datatype 'set': 5")]
     [InlineData("sets", "{\"add\":\"a\",\"context\":\"no\"}", 400, "The context is not base64")]
-    [InlineData("sets", "{\"add\":\"\\ud800\"}", 400, "half a surrogate pair")]
+    [InlineData("sets", "{\"add\":\"\\ud800\"}", 400, "unpaired UTF-16 surrogate")]
     [InlineData("sets", "{\"remove\":\"a\",\"context\":\"bm8h\"}", 400, "context")]
     [InlineData("counters", "1.5", 400, "Invalid operation on datatype 'counter': 1.5")]
     [InlineData("counters", "99999999999999999999", 400, "Invalid operation on datatype 'counter'")]
     [InlineData("counters", "", 400, "The body is empty.")]
-    [InlineData("maps", "{\"update\":{\"name\":\"Ann\"}}", 400, "\"name\" names no field")]
+    [InlineData("maps", "{\"update\":{\"name\":\"Ann\"}}", 400, "\"name\" is not a valid field name")]
     [InlineData("maps", "{\"update\":{\"name_register\":5}}", 400, "Invalid operation on datatype 'register': 5")]
     [InlineData("maps", "{\"update\":{\"vip_flag\":\"on\"}}", 400, "Invalid operation on datatype 'flag': \"on\"")]
-    [InlineData("maps", "{\"remove\":7}", 400, "7 names no field")]
+    [InlineData("maps", "{\"remove\":7}", 400, "7 is not a valid field name")]
     [InlineData("nope", "1", 404, "Unknown bucket type: nope")]
     public async Task An_invalid_update_is_rejected_with_a_message(string type, string body, int status, string expectedError)
     {
@@ -246,7 +246,7 @@ public sealed class DataTypeTests : IAsyncLifetime
         Assert.Equal(204, (await Ask("PUT", own, "{\"props\":{\"datatype\":\"set\",\"n_val\":2}}")).Status);
         Assert.Equal(400, (await Ask("PUT", own, "{\"props\":{\"allow_mult\":false}}")).Status);
         var (_, rejected) = await Ask("PUT", "/types/sets/props", "{\"props\":{\"datatype\":\"map\"}}");
-        Assert.Contains("stays as it is", rejected, StringComparison.Ordinal);
+        Assert.Contains("cannot be changed after activation", rejected, StringComparison.Ordinal);
     }
 
     private int Port => new Uri(_cluster["node1"].Url).Port;

@@ -28,7 +28,7 @@ public sealed class DocumentedTests
             foreach (var each in paths)
             {
                 var response = await service.Ask("FOO", Regex.Replace(each, @"\{[a-z]+\}", "x"));
-                Assert.True(response.Status == 405, $"{cell} names {each}, which leads nowhere: {response.Status}");
+                Assert.True(response.Status == 405, $"{cell} names {each}, which is not a route: {response.Status}");
                 Assert.True(methods.TrueForAll(response.Header("Allow")!.Split(", ").Contains), $"{each} takes {response.Header("Allow")}, not {cell}");
                 seen++;
             }
@@ -47,7 +47,7 @@ public sealed class DocumentedTests
                 .Select(m => (File: Path.GetFileName(file), Path: m.Groups[1].Value))).Distinct().ToList();
         Assert.True(mentioned.Count > 10, $"only {mentioned.Count} paths were found");
         foreach (var (file, path) in mentioned.Where(static m => !m.Path.EndsWith('/')))
-            Assert.True((await service.Ask("FOO", path)).Status == 405, $"{file} mentions {path}, which leads nowhere");
+            Assert.True((await service.Ask("FOO", path)).Status == 405, $"{file} mentions {path}, which is not a route");
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class DocumentedTests
             {
                 var response = await RawHttp.Send(service.Port, Request(cells[0], size));
                 Assert.True((response.Status == rejected) == (size > max), $"{cells[0]} of {size}: {response.Status} {response.Body}");
-                if (size > max) Assert.True(response.Body.Length > 10, $"{cells[0]} is refused without a word");
+                if (size > max) Assert.True(response.Body.Length > 10, $"{cells[0]} is rejected without an error message");
             }
         }
     }

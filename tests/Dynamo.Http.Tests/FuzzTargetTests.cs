@@ -23,14 +23,14 @@ public sealed class FuzzTargetTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData("throws", "IndexOutOfRangeException")]
-    [InlineData("hoards", "made it allocate")]
-    [InlineData("is tame", "no input was of the class refused")]
+    [InlineData("allocates", "made it allocate")]
+    [InlineData("never rejects", "no input was of the class refused")]
     public void A_failing_target_is_reported_with_its_input(string how, string expectedError)
     {
         var run = new FuzzRun(new Planted(how), 7);
         run.Run(20_000);
         Assert.Contains(expectedError, run.Failure, StringComparison.Ordinal);
-        if (how == "is tame") return;
+        if (how == "never rejects") return;
         Assert.Matches("--target planted --input 2A[0-9A-F]*$", run.Failure);
         var input = Convert.FromHexString(run.Failure[(run.Failure.LastIndexOf(' ') + 1)..]);
         Assert.Contains(expectedError, new FuzzRun(new Planted(how), 0).Replay(input), StringComparison.Ordinal);
@@ -54,7 +54,7 @@ public sealed class FuzzTargetTests(ITestOutputHelper output)
         public override string Try(ReadOnlyMemory<byte> input)
         {
             if (input.IsEmpty || input.Span[0] != 42) return "read";
-            if (how == "hoards") GC.KeepAlive(new byte[20_000]);
+            if (how == "allocates") GC.KeepAlive(new byte[20_000]);
             var none = Array.Empty<byte>();
             return how == "throws" ? $"{none[input.Length]}" : "read";
         }

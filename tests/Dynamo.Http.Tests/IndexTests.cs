@@ -105,15 +105,15 @@ public sealed class IndexTests
         await using var service = await StartWithData();
         var pages = 0;
         service.Node.Instead = request => request is not FindRequest ? null : Task.FromResult<Outcome>(++pages % 2 == 1
-            ? new Matches([new IndexPlace(IndexField.OfNumber(1), "k"u8.ToArray())], Last: false) : new NotReady("A sentence."));
-        Assert.Equal((503, "A sentence.\n"), await Ask("age_int/0/99"));
+            ? new Matches([new IndexPlace(IndexField.OfNumber(1), "k"u8.ToArray())], Last: false) : new NotReady("Not ready."));
+        Assert.Equal((503, "Not ready.\n"), await Ask("age_int/0/99"));
         var (status, body) = await Ask("age_int/0/99?stream=true");
         Assert.Equal(200, status);
         Assert.Contains("""{"keys":["k"]}""", body);
-        Assert.Contains("""{"error":"A sentence."}""", body);
+        Assert.Contains("""{"error":"Not ready."}""", body);
         Assert.EndsWith("--\r\n", body);
         pages = 1;
-        Assert.Equal((503, "A sentence.\n"), await Ask("age_int/0/99?stream=true"));
+        Assert.Equal((503, "Not ready.\n"), await Ask("age_int/0/99?stream=true"));
 
         async Task<(int Status, string Body)> Ask(string query)
         {
@@ -140,16 +140,16 @@ public sealed class IndexTests
     [InlineData("age_int/old", "Could not parse field 'age_int', value 'old'.")]
     [InlineData("age_int/1/old", "Could not parse field 'age_int', value 'old'.")]
     [InlineData("age/1", "Unknown field type for field: 'age'.")]
-    [InlineData("name_bin", "names a term")]
+    [InlineData("name_bin", "needs a term")]
     [InlineData("name_bin/%zz", "two hexadecimal digits")]
-    [InlineData("name_bin/a?max_results=0", "whole number from 1 on")]
-    [InlineData("name_bin/a?max_results=-1", "whole number from 1 on")]
+    [InlineData("name_bin/a?max_results=0", "must be a positive integer")]
+    [InlineData("name_bin/a?max_results=-1", "must be a positive integer")]
     [InlineData("name_bin/a?stream=perhaps", "stream query parameter must be true or false")]
     [InlineData("name_bin/a?return_terms=2", "return_terms query parameter must be true or false")]
     [InlineData("name_bin/a?pagination_sort=x", "pagination_sort query parameter must be true or false")]
     [InlineData("name_bin/a?timeout=x", "Bad timeout value")]
-    [InlineData("name_bin/a?continuation=junk", "given back as it was received")]
-    [InlineData("name_bin/a?continuation=g2gCYR5tAAAAA2Fubg==", "given back as it was received")]
+    [InlineData("name_bin/a?continuation=junk", "send it back exactly as it was received")]
+    [InlineData("name_bin/a?continuation=g2gCYR5tAAAAA2Fubg==", "send it back exactly as it was received")]
     [InlineData("age_int/1?term_regex=3.", "Can not use term regular expression")]
     public async Task An_invalid_query_is_rejected_with_a_message(string query, string message)
     {

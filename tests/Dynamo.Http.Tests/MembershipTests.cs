@@ -70,7 +70,7 @@ public sealed class MembershipTests
         foreach (var (path, status) in ((string, int)[])[("plan", 200), ("clear", 200), ("commit", 409)])
             Assert.Equal((path, status), (path, (await service.Ask("POST", "/admin/cluster/" + path, body, headers)).Status));
         var more = await service.Ask("POST", "/admin/cluster/plan", "{\"node\":\"node4\"}", "Content-Type: application/json");
-        Assert.Equal((400, "Nothing is taken here but an empty body or {}.\n"), (more.Status, more.Body));
+        Assert.Equal((400, "The body must be empty or {}.\n"), (more.Status, more.Body));
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class MembershipTests
         else await Post(service, "join", $$"""{"node":"{{later}}"}""");
         var stale = await Post(service, "commit", $$"""{"based_on":"{{plan.GetProperty("based_on").GetString()}}"}""");
         Assert.Equal(409, stale.Status);
-        Assert.Contains("look at a new plan", stale.Body);
+        Assert.Contains("review a new plan", stale.Body);
         var again = await service.Json("/admin/cluster/plan");
         Assert.Equal(202, (await Post(service, "commit", $$"""{"based_on":"{{again.GetProperty("based_on").GetString()}}"}""")).Status);
     }
@@ -103,10 +103,10 @@ public sealed class MembershipTests
     [Theory]
     [InlineData("leave", """{"node":"node9"}""", "node9 is not a member, so it cannot leave.")]
     [InlineData("remove", """{"node":"node3"}""", "node3 is reachable: let it leave")]
-    [InlineData("join", """{"node":"node1"}""", "node1 is a member already.")]
+    [InlineData("join", """{"node":"node1"}""", "node1 is already a member.")]
     [InlineData("replace", """{"old":"node9","new":"node8"}""", "node9 is not a member, so it cannot be replaced.")]
-    [InlineData("replace", """{"old":"node1","new":"node2"}""", "node2 is a member already, so it cannot replace node1.")]
-    [InlineData("weight", """{"node":"node1","weight":1}""", "node1 has the weight 1 already.")]
+    [InlineData("replace", """{"old":"node1","new":"node2"}""", "node2 is already a member, so it cannot replace node1.")]
+    [InlineData("weight", """{"node":"node1","weight":1}""", "node1 already has weight 1.")]
     public async Task An_impossible_change_is_409_with_a_message(string kind, string body, string expectedError)
     {
         await using var service = await Service.Start();

@@ -58,8 +58,8 @@ public sealed class PropertiesTests
     }
 
     [Theory]
-    [InlineData("{\u00E2\u0080\u009Cprops\u00E2\u0080\u009D:{}}", "Line 1, column 2: \u00E2\u0080\u009C is no quotation mark in JSON; \" is.")]
-    [InlineData("{\n  'props':{}}", "Line 2, column 3: ' is no quotation mark in JSON; \" is.")]
+    [InlineData("{\u00E2\u0080\u009Cprops\u00E2\u0080\u009D:{}}", "Line 1, column 2: \u00E2\u0080\u009C is not a valid quotation mark in JSON; use \".")]
+    [InlineData("{\n  'props':{}}", "Line 2, column 3: ' is not a valid quotation mark in JSON; use \".")]
     [InlineData(" ", "The body is empty.")]
     public async Task Invalid_JSON_is_rejected_with_the_cause(string body, string expectedError)
     {
@@ -159,10 +159,10 @@ public sealed class PropertiesTests
     }
 
     [Theory]
-    [InlineData("{\"props\":{\"allow_mutl\":false,\"n_val\":2}}", "allow_mutl is not a property; allow_mult is. Nothing was changed.")]
-    [InlineData("{\"props\":{\"last_writes_win\":true}}", "last_writes_win is not a property; last_write_wins is.")]
+    [InlineData("{\"props\":{\"allow_mutl\":false,\"n_val\":2}}", "Unknown property allow_mutl; did you mean allow_mult? Nothing was changed.")]
+    [InlineData("{\"props\":{\"last_writes_win\":true}}", "Unknown property last_writes_win; did you mean last_write_wins?")]
     [InlineData("{\"props\":{\"n_val\":2}", "Line 1, column 21 is not JSON: ")]
-    [InlineData("{\"props\":\n{'n_val':2}}", "Line 2, column 2: ' is no quotation mark in JSON; \" is.")]
+    [InlineData("{\"props\":\n{'n_val':2}}", "Line 2, column 2: ' is not a valid quotation mark in JSON; use \".")]
     public async Task Typos_and_syntax_errors_are_identified(string body, string expectedError)
     {
         await using var service = await Service.Start();
@@ -187,7 +187,7 @@ public sealed class PropertiesTests
         {
             var response = await service.Ask("PUT", path, $"{{\"props\":{{\"n_val\":2,{hooks}}}}}", Json);
             Assert.Equal(status, response.Status);
-            if (status == 400) Assert.Contains("There are no commit hooks here", response.Body, StringComparison.Ordinal);
+            if (status == 400) Assert.Contains("Commit hooks are not supported", response.Body, StringComparison.Ordinal);
             Assert.Equal(status == 400 ? 3 : 2, service.Node.Properties("b").NVal);
         }
     }

@@ -116,7 +116,7 @@ public sealed class ProxyTests
         await using var service = await Service.Start();
         var put = await service.Ask("PUT", Target, "{}", headers);
         Assert.Equal(stored is null ? 400 : 204, put.Status);
-        if (stored is null) Assert.Equal("The request has several values for Content-Type, which can have one.\n", put.Body);
+        if (stored is null) Assert.Equal("The request has several values for Content-Type; only one is allowed.\n", put.Body);
         else Assert.Equal(stored, (await service.Ask("GET", Target, "", $"Accept: {stored.Split(';')[0]}")).Header("Content-Type"));
         Assert.Equal(stored is null ? 404 : 200, (await service.Ask("GET", Target)).Status);
     }

@@ -85,7 +85,7 @@ internal static class RawHttp
     public static RawAnswer Parse(string wire)
     {
         var end = wire.IndexOf("\r\n\r\n", StringComparison.Ordinal);
-        Assert.True(end > 0, $"No answer, but: {wire}");
+        Assert.True(end > 0, $"Not an HTTP response: {wire}");
         var lines = wire[..end].Split("\r\n");
         var status = int.Parse(lines[0].Split(' ')[1]);
         if (status == 100) return Parse(wire[(end + 4)..]);

@@ -98,7 +98,7 @@ public sealed class ReadTests
         { new TooLarge("Too large."), 413, "Too large." },
         { new BadContext("Bad context."), 400, "Bad context." },
         { new BadRequest("Bad request."), 400, "Bad request." },
-        { new Listing(null, [], true), 500, "The node answered with Listing, which nobody asked for." },
+        { new Listing(null, [], true), 500, "Unexpected outcome: Listing." },
     };
 
     [Theory]

@@ -65,11 +65,11 @@ public sealed class RightsTests
                         var before = service.Node.Requests.Count;
                         var response = await service.Ask(method, path, method == "GET" ? "" : "{}", $"Authorization: Bearer {Tokens[(int)granted]}", "Accept: application/json");
                         var expected = needed == Right.None ? 0 : granted == Right.None ? 401 : granted < needed ? 403 : 0;
-                        Assert.True(expected == 0 ? response.Status is not (401 or 403) : response.Status == expected, $"{method} {path} of who {Tokens[(int)granted]}: {response.Status}");
+                        Assert.True(expected == 0 ? response.Status is not (401 or 403) : response.Status == expected, $"{method} {path} with token {Tokens[(int)granted]}: {response.Status}");
                         if (expected > 0) Assert.Equal(before, service.Node.Requests.Count);
                         if (expected == 403)
                             Assert.Equal($"The token \"{tokens[(int)granted - 1].Name}\" may {granted}; this needs one that may {needed}.\n", response.Body, ignoreCase: true);
-                        if (expected == 401) Assert.Equal("This node does not know that bearer token.\n", response.Body);
+                        if (expected == 401) Assert.Equal("The bearer token is not valid on this node.\n", response.Body);
                     }
     }
 

@@ -22,7 +22,7 @@ public sealed class SameOriginTests
         var response = await Send(service, "POST", "/admin/repair", $"localhost:{service.Port}", $"Origin: {origin.Replace("{port}", $"{service.Port}")}");
         Assert.Equal(status, response.Status);
         Assert.Equal(status == 202 ? 30 : 0, service.Node.Progress!.PairsOfRepair);
-        if (status == 403) Assert.Contains("page of another site", response.Body);
+        if (status == 403) Assert.Contains("Cross-origin writes are not allowed", response.Body);
     }
 
     [Theory]

@@ -150,7 +150,7 @@ public sealed class ServerTests
                 var response = await service.Ask(method, path, method == "GET" ? "" : "{}", "Content-Type: application/json");
                 Assert.True(response.Status == 401, $"{method} {path}: {response.Status}");
                 Assert.Equal("Bearer", response.Header("WWW-Authenticate"));
-                Assert.StartsWith("This node asks for a bearer token in the Authorization header", response.Body);
+                Assert.StartsWith("This node requires a bearer token in the Authorization header", response.Body);
             }
     }
 

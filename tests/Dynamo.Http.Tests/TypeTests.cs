@@ -42,17 +42,17 @@ public sealed class TypeTests
     }
 
     [Theory]
-    [InlineData("create", "{\"type\":\"kv\"}", 409, "kv is an active bucket type already.")]
-    [InlineData("create", "{\"type\":\"default\"}", 409, "default is an active bucket type already.")]
+    [InlineData("create", "{\"type\":\"kv\"}", 409, "kv is already an active bucket type.")]
+    [InlineData("create", "{\"type\":\"default\"}", 409, "default is already an active bucket type.")]
     [InlineData("create", "{\"type\":\"x\",\"props\":{\"n_val\":0}}", 400, "n_val is 0")]
     [InlineData("create", "{\"type\":\"x\",\"props\":{\"datatype\":\"flag\"}}", 400, "datatype must be one of counter, set, map, hll and gset.")]
-    [InlineData("create", "{\"type\":\"x\",\"props\":{\"consistent\":true}}", 400, "There are no bucket types with consistent here.")]
+    [InlineData("create", "{\"type\":\"x\",\"props\":{\"consistent\":true}}", 400, "Bucket types with consistent are not supported.")]
     [InlineData("create", "{\"type\":\"x\",\"properties\":{}}", 400, "The body must be")]
     [InlineData("create", "{\"type\":\"\"}", 400, "The body must be")]
     [InlineData("create", "{\"type\":\"\\udfffkv\\udfffb\"}", 400, "The body must be")]
     [InlineData("create", "kv", 400, "Line 1, column 1 is not JSON")]
     [InlineData("activate", "{\"type\":\"x\"}", 404, "x is not an existing bucket type.")]
-    [InlineData("update", "{\"type\":\"default\",\"props\":{\"datatype\":\"set\"}}", 400, "create a type with it")]
+    [InlineData("update", "{\"type\":\"default\",\"props\":{\"datatype\":\"set\"}}", 400, "Create a new type")]
     public async Task An_invalid_type_operation_is_rejected_with_a_message(string verb, string body, int status, string expectedError)
     {
         await using var service = await Service.Start();

@@ -15,7 +15,7 @@ public sealed class WriteTests
         var response = await RawHttp.Send(
             service.Port, $"PUT {Target} HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\nrubbish\r\n");
         Assert.Equal(400, response.Status);
-        Assert.Contains("cut short", response.Body);
+        Assert.Contains("truncated", response.Body);
         Assert.Empty(service.Node.Requests);
     }
 
@@ -56,7 +56,7 @@ public sealed class WriteTests
         await using var service = await Service.Start();
         var response = await service.Put(Target, "x", $"X-Dynamo-Ttl: {written}");
         Assert.Equal(400, response.Status);
-        Assert.Contains("time to live", response.Body);
+        Assert.Contains("not a valid TTL", response.Body);
         Assert.Empty(service.Node.Requests);
     }
 
@@ -86,7 +86,7 @@ public sealed class WriteTests
             service.Port,
             $"PUT {Target} HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: a/b\r\nExpect: 100-continue\r\nContent-Length: 1048577\r\n\r\n");
         Assert.StartsWith("HTTP/1.1 413", response.Wire);
-        Assert.Equal("The value has more than 1048576 bytes, the limit.\n", response.Body);
+        Assert.Equal("The value exceeds the limit of 1048576 bytes.\n", response.Body);
     }
 
     [Fact]
@@ -279,7 +279,7 @@ public sealed class WriteTests
         var read = (await service.Ask("GET", Target)).Header("X-Riak-Vclock");
         Assert.Equal(204, (await service.Put(Target, "two", $"X-Riak-If-Not-Modified: {read}")).Status);
         var late = await service.Put(Target, "three", $"X-Riak-If-Not-Modified: {read}");
-        Assert.Equal((409, "The value is not the one that X-Riak-If-Not-Modified names; nothing was stored.\n"), (late.Status, late.Body));
+        Assert.Equal((409, "The current value does not match X-Riak-If-Not-Modified; nothing was stored.\n"), (late.Status, late.Body));
         Assert.Equal("two", (await service.Ask("GET", Target)).Body);
     }
 

@@ -7,7 +7,7 @@ public static class Chromium
         ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome", "microsoft-edge", "msedge"];
 
     /// <summary>The advice shown when no browser is found.</summary>
-    public const string Advice = "no Chromium was found; install one, or name its program in CHROMIUM";
+    public const string Advice = "no Chromium was found; install one, or set CHROMIUM to its path";
 
     /// <summary>
     /// Returns the executable set in CHROMIUM, else one on PATH, else one installed by Playwright, else null.

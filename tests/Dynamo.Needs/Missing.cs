@@ -10,7 +10,7 @@ internal static class Missing
 
     public static string? Hosts { get; } =
         !OperatingSystem.IsLinux() ? "Needs network namespaces, which only Linux has."
-        : !Environment.IsPrivilegedProcess ? "Needs the right to make network namespaces: run it as root."
+        : !Environment.IsPrivilegedProcess ? "Needs permission to create network namespaces: run it as root."
         : !OnPath("ip") ? "Needs the command ip: install iproute2."
         : null;
 

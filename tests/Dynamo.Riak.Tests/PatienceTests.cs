@@ -88,7 +88,7 @@ public sealed class PatienceTests : IAsyncLifetime
         await last.Ask(Codes.Get, Get, RpbGetResp.Parser);
         Assert.Null(await ReadOrNull(idle));
         using var rejected = new Wire(small.Port);
-        Assert.Equal("This node can have no more connections at the moment.", await rejected.Refused(Codes.Get, Get));
+        Assert.Equal("This node has too many open connections.", await rejected.Refused(Codes.Get, Get));
         await active.Ask(Codes.Get, Get, RpbGetResp.Parser);
     }
 

@@ -81,7 +81,7 @@ public sealed class RightsTests
 
         await WriteTokenFile("new");
         await next.Ask(Codes.Get, Get, RpbGetResp.Parser);
-        Assert.Contains("no longer taken", await wire.Refused(Codes.Get, Get), StringComparison.Ordinal);
+        Assert.Contains("no longer valid", await wire.Refused(Codes.Get, Get), StringComparison.Ordinal);
         // The node closes the connection, so that the client reconnects with its new token.
         Assert.Null(await wire.Read());
         using var late = new Wire(riak.Port);

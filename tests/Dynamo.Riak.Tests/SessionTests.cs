@@ -121,9 +121,9 @@ public sealed class SessionTests
         await using var cluster = await Start(settings: NodeSettings.Standard with { MaxValueBytes = 1000 });
         using var wire = new Wire(cluster["node1"].RiakPort);
         var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = ByteString.CopyFrom(new byte[1001]) } };
-        Assert.Contains("more than 1000 bytes", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
+        Assert.Contains("exceeds the limit of 1000 bytes", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
         put.Content.Value = ByteString.CopyFrom(new byte[3_000_000]);
-        Assert.Contains("at most", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
+        Assert.Contains("the limit is", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
         put.Content.Value = ByteString.CopyFrom(new byte[1000]);
         await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
         Assert.Equal(1000, (await wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser)).Content[0].Value.Length);
@@ -233,8 +233,8 @@ public sealed class SessionTests
         var type = ByteString.CopyFromUtf8("kv");
         foreach (var props in rejected)
         {
-            Assert.StartsWith("There are no commit hooks here", await wire.Refused(Codes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }), StringComparison.Ordinal);
-            Assert.StartsWith("There are no commit hooks here", await wire.Refused(Codes.SetBucketType, new RpbSetBucketTypeReq { Type = type, Props = props }), StringComparison.Ordinal);
+            Assert.StartsWith("Commit hooks are not supported", await wire.Refused(Codes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }), StringComparison.Ordinal);
+            Assert.StartsWith("Commit hooks are not supported", await wire.Refused(Codes.SetBucketType, new RpbSetBucketTypeReq { Type = type, Props = props }), StringComparison.Ordinal);
         }
 
         var get = new RpbGetBucketReq { Bucket = Bucket };
