@@ -3,20 +3,17 @@ using Dynamo.Client;
 
 namespace ShoppingCart;
 
-/// <summary>
-/// What the first version of this shop has left in a cart: an object, whose versions the shop had to merge itself.
-/// </summary>
+/// <summary>A cart in the shop's legacy format: a plain object whose siblings the application merges.</summary>
 /// <remarks>
-/// It has a line for each piece, and no text any more in a line that was taken out. Nothing is put in any more, so
-/// these carts become empty with time.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
+/// It has one line per unit; a removed line keeps its ID with a null item, as a tombstone. Nothing is added in this
+/// format any more, so these carts empty over time. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
 /// </remarks>
 public sealed class FormerCart(DynamoClient dynamo, string shopper)
 {
     public async Task<IEnumerable<string>> Items() =>
         (await dynamo.Read<Content>("carts", shopper))?.Lines.Values.OfType<string>() ?? [];
 
-    /// <summary>Takes one out; false when there is none.</summary>
+    /// <summary>Removes one unit of an item. Returns false if the cart has none.</summary>
     public async Task<bool> Remove(string item)
     {
         if (!(await Items()).Contains(item)) return false;

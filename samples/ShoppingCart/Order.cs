@@ -2,14 +2,14 @@ using Dynamo.Client;
 
 namespace ShoppingCart;
 
-/// <summary>What somebody has bought. It is written once, and found by whose it is.</summary>
+/// <summary>A purchase. It is written once and found through a secondary index on the shopper.</summary>
 public sealed record Order(string Shopper, DateTimeOffset Placed, KeyValuePair<string, int>[] Items)
 {
-    /// <summary>Buys what is in a cart; null when there is nothing.</summary>
+    /// <summary>Places an order for the contents of a cart. Returns null if the cart is empty.</summary>
     /// <remarks>
-    /// The order is written first: whoever is interrupted has both, and loses nothing. Two who buy one cart at the same
-    /// moment both do: a store that always takes writes cannot prevent that, and a shop that must asks before it sends
-    /// anything.
+    /// The order is written before the cart is emptied, so an interruption loses nothing. Two concurrent checkouts of
+    /// one cart both succeed: an always-writable store cannot prevent that, so a real shop would confirm before
+    /// shipping.
     /// </remarks>
     public static async Task<Order?> Place(DynamoClient dynamo, string shopper)
     {
@@ -22,7 +22,7 @@ public sealed record Order(string Shopper, DateTimeOffset Placed, KeyValuePair<s
         return order;
     }
 
-    /// <summary>All that somebody has bought, the latest first.</summary>
+    /// <summary>Returns a shopper's orders, newest first.</summary>
     public static async Task<IEnumerable<Order>> Of(DynamoClient dynamo, string shopper) =>
         await dynamo.Find<Order>("orders", "shopper", shopper).Select(static found => found.Value!)
             .OrderByDescending(static order => order.Placed).ToListAsync();

@@ -4,7 +4,7 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using ShoppingCart;
 
-// A small shop whose sessions, carts and orders lie in a Dynamo cluster. It runs as often as you like: all share them.
+// A small shop that stores sessions, carts and orders in a Dynamo cluster. Any number of instances can share them.
 //   dotnet run --project samples/ShoppingCart -- --contact 127.0.0.1:18098 --urls http://127.0.0.1:5000
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
 var contacts = args.Zip(args.Skip(1)).Where(static pair => pair.First == "--contact").Select(static pair => pair.Second).ToArray();
@@ -26,7 +26,7 @@ app.UseSession();
 app.MapHealthChecks("/health");
 app.MapPrometheusScrapingEndpoint();
 
-// Who shops is remembered in the session; two browsers with one name share a cart.
+// The session stores the shopper's name. Two browsers that use the same name share a cart.
 app.MapGet("/name", static (HttpContext context) => context.Session.GetString("name") ?? "");
 app.MapPut("/name", static (string name, HttpContext context) => context.Session.SetString("name", name));
 
@@ -44,7 +44,7 @@ app.MapDelete("/cart", static async (string item, HttpContext context, DynamoCli
     return await cart.Items();
 });
 
-// Buying makes an order of the cart; orders are found by who has bought.
+// Checkout turns the cart into an order. Orders are queried by shopper.
 app.MapGet("/orders", static (HttpContext context, DynamoClient dynamo) => Order.Of(dynamo, NameOf(context)));
 app.MapPost("/orders", static async (HttpContext context, DynamoClient dynamo) =>
 {

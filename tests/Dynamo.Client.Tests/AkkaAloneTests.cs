@@ -8,13 +8,13 @@ using Dynamo.Storage;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>A node that knows no connections but those of Akka.Remote, as those of earlier versions do.</summary>
+/// <summary>The client against a node that accepts only Akka.Remote connections, as earlier versions do.</summary>
 public sealed class AkkaAloneTests
 {
     [Theory]
     [InlineData("127.0.0.1")]
     [InlineData("localhost")]
-    public async Task It_is_spoken_to_by_an_actor_system_of_the_clients_own(string host)
+    public async Task The_client_connects_through_a_private_actor_system(string host)
     {
         var self = LoopbackCluster.Name(1);
         var endpoints = LoopbackCluster.FreePorts(self);
@@ -36,11 +36,11 @@ public sealed class AkkaAloneTests
             Assert.Equal("milk", (await client.Get("b", "k")).Text);
             Assert.IsType<Stored>((await client.Put("b", "large", new byte[500_000])).Outcome);
             Assert.Equal(500_000, (await client.Get("b", "large")).Value!.Body.Length);
-            // It does not say what it knows, so it is asked for nothing that an older one would not.
+            // The node does not report its protocol level, so the client uses no feature that an old node lacks.
             var expiring = new PutOptions { Ttl = TimeSpan.FromMinutes(1) };
-            var refused = await client.Put("b", "k", "milk"u8.ToArray(), options: expiring);
-            var why = Assert.IsType<NotReady>(refused.Outcome).Reason;
-            Assert.Contains("over Akka.Remote alone", why, StringComparison.Ordinal);
+            var rejected = await client.Put("b", "k", "milk"u8.ToArray(), options: expiring);
+            var reason = Assert.IsType<NotReady>(rejected.Outcome).Reason;
+            Assert.Contains("over Akka.Remote alone", reason, StringComparison.Ordinal);
         }
 
         await Task.WhenAll(shop.Terminate(), node.Terminate());
@@ -49,7 +49,7 @@ public sealed class AkkaAloneTests
     [Theory]
     [InlineData("own", true)]
     [InlineData("another", false)]
-    public async Task With_TLS_it_is_known_by_its_authority(string authority, bool isHeard)
+    public async Task With_TLS_the_node_is_verified_against_the_certificate_authority(string authority, bool isTrusted)
     {
         var folder = Directory.CreateTempSubdirectory("dynamo-authority-").FullName;
         foreach (var name in (string[])["own", "another"])
@@ -88,9 +88,9 @@ public sealed class AkkaAloneTests
             {
                 Authority = DevelopmentCertificates.AuthorityFile(Path.Combine(folder, authority)),
             },
-            Timeout = TimeSpan.FromSeconds(isHeard ? 30 : 3),
+            Timeout = TimeSpan.FromSeconds(isTrusted ? 30 : 3),
         }))
-            Assert.Equal(isHeard, (await client.Put("b", "k", "milk"u8.ToArray())).IsSuccess);
+            Assert.Equal(isTrusted, (await client.Put("b", "k", "milk"u8.ToArray())).IsSuccess);
         await Task.WhenAll(shop.Terminate(), node.Terminate());
         Directory.Delete(folder, recursive: true);
     }

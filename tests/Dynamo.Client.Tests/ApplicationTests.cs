@@ -10,12 +10,11 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>
-/// An application with an Akka cluster, JSON messages, snapshots and TLS of its own adds the client, and all of that
-/// goes on as before.
+/// Adding the client does not affect an application's own Akka cluster, JSON messages, snapshots or TLS.
 /// </summary>
 public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-shop-").FullName;
 
     public sealed record Order(string Item, int Count);
@@ -23,7 +22,7 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Its_messages_snapshots_and_certificates_go_on_while_it_uses_the_client()
+    public async Task Messages_snapshots_and_certificates_keep_working_alongside_the_client()
     {
         foreach (var name in (string[])["before", "after"])
         {
@@ -35,7 +34,7 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
 
         using var before = ActorSystem.Create("shop", Settings("before"));
         var cart = before.ActorOf(Props.Create(() => new Cart()), "cart");
-        Assert.Equal("saved", await cart.Ask<string>(new Order("milk", 1), Patience));
+        Assert.Equal("saved", await cart.Ask<string>(new Order("milk", 1), TestTimeout));
         using var after = ActorSystem.Create("shop", Settings("after").WithFallback(DynamoClient.DefaultConfig()));
         await using var client = DynamoClient.Start(after, new DynamoClientOptions { Contacts = [nodes.Contact(1)] });
         Assert.IsType<Stored>((await client.Put("shop", "cart", "milk"u8.ToArray())).Outcome);
@@ -45,17 +44,17 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
         await Cluster.Get(after).JoinAsync(Cluster.Get(before).SelfAddress);
         await LoopbackCluster.Until(
             () => Cluster.Get(before).State.Members.Count(static m => m.Status == MemberStatus.Up) == 2, "both are members");
-        var remote = await after.ActorSelection($"{Cluster.Get(before).SelfAddress}/user/cart").ResolveOne(Patience);
-        Assert.Equal(new Order("milk", 1), await remote.Ask<Order>("what is in it?", Patience));
+        var remote = await after.ActorSelection($"{Cluster.Get(before).SelfAddress}/user/cart").ResolveOne(TestTimeout);
+        Assert.Equal(new Order("milk", 1), await remote.Ask<Order>("what is in it?", TestTimeout));
 
-        // What was saved without it is found with it.
+        // A snapshot saved without the client can be recovered with it.
         var own = after.ActorOf(Props.Create(() => new Cart()), "cart");
-        Assert.Equal(new Order("milk", 1), await own.Ask<Order>("what is in it?", Patience));
+        Assert.Equal(new Order("milk", 1), await own.Ask<Order>("what is in it?", TestTimeout));
         await Task.WhenAll(before.Terminate(), after.Terminate());
     }
 
     [Fact]
-    public void The_settings_that_were_once_needed_add_to_an_application_and_change_nothing()
+    public void DefaultConfig_only_adds_settings_and_overrides_none()
     {
         using var plain = ActorSystem.Create("shop", Settings("none"));
         using var with = ActorSystem.Create("shop", Settings("none").WithFallback(DynamoClient.DefaultConfig()));
@@ -67,31 +66,31 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
     }
 
     [Fact]
-    public async Task With_those_settings_and_no_Akka_Remote_of_its_own_an_application_tells_nodes_actors_by_path()
+    public async Task With_DefaultConfig_an_application_without_Akka_Remote_can_message_node_actors_by_path()
     {
         using (var before = ActorSystem.Create("shop", Snapshots()))
         {
             var first = before.ActorOf(Props.Create(() => new Cart()));
-            Assert.Equal("saved", await first.Ask<string>(new Order("milk", 1), Patience));
+            Assert.Equal("saved", await first.Ask<string>(new Order("milk", 1), TestTimeout));
         }
 
         using var shop = ActorSystem.Create("shop", Snapshots().WithFallback(DynamoClient.DefaultConfig()));
         var gateway = shop.ActorSelection($"akka.tcp://dynamo@{nodes.Contact(1)}{ClientProtocol.GatewayPath}");
-        Assert.Equal(3, (await gateway.Ask<RingSnapshot>(new RingRequest(null), Patience)).Ring!.Members.Length);
+        Assert.Equal(3, (await gateway.Ask<RingSnapshot>(new RingRequest(null), TestTimeout)).Ring!.Members.Length);
 
-        // Types that are named in JSON are made of what it has saved itself, and not of what others send.
+        // JSON with type names is deserialized from the application's own snapshots, but not from remote messages.
         shop.ActorOf(Props.Create(() => new Cart()), "cart");
-        using var stranger = ActorSystem.Create("stranger", Settings("none"));
+        using var outsider = ActorSystem.Create("stranger", Settings("none"));
         var address = ((ExtendedActorSystem)shop).Provider.DefaultAddress;
         Assert.Equal("127.0.0.1", address.Host);
-        var cart = stranger.ActorSelection($"{address}/user/cart");
+        var cart = outsider.ActorSelection($"{address}/user/cart");
         cart.Tell(new Order("bread", 2));
-        Assert.Equal(new Order("milk", 1), await cart.Ask<Order>("what is in it?", Patience));
-        await Task.WhenAll(shop.Terminate(), stranger.Terminate());
+        Assert.Equal(new Order("milk", 1), await cart.Ask<Order>("what is in it?", TestTimeout));
+        await Task.WhenAll(shop.Terminate(), outsider.Terminate());
     }
 
     [Fact]
-    public void TlsConfig_encrypts_the_application_too_unless_its_own_settings_come_first()
+    public void TlsConfig_also_encrypts_the_application_unless_its_own_settings_take_precedence()
     {
         const string Section = "akka.remote.dot-netty.tcp";
         var tls = DynamoClient.TlsConfig("client.pfx", "secret", true);
@@ -100,7 +99,7 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
         Assert.False(Settings("none").WithFallback(tls).GetBoolean($"{Section}.enable-ssl"));
     }
 
-    // Each setting with the value in force, whichever of the files that lie over one another it comes from.
+    // Returns every setting with its effective value across all fallback layers.
     private static HashSet<string> Flat(ActorSystem system)
     {
         HashSet<string> paths = [];
@@ -146,15 +145,15 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
 
         public Cart()
         {
-            IActorRef? asker = null;
+            IActorRef? replyTo = null;
             Recover<SnapshotOffer>(offer => _order = (Order)offer.Snapshot);
             Command<Order>(order =>
             {
-                (_order, asker) = (order, Sender);
+                (_order, replyTo) = (order, Sender);
                 SaveSnapshot(order);
             });
-            Command<SaveSnapshotSuccess>(_ => asker.Tell("saved"));
-            Command<SaveSnapshotFailure>(failed => asker.Tell(failed.Cause.Message));
+            Command<SaveSnapshotSuccess>(_ => replyTo.Tell("saved"));
+            Command<SaveSnapshotFailure>(failed => replyTo.Tell(failed.Cause.Message));
             Command<string>(_ => Sender.Tell(_order));
         }
 

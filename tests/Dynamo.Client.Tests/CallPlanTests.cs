@@ -1,6 +1,6 @@
 namespace Dynamo.Client.Tests;
 
-/// <summary>How the time of one call is shared out, and when a refused request is made again.</summary>
+/// <summary>Division of a call's timeout among its requests, and backoff after a rejection.</summary>
 public sealed class CallPlanTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -9,14 +9,14 @@ public sealed class CallPlanTests
     [InlineData(10, 0, 3, 10)]
     [InlineData(10, 6, 2, 4)]
     [InlineData(4, 0, 2, 4)]
-    public void The_first_request_leaves_time_for_one_that_is_content_with_less(int limit, int elapsed, int share, int left)
+    public void The_first_request_leaves_time_for_a_retry_with_a_smaller_quorum(int limit, int elapsed, int share, int left)
     {
         var plan = new CallPlan(limit * Second);
         Assert.Equal((share * Second, left * Second), (plan.Share(elapsed * Second), plan.Left(elapsed * Second)));
     }
 
     [Fact]
-    public void Pauses_grow_to_a_second_and_end_with_the_time()
+    public void Backoff_grows_to_one_second_and_stops_at_the_deadline()
     {
         var plan = new CallPlan(10 * Second);
         var (elapsed, pauses) = (TimeSpan.Zero, new List<TimeSpan>());
@@ -33,12 +33,12 @@ public sealed class CallPlanTests
     }
 
     [Fact]
-    public void When_the_time_is_up_a_request_still_has_the_least_there_is()
+    public void After_the_deadline_a_request_still_gets_the_minimum_timeout()
     {
         var plan = new CallPlan(Second);
         Assert.Equal((CallPlan.Least, CallPlan.Least), (plan.Left(2 * Second), plan.Share(2 * Second)));
         Assert.False(plan.HasTime(Second));
-        // What cannot be a time-out goes on as it is, to whoever says so.
+        // An invalid timeout is passed on unchanged, to be rejected by validation.
         Assert.Equal(-Second, new CallPlan(-Second).Left(default));
     }
 }

@@ -7,15 +7,18 @@ using static Dynamo.Core.MembershipChange;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>A client that was started before the ring changed sends each request to its present owner. Section 6.4.</summary>
-/// <remarks>It would refresh the ring once an hour, so what it knows it has asked for because nodes said that it is behind.</remarks>
+/// <summary>A client started before a ring change routes each request to the current owner. Section 6.4.</summary>
+/// <remarks>
+/// The periodic refresh is set to one hour, so the client learns of a new ring only because responses show that its
+/// ring is stale.
+/// </remarks>
 public sealed class ChangedRingTests
 {
     private const int Keys = 60;
     private static readonly ChangeOrigin Origin = new(LoopbackCluster.Name(1), "test", default);
 
     [Fact]
-    public async Task A_client_follows_the_ring_through_a_join_and_the_leaving_of_its_only_contact()
+    public async Task A_client_follows_the_ring_through_a_join_and_the_departure_of_its_only_contact()
     {
         await using var cluster = LoopbackCluster.OfAndMore(3, 1);
         await cluster.StartAll();
@@ -27,12 +30,12 @@ public sealed class ChangedRingTests
         await Put(client, "old");
         await cluster.Start(4);
         await Commit(cluster[1], new Join(new RingMember(LoopbackCluster.Name(4)), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3, 4), "everybody works by the ring of four");
-        await LoopbackCluster.Until(() => GoesToOwners(cluster, client, 1, 2, 3, 4), "each put goes to the owner by the ring of four");
+        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3, 4), "all nodes use the four-node ring");
+        await LoopbackCluster.Until(() => GoesToOwners(cluster, client, 1, 2, 3, 4), "each put goes to the owner in the four-node ring");
 
         await Commit(cluster[2], new Leave(LoopbackCluster.Name(1), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 2, 3, 4), "the others work by the ring of three");
-        await LoopbackCluster.Until(() => GoesToOwners(cluster, client, 2, 3, 4), "each put goes to the owner by the ring without node1");
+        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 2, 3, 4), "the remaining nodes use the three-node ring");
+        await LoopbackCluster.Until(() => GoesToOwners(cluster, client, 2, 3, 4), "each put goes to the owner in the ring without node1");
         await cluster.Kill(1);
         await Put(client, "new");
         for (var i = 0; i < Keys; i++) Assert.NotEmpty((await client.Get("b", $"k{i}")).Siblings);
@@ -40,7 +43,7 @@ public sealed class ChangedRingTests
     }
 
     [Fact]
-    public async Task A_contact_that_is_no_member_leads_to_those_that_are()
+    public async Task A_contact_that_is_not_a_member_directs_the_client_to_the_members()
     {
         await using var cluster = LoopbackCluster.OfAndMore(1, 1);
         await cluster.Start(1);
@@ -53,7 +56,7 @@ public sealed class ChangedRingTests
         await system.Terminate();
     }
 
-    // One put of each key; whether each node has coordinated exactly those that it is the first owner of.
+    // Puts every key once. Returns whether each node coordinated exactly the keys of which it is the first owner.
     private static bool GoesToOwners(LoopbackCluster cluster, DynamoClient client, params int[] members)
     {
         var before = members.ToDictionary(static i => i, i => Coordinated(cluster[i]));
@@ -70,8 +73,8 @@ public sealed class ChangedRingTests
         for (var i = 0; i < Keys; i++)
         {
             var read = await client.Get("b", $"k{i}");
-            var answer = await client.Put("b", $"k{i}", System.Text.Encoding.UTF8.GetBytes(text), read.Context);
-            Assert.IsType<Stored>(answer.Outcome);
+            var response = await client.Put("b", $"k{i}", System.Text.Encoding.UTF8.GetBytes(text), read.Context);
+            Assert.IsType<Stored>(response.Outcome);
         }
     }
 

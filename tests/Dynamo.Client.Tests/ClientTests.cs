@@ -9,7 +9,7 @@ namespace Dynamo.Client.Tests;
 public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     [Fact]
-    public async Task What_is_put_is_got_and_what_is_deleted_is_gone()
+    public async Task Put_get_and_delete_round_trip()
     {
         await using var client = nodes.Client(1);
         var nothing = await client.Get("b", "life");
@@ -30,7 +30,7 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_counter_counts_what_many_add_at_once()
+    public async Task A_counter_sums_concurrent_increments()
     {
         await using var client = nodes.Client(1);
         Assert.Null((await client.Get("counters", "visits")).Count);
@@ -45,7 +45,7 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Every_request_of_many_at_once_is_answered_with_its_own_answer()
+    public async Task Concurrent_requests_each_get_their_own_response()
     {
         await using var client = nodes.Client(1);
         var writes = await Task.WhenAll(
@@ -56,18 +56,18 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_request_goes_straight_to_the_first_owner_of_its_key_whoever_the_contact_is()
+    public async Task A_request_goes_directly_to_the_first_owner_regardless_of_the_contact()
     {
         await using var client = nodes.Client(1);
         var ring = nodes.Cluster.Founding.ToRing();
         Key[] keys = [.. Enumerable.Range(0, 60).Select(static i => Key.Of("straight", $"k{i}"))];
         long[] owned = [.. Each(node => keys.Count(k => ring.OwnerOf(ring.PartitionOf(k)) == node))];
-        // At first the contact takes what is for nodes that have not spoken yet.
+        // At first the contact coordinates requests for nodes that have not responded yet.
         await LoopbackCluster.Until(
             () =>
             {
                 long[] before = [.. Each(Puts)];
-                // One after the other: of many at once some go to the next owner, which has less to do.
+                // Sequentially, because under concurrency some requests go to a less loaded owner.
                 foreach (var key in keys) client.Put(key, new Value()).GetAwaiter().GetResult();
                 return Each(Puts).Zip(before, static (now, then) => now - then).SequenceEqual(owned);
             },
@@ -105,7 +105,7 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_context_of_another_key_is_refused()
+    public async Task A_context_of_another_key_is_rejected()
     {
         await using var client = nodes.Client(1);
         var put = await client.Put("b", "one key", "milk"u8.ToArray());
@@ -117,18 +117,18 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     {
         await using var client = nodes.Client(1);
         var tooMany = new PutOptions { W = QuorumSize.Of(9) };
-        var wrong = await client.Put("b", "overrides", "milk"u8.ToArray(), options: tooMany);
-        Assert.IsType<BadRequest>(wrong.Outcome);
-        var showing = new PutOptions { ReturnBody = true };
-        var body = await client.Put("b", "overrides", "milk"u8.ToArray(), options: showing);
+        var rejected = await client.Put("b", "overrides", "milk"u8.ToArray(), options: tooMany);
+        Assert.IsType<BadRequest>(rejected.Outcome);
+        var withBody = new PutOptions { ReturnBody = true };
+        var body = await client.Put("b", "overrides", "milk"u8.ToArray(), options: withBody);
         Assert.Equal("milk", Text(Assert.Single(body.Siblings)));
     }
 
     [Fact]
-    public async Task Messages_told_to_the_actor_are_answered_with_the_command_and_its_tag()
+    public async Task The_actor_replies_with_the_command_and_its_tag()
     {
         await using var client = nodes.Client(1);
-        var probe = new Answers(client.Actor);
+        var probe = new CommandSender(client.Actor);
         var put = await probe.Of(new Put("b", "told", "milk"u8.ToArray()) { Tag = 7 });
         Assert.Equal(7, put.Command.Tag);
         var context = Assert.IsType<Stored>(put.Outcome).Context;
@@ -138,7 +138,7 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_client_that_is_disposed_ends_what_it_has_and_what_comes_later()
+    public async Task A_disposed_client_fails_pending_and_later_requests()
     {
         var client = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"] });
         var waiting = client.Get("b", "waiting");
@@ -150,8 +150,8 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 
     internal static string Text(Sibling sibling) => Encoding.UTF8.GetString(sibling.Value!.Body.Span);
 
-    /// <summary>An application that tells and awaits replies; only the test does it this way.</summary>
-    private sealed class Answers(IActorRef client)
+    /// <summary>Sends commands to the client's actor and awaits the replies.</summary>
+    private sealed class CommandSender(IActorRef client)
     {
         public Task<DynamoReply> Of(DynamoCommand command) =>
             client.Ask<DynamoReply>(command, TimeSpan.FromSeconds(20));

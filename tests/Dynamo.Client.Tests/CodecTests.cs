@@ -2,14 +2,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>The batches between clients and gateways.</summary>
+/// <summary>The encoding of request and response batches between clients and gateways.</summary>
 public sealed class CodecTests
 {
     private static readonly FindRequest Find =
         new(new IndexRange("carts", "age_int", IndexField.OfNumber(1), IndexField.OfNumber(9)) { After = new IndexPlace(new byte[] { 1 }, new byte[] { 2 }) }, 50);
 
     [Fact]
-    public void A_batch_of_requests_survives_the_way()
+    public void A_request_batch_round_trips()
     {
         var writer = new WireWriter();
         ClientCodec.WriteHead(writer, 4);
@@ -27,7 +27,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void A_batch_of_answers_says_how_new_the_nodes_ring_is()
+    public void A_response_batch_carries_the_ring_version_of_the_node()
     {
         var writer = new WireWriter();
         ClientCodec.WriteReplyHead(writer, 42, 2);
@@ -43,18 +43,18 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void Cut_or_altered_batches_are_refused_with_a_sentence_and_never_throw()
+    public void Truncated_or_altered_batches_are_rejected_with_a_message_and_never_throw()
     {
         var writer = new WireWriter();
         ClientCodec.WriteReplyHead(writer, 1, 1);
         ClientCodec.Write(writer, 3, new NotReady("Starting."));
         var bytes = writer.ToArray();
         for (var length = 0; length < bytes.Length; length++)
-            Refused(bytes.AsSpan(0, length));
-        Refused([.. bytes, 0]);
-        Refused([9, .. bytes.AsSpan(1)]);
+            AssertRejected(bytes.AsSpan(0, length));
+        AssertRejected([.. bytes, 0]);
+        AssertRejected([9, .. bytes.AsSpan(1)]);
 
-        static void Refused(ReadOnlySpan<byte> bytes)
+        static void AssertRejected(ReadOnlySpan<byte> bytes)
         {
             var read = ClientCodec.TryRead(
                 bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out _, out var error);

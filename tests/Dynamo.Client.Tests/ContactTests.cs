@@ -6,7 +6,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Contacts as people write them, and what is said of those that lead nowhere.</summary>
+/// <summary>Parsing of contact addresses, and the errors reported for unusable contacts.</summary>
 public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     [Theory]
@@ -24,8 +24,8 @@ public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [InlineData("dynamo@db1:9001", "db1:9001")]
     [InlineData("tcp://localhost:51234", "localhost:51234")]
     [InlineData("dynamo://db1", "db1:9001")]
-    public void A_contact_is_read_as_it_was_meant(string text, string meant) =>
-        Assert.Equal(meant, $"{Contact.Parse(text)}");
+    public void Valid_contacts_are_parsed(string text, string expected) =>
+        Assert.Equal(expected, $"{Contact.Parse(text)}");
 
     [Theory]
     [InlineData("")]
@@ -39,10 +39,10 @@ public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [InlineData("[db1]:9001")]
     [InlineData("1:2:3")]
     [InlineData("http://db1:8098")]
-    public void What_is_none_is_refused(string text) => Assert.Null(Contact.Parse(text));
+    public void Invalid_contacts_are_rejected(string text) => Assert.Null(Contact.Parse(text));
 
     [Fact]
-    public async Task One_node_spelt_in_several_ways_is_one()
+    public async Task Different_spellings_of_an_address_refer_to_one_node()
     {
         using var system = ActorSystem.Create("plain", "akka.loglevel = ERROR");
         var port = nodes.Contact(1).Split(':')[1];
@@ -56,7 +56,7 @@ public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_wrong_port_is_named_and_so_is_one_where_nobody_is()
+    public async Task The_error_names_an_HTTP_port_a_closed_port_and_an_unknown_host()
     {
         using var http = new TcpListener(IPAddress.Loopback, 0);
         http.Start();
@@ -68,15 +68,15 @@ public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
             Contacts = [contact, "127.0.0.1:1", "no-such-host.invalid"],
             Timeout = TimeSpan.FromSeconds(2),
         });
-        var said = Assert.IsType<NotReady>((await client.Get("b", "k")).Outcome).Sentence;
-        Assert.Contains($"{contact}: It is an HTTP port", said, StringComparison.Ordinal);
-        Assert.Contains("127.0.0.1:1: Connection refused", said, StringComparison.Ordinal);
-        Assert.Contains("no-such-host.invalid:9001: The name cannot be resolved", said, StringComparison.Ordinal);
+        var message = Assert.IsType<NotReady>((await client.Get("b", "k")).Outcome).Sentence;
+        Assert.Contains($"{contact}: It is an HTTP port", message, StringComparison.Ordinal);
+        Assert.Contains("127.0.0.1:1: Connection refused", message, StringComparison.Ordinal);
+        Assert.Contains("no-such-host.invalid:9001: The name cannot be resolved", message, StringComparison.Ordinal);
         await system.Terminate();
     }
 
     [Fact]
-    public async Task A_value_too_large_for_any_node_ends_at_once_and_small_ones_beside_it_are_stored()
+    public async Task An_oversized_value_fails_immediately_and_concurrent_small_values_are_stored()
     {
         await using var client = nodes.Client(1);
         var small = Enumerable.Range(0, 50).Select(i => client.Put("large", $"k{i}", new byte[10])).ToList();
@@ -86,7 +86,7 @@ public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.All(await Task.WhenAll(small), static w => Assert.IsType<Stored>(w.Outcome));
     }
 
-    // As servers of HTTP answer what is no request.
+    // Responds as an HTTP server does to a malformed request.
     private static async Task Serve(TcpListener http)
     {
         while (true)

@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Nodes that die and come back while a client is at work.</summary>
+/// <summary>A running client while nodes are killed and restarted.</summary>
 public sealed class FailureTests : IAsyncLifetime
 {
     private readonly ThreeNodes _nodes = new();
@@ -13,7 +13,7 @@ public sealed class FailureTests : IAsyncLifetime
     public Task DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
-    public async Task When_a_node_is_killed_requests_for_its_keys_go_to_the_next_and_come_back_with_it()
+    public async Task Requests_fail_over_from_a_killed_node_and_return_to_it_after_its_restart()
     {
         await using var client = DynamoClient.Start(_nodes.Outside(), new DynamoClientOptions
         {
@@ -31,7 +31,7 @@ public sealed class FailureTests : IAsyncLifetime
         var reads = await Task.WhenAll(keys.Select(k => client.Get("kill", k)));
         Assert.All(reads, static r => Assert.All(r.Siblings, s => Assert.Equal("during", ClientTests.Text(s))));
 
-        // By now everybody knows, so blind puts find their way without a silence, too.
+        // The failure has been detected by now, so blind puts avoid the dead node without waiting for a timeout.
         var blind = await Task.WhenAll(keys.Select(k => client.Put("blind", k, "during"u8.ToArray())));
         Assert.All(blind, static w => Assert.IsType<Stored>(w.Outcome));
 
@@ -43,7 +43,7 @@ public sealed class FailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_outlives_all_nodes()
+    public async Task A_client_recovers_after_all_nodes_restart()
     {
         await using var client = DynamoClient.Start(_nodes.Outside(), new DynamoClientOptions
         {
@@ -54,7 +54,7 @@ public sealed class FailureTests : IAsyncLifetime
         await client.Put("all", "k", "before"u8.ToArray());
         await Task.WhenAll(_nodes.Cluster.Kill(1), _nodes.Cluster.Kill(2), _nodes.Cluster.Kill(3));
         var put = await client.Put("all", "k", "nowhere"u8.ToArray());
-        // Whether it may take effect is a matter of when the client has noticed.
+        // MayTakeEffect depends on when the client noticed the failure.
         Assert.Equal(new TimedOut(QuorumKind.W, 2, 0), Assert.IsType<TimedOut>(put.Outcome) with { MayTakeEffect = false });
         Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), (await client.Get("all", "k")).Outcome);
 

@@ -4,11 +4,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Requests go to a linked cluster while no node of the own one can be reached.</summary>
+/// <summary>Failover to a linked cluster while no node of the primary cluster is reachable.</summary>
 public sealed class FallbackTests
 {
     [Fact]
-    public void What_waits_and_what_comes_goes_elsewhere_until_a_node_here_speaks()
+    public void Pending_and_new_requests_go_to_the_fallback_cluster_until_a_primary_node_responds()
     {
         var driver = new RouterDriver(hasFallback: true) { IsFallbackThere = true };
         driver.Request(RouterDriver.Read, "get");
@@ -30,7 +30,7 @@ public sealed class FallbackTests
     }
 
     [Fact]
-    public void A_write_that_may_have_taken_effect_is_not_made_again_elsewhere()
+    public void A_write_that_may_have_taken_effect_is_not_retried_on_the_fallback_cluster()
     {
         var driver = new RouterDriver(hasFallback: true) { IsFallbackThere = true };
         driver.Request(RouterDriver.Count, "count");
@@ -40,7 +40,7 @@ public sealed class FallbackTests
     }
 
     [Fact]
-    public void Where_the_other_cluster_is_away_too_requests_wait_here()
+    public void Requests_wait_for_the_primary_cluster_if_the_fallback_cluster_is_also_unreachable()
     {
         var driver = new RouterDriver(hasFallback: true, knowsRing: false);
         driver.Request(RouterDriver.Read);
@@ -51,24 +51,24 @@ public sealed class FallbackTests
     }
 
     [Fact]
-    public async Task A_client_goes_to_the_other_place_and_comes_back()
+    public async Task A_client_fails_over_to_the_fallback_cluster_and_back()
     {
-        await using LoopbackCluster here = LoopbackCluster.Of(1, "here"), there = LoopbackCluster.Of(1, "there");
-        await Task.WhenAll(here.StartAll(), there.StartAll());
+        await using LoopbackCluster primary = LoopbackCluster.Of(1, "here"), fallback = LoopbackCluster.Of(1, "there");
+        await Task.WhenAll(primary.StartAll(), fallback.StartAll());
         using var application = ActorSystem.Create("shop", "akka.loglevel = ERROR");
         await using var client = DynamoClient.Start(application, new DynamoClientOptions
         {
-            Contacts = [ContactOf(here)],
-            FallbackContacts = [ContactOf(there)],
+            Contacts = [ContactOf(primary)],
+            FallbackContacts = [ContactOf(fallback)],
             NodeTimeout = TimeSpan.FromMilliseconds(300),
             Resend = ResendPolicy.Always,
         });
         await client.Put("places", "k", "here"u8.ToArray());
-        await here.Kill(1);
+        await primary.Kill(1);
         Assert.IsType<Stored>((await client.Put("places", "k", "there"u8.ToArray())).Outcome);
         Assert.Equal("there", (await client.Get("places", "k")).Text);
-        await here.Start(1);
-        await LoopbackCluster.Until(() => client.Get("places", "k").Result.Text == "here", "The client is home again.");
+        await primary.Start(1);
+        await LoopbackCluster.Until(() => client.Get("places", "k").Result.Text == "here", "The client uses the primary cluster again.");
     }
 
     private static string ContactOf(LoopbackCluster cluster) => $"{cluster.Endpoints[LoopbackCluster.Name(1)].Host}:{cluster.Endpoints[LoopbackCluster.Name(1)].Port}";

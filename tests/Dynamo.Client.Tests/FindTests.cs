@@ -2,13 +2,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Keys and objects found in a real cluster by what their values say.</summary>
+/// <summary>Secondary index queries against a real cluster.</summary>
 public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     private static readonly DateTime Noon = new(2026, 12, 24, 12, 0, 0, DateTimeKind.Utc);
 
     [Fact]
-    public async Task Keys_come_in_order_with_their_terms_and_over_many_pages()
+    public async Task Keys_are_returned_in_order_with_their_terms_across_pages()
     {
         await using var client = await Client();
         var puts = Enumerable.Range(0, 2500).Select(static i => new Put(
@@ -31,12 +31,12 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task What_cannot_be_asked_and_who_gives_up_end_it()
+    public async Task Invalid_and_cancelled_queries_throw()
     {
         await using var client = await Client();
-        await Refused("people", "age", "7", "names no index field");
-        await Refused("people", "age_int", "old", "'old' is no whole number");
-        await Refused("", "age_int", "7", "bucket");
+        await AssertRejected("people", "age", "7", "names no index field");
+        await AssertRejected("people", "age_int", "old", "'old' is no whole number");
+        await AssertRejected("", "age_int", "7", "bucket");
         using var cancelled = new CancellationTokenSource();
         await cancelled.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
@@ -44,15 +44,15 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             async () => await client.Find<Order>("orders", "customer", "ann", cancelled.Token).CountAsync());
 
-        async Task Refused(string bucket, string field, string term, string sentence)
+        async Task AssertRejected(string bucket, string field, string term, string message)
         {
             var fault = await Assert.ThrowsAsync<DynamoException>(async () => await client.Find(bucket, field, term).CountAsync());
-            Assert.Contains(sentence, fault.Message, StringComparison.Ordinal);
+            Assert.Contains(message, fault.Message, StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public async Task Objects_are_found_by_texts_numbers_and_times()
+    public async Task Objects_are_found_by_strings_numbers_and_times()
     {
         await using var client = await Client();
         var orders = Enumerable.Range(0, 100).ToDictionary(
@@ -63,7 +63,7 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.Equal(Enumerable.Range(10, 41), (await Found("total", 10, 50)).Select(static o => o.Total));
         var afternoon = await Found("placed", Noon.AddHours(3), new DateTimeOffset(Noon.AddHours(7)));
         Assert.Equal(Enumerable.Range(3, 5), afternoon.Select(static o => o.Total));
-        // Once for each term.
+        // An object is returned once per matching term.
         Assert.Equal(200, (await Found("tag", "a", "z")).Count);
         await client.Write("orders", "o00", new Order("bob", 0, Noon, []));
         await client.Update<Order>("orders", "o01", static o => o! with { Customer = "bob" });
@@ -78,18 +78,18 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_field_that_nobody_registered_and_a_term_of_another_kind_are_refused_with_a_sentence()
+    public async Task An_unregistered_field_and_a_term_of_the_wrong_type_are_rejected_with_a_message()
     {
         await using var client = await Client();
         var fault = Assert.Throws<InvalidOperationException>(() => client.Find<Order>("orders", "colour", "red"));
         Assert.Contains(".Index<Order>(\"orders\", \"colour\", x => …)", fault.Message, StringComparison.Ordinal);
         Assert.Throws<InvalidOperationException>(() => client.Find<Order>("others", "customer", "ann"));
-        var wrong = Assert.Throws<ArgumentException>(() => client.Find<Order>("orders", "placed", 10, 50));
-        Assert.Equal("The field 'placed' has times, and 10 is of the type Int32.", wrong.Message);
+        var mismatch = Assert.Throws<ArgumentException>(() => client.Find<Order>("orders", "placed", 10, 50));
+        Assert.Equal("The field 'placed' has times, and 10 is of the type Int32.", mismatch.Message);
     }
 
     [Fact]
-    public async Task What_the_application_merges_is_found_by_what_came_of_it()
+    public async Task Merged_objects_are_found_by_the_terms_of_the_merged_value()
     {
         await using var client = await Client();
         foreach (var (customer, total) in ((string, int)[])[("cat", 1), ("dan", 2)])
@@ -100,7 +100,7 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
                 JsonFormat.Web.Write(order).WithIndex("customer_bin", customer).WithIndex("tag_bin", customer));
         }
 
-        // Each sibling counts for who asks for keys, and what they are merged into for who asks for objects.
+        // Key queries match the terms of any sibling; object queries match the merged value.
         Assert.Equal(1, await client.Find("merged", "customer_bin", "cat").CountAsync());
         Assert.Empty(await client.Find<Order>("merged", "customer", "cat").ToListAsync());
         Assert.Equal(["cat", "dan"], (await client.Find<Order>("merged", "customer", "dan").SingleAsync()).Value!.Tags);
@@ -108,7 +108,7 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.Equal(0, await client.Find("merged", "customer_bin", "cat").CountAsync());
         Assert.Equal(2, await client.Find("merged", "tag_bin", "a", "z").CountAsync());
 
-        // Somebody writes between the reading and the writing of an update.
+        // Another write happens between the read and the write of an update.
         var between = new Queue<string>(["eve"]);
         await client.Update<Order>("merged", "both", order =>
         {
@@ -125,7 +125,7 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_merged_value_that_a_get_writes_back_has_its_terms_and_what_cannot_be_read_says_so()
+    public async Task A_written_back_value_is_indexed_and_an_unreadable_value_reports_an_error()
     {
         await using var client = await Client();
         foreach (var name in (string[])["gus", "hal"])
@@ -148,18 +148,18 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
                 .Index<Order>(bucket, "placed", static x => x.Placed)
                 .Index<Order>(bucket, "tag", static x => x.Tags);
         var client = DynamoClient.Start(nodes.Outside(), options);
-        // Until every node has said what it knows.
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        // Wait until every node has reported its protocol level.
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while (true)
         {
             try
             {
-                Assert.Equal(0, await client.Find("nothing", "$key", "a", patience.Token).CountAsync());
+                Assert.Equal(0, await client.Find("nothing", "$key", "a", timeout.Token).CountAsync());
                 return client;
             }
             catch (DynamoException fault) when (fault.Outcome is NotReady)
             {
-                await Task.Delay(100, patience.Token);
+                await Task.Delay(100, timeout.Token);
             }
         }
     }

@@ -3,13 +3,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>How a client finds the cluster, and what it refuses to start with.</summary>
+/// <summary>Cluster discovery and validation of the client's options.</summary>
 public sealed class FirstContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task One_living_contact_of_several_is_enough(bool clusterClient)
+    public async Task One_reachable_contact_is_enough(bool clusterClient)
     {
         await using var client = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions
         {
@@ -22,7 +22,7 @@ public sealed class FirstContactTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     }
 
     [Fact]
-    public async Task Without_a_living_contact_a_request_ends_in_time_as_one_that_was_not_sent()
+    public async Task Without_a_reachable_contact_a_request_fails_as_NotReady_within_its_timeout()
     {
         await using var client = DynamoClient.Start(
             nodes.Outside(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"], Timeout = TimeSpan.FromSeconds(1) });
@@ -30,7 +30,7 @@ public sealed class FirstContactTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     }
 
     [Fact]
-    public void All_that_is_wrong_with_the_options_is_said_at_once()
+    public void All_invalid_options_are_reported_together()
     {
         var fault = Assert.Throws<ArgumentException>(() => DynamoClient.Start(nodes.Outside(), new DynamoClientOptions
         {
@@ -47,7 +47,7 @@ public sealed class FirstContactTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     [InlineData("")]
     [InlineData("akka.actor.provider = local")]
     [InlineData("akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }")]
-    public async Task Any_actor_system_will_do(string settings)
+    public async Task The_client_works_in_any_actor_system(string settings)
     {
         using var plain = ActorSystem.Create("plain", "akka.loglevel = ERROR\n" + settings);
         await using var client = DynamoClient.Start(plain, new DynamoClientOptions { Contacts = [nodes.Contact(1)] });

@@ -1,13 +1,13 @@
 namespace Dynamo.Client.Tests;
 
-/// <summary>In which order frames leave while the connection is slow.</summary>
+/// <summary>The order in which frames are sent over a slow connection.</summary>
 public sealed class FrameOrderTests
 {
     [Fact]
-    public void A_short_frame_passes_the_chunks_of_a_long_value_and_does_not_hold_them_up()
+    public void Short_frames_overtake_the_chunks_of_a_large_value_without_starving_them()
     {
         using var slow = new SlowStream();
-        using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("It breaks."));
+        using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("The connection failed unexpectedly."));
         for (byte i = 10; i < 13; i++) Assert.True(sender.WriteBehind([1], [i]));
         for (byte i = 0; i < 3; i++) Assert.True(sender.Write([2], [i]));
         Assert.Equal([[1, 10]], slow.Take());
@@ -19,10 +19,10 @@ public sealed class FrameOrderTests
     }
 
     [Fact]
-    public void A_long_frame_leaves_whole_whatever_comes_to_wait_meanwhile()
+    public void A_long_frame_is_never_interleaved_with_frames_queued_later()
     {
         using var slow = new SlowStream();
-        using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("It breaks."));
+        using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("The connection failed unexpectedly."));
         var value = new byte[100_000];
         value[^1] = 7;
         Assert.True(sender.WriteBehind([1], value));
@@ -37,10 +37,10 @@ public sealed class FrameOrderTests
     }
 
     [Fact]
-    public void What_may_be_passed_counts_among_what_waits()
+    public void Low_priority_frames_count_towards_the_pending_limit()
     {
         using var slow = new SlowStream();
-        using var sender = new FrameSender(slow, 100, static () => Assert.Fail("It breaks."));
+        using var sender = new FrameSender(slow, 100, static () => Assert.Fail("The connection failed unexpectedly."));
         Assert.True(sender.Write([], [1]));
         Assert.True(sender.WriteBehind([], new byte[101]));
         Assert.False(sender.Write([], [1]));
@@ -49,7 +49,7 @@ public sealed class FrameOrderTests
         Assert.True(sender.Write([], [1]));
     }
 
-    /// <summary>Takes the next bytes when it is told to.</summary>
+    /// <summary>A stream whose writes complete only when the test takes their bytes.</summary>
     private sealed class SlowStream : MemoryStream
     {
         private TaskCompletionSource? _taken;
@@ -62,7 +62,7 @@ public sealed class FrameOrderTests
             return new ValueTask(_taken.Task);
         }
 
-        /// <summary>The frames that are leaving; those that come after them leave from now on.</summary>
+        /// <summary>Completes the current write, which starts the next one, and returns its frames.</summary>
         public List<byte[]> Take()
         {
             var reader = new FrameReader(1000);
@@ -74,12 +74,12 @@ public sealed class FrameOrderTests
             return frames;
         }
 
-        /// <summary>As <see cref="Take"/>, just as they are.</summary>
+        /// <summary>Like <see cref="Take"/>, but returns the raw bytes.</summary>
         public byte[] TakeBytes()
         {
             var bytes = _bytes;
             _bytes = [];
-            // Without a context the sender goes on here, and not at some time on another thread.
+            // Without a synchronization context the sender continues inline instead of later on another thread.
             var context = SynchronizationContext.Current;
             SynchronizationContext.SetSynchronizationContext(null);
             _taken?.TrySetResult();

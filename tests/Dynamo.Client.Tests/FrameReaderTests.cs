@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Frames out of bytes that were cut anywhere.</summary>
+/// <summary>Reassembly of frames from a byte stream that is split at arbitrary points.</summary>
 public sealed class FrameReaderTests
 {
-    private const int Most = 128_000;
+    private const int MaxFrameLength = 128_000;
 
     [Fact]
-    public void Whatever_the_cuts_the_frames_that_come_out_are_those_that_went_in()
+    public void Frames_are_reassembled_wherever_the_stream_is_split()
     {
         int cutHeads = 0, cutBodies = 0, severalAtOnce = 0, empty = 0, longest = 0;
         for (var seed = 0; seed < 200; seed++)
@@ -18,24 +18,24 @@ public sealed class FrameReaderTests
             var isFine = seed % 2 == 0;
             var frames = Enumerable.Range(0, random.Next(1, 40)).Select(_ => AnyFrame(random, isFine)).ToList();
             empty += frames.Count(static f => f.Length == 0);
-            longest += frames.Count(static f => f.Length == Most);
+            longest += frames.Count(static f => f.Length == MaxFrameLength);
             var bytes = frames.SelectMany(Framed).ToArray();
-            var reader = new FrameReader(Most);
+            var reader = new FrameReader(MaxFrameLength);
             var seen = new List<byte[]>();
             for (var at = 0; at < bytes.Length;)
             {
-                var room = reader.GetMemory();
-                Assert.True(room.Length > 0, "There is no room for what comes.");
-                var some = Math.Min(Math.Min(room.Length, bytes.Length - at), isFine ? random.Next(1, 8) : random.Next(1, 100_000));
-                bytes.AsSpan(at, some).CopyTo(room.Span);
-                reader.Advance(some);
-                at += some;
+                var buffer = reader.GetMemory();
+                Assert.True(buffer.Length > 0, "The reader returned an empty buffer.");
+                var count = Math.Min(Math.Min(buffer.Length, bytes.Length - at), isFine ? random.Next(1, 8) : random.Next(1, 100_000));
+                bytes.AsSpan(at, count).CopyTo(buffer.Span);
+                reader.Advance(count);
+                at += count;
                 var before = seen.Count;
                 while (reader.TryRead(out var payload)) seen.Add(payload.ToArray());
                 severalAtOnce += seen.Count - before > 1 ? 1 : 0;
-                var begun = at - seen.Sum(static f => f.Length + FrameReader.HeadBytes);
-                cutHeads += begun is > 0 and < FrameReader.HeadBytes ? 1 : 0;
-                cutBodies += begun > FrameReader.HeadBytes ? 1 : 0;
+                var partialBytes = at - seen.Sum(static f => f.Length + FrameReader.HeadBytes);
+                cutHeads += partialBytes is > 0 and < FrameReader.HeadBytes ? 1 : 0;
+                cutBodies += partialBytes > FrameReader.HeadBytes ? 1 : 0;
             }
 
             Assert.Equal(frames.Select(Convert.ToHexString), seen.Select(Convert.ToHexString));
@@ -47,14 +47,14 @@ public sealed class FrameReaderTests
     }
 
     [Theory]
-    [InlineData(Most + 1)]
+    [InlineData(MaxFrameLength + 1)]
     [InlineData(int.MaxValue)]
     [InlineData(-1)]
     [InlineData(int.MinValue)]
     [InlineData(0x20544547)] // "GET "
-    public void A_length_that_no_frame_may_have_is_refused_before_any_room_is_made_for_it(int length)
+    public void An_invalid_frame_length_is_rejected_before_a_buffer_is_allocated(int length)
     {
-        var reader = new FrameReader(Most);
+        var reader = new FrameReader(MaxFrameLength);
         BinaryPrimitives.WriteInt32LittleEndian(reader.GetMemory().Span, length);
         reader.Advance(FrameReader.HeadBytes);
         Assert.Throws<InvalidDataException>(() => reader.TryRead(out _));
@@ -64,7 +64,7 @@ public sealed class FrameReaderTests
     {
         var frame = new byte[random.Next(10) switch
         {
-            0 => 0, < 7 => random.Next(1, 100), _ when isShort => random.Next(1, 500), 7 => Most, _ => random.Next(1, Most),
+            0 => 0, < 7 => random.Next(1, 100), _ when isShort => random.Next(1, 500), 7 => MaxFrameLength, _ => random.Next(1, MaxFrameLength),
         }];
         random.NextBytes(frame);
         return frame;

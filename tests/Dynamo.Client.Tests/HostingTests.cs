@@ -13,16 +13,16 @@ using Dynamo.Storage;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>An application with an Akka cluster of its own hosts a node in its process, and stays as it was.</summary>
+/// <summary>Hosting a node in process does not affect an application's own Akka cluster.</summary>
 public sealed class HostingTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-hosting-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Its_cluster_JSON_messages_snapshots_and_TLS_go_on_while_a_node_lives_beside_them_and_after_it()
+    public async Task The_cluster_JSON_messages_snapshots_and_TLS_of_the_application_work_while_a_node_runs_and_after_it_stops()
     {
         DevelopmentCertificates.Create(
             new CertificateOptions { Folder = _folder, Hosts = ["localhost"], Password = "own" },
@@ -32,11 +32,11 @@ public sealed class HostingTests : IDisposable
         using var first = Shop(certificate);
         using var second = Shop(certificate);
         var (here, there) = (Cluster.Get(first), Cluster.Get(second));
-        await here.JoinAsync(here.SelfAddress).WaitAsync(Patience);
-        await there.JoinAsync(here.SelfAddress).WaitAsync(Patience);
+        await here.JoinAsync(here.SelfAddress).WaitAsync(TestTimeout);
+        await there.JoinAsync(here.SelfAddress).WaitAsync(TestTimeout);
         var cart = first.ActorOf(Props.Create(static () => new Cart()), "cart");
-        var remote = await second.ActorSelection($"{here.SelfAddress}/user/cart").ResolveOne(Patience);
-        Assert.Equal(["milk"], (await remote.Ask<Basket>(new Add("milk"), Patience)).Items);
+        var remote = await second.ActorSelection($"{here.SelfAddress}/user/cart").ResolveOne(TestTimeout);
+        Assert.Equal(["milk"], (await remote.Ask<Basket>(new Add("milk"), TestTimeout)).Items);
 
         var self = new NodeId("node1");
         var endpoints = LoopbackCluster.FreePorts(self);
@@ -46,21 +46,21 @@ public sealed class HostingTests : IDisposable
         var founding = LoopbackCluster.Found("hosted", 1);
         await DynamoSystem.StartAsync(
             node, new DynamoActorOptions { Self = self, Founding = founding, Endpoints = endpoints }, store);
-        Assert.Equal(["milk", "bread"], (await remote.Ask<Basket>(new Add("bread"), Patience)).Items);
+        Assert.Equal(["milk", "bread"], (await remote.Ask<Basket>(new Add("bread"), TestTimeout)).Items);
 
-        // What the next one knows is what was saved before there was a node, and while there is one.
-        Assert.True(await cart.GracefulStop(Patience));
+        // The new actor recovers what was saved both before and after the node started.
+        Assert.True(await cart.GracefulStop(TestTimeout));
         first.ActorOf(Props.Create(static () => new Cart()), "next");
-        remote = await second.ActorSelection($"{here.SelfAddress}/user/next").ResolveOne(Patience);
-        Assert.Equal(["milk", "bread", "salt"], (await remote.Ask<Basket>(new Add("salt"), Patience)).Items);
+        remote = await second.ActorSelection($"{here.SelfAddress}/user/next").ResolveOne(TestTimeout);
+        Assert.Equal(["milk", "bread", "salt"], (await remote.Ask<Basket>(new Add("salt"), TestTimeout)).Items);
 
         await node.Terminate();
-        Assert.Equal(["milk", "bread", "salt", "oil"], (await remote.Ask<Basket>(new Add("oil"), Patience)).Items);
+        Assert.Equal(["milk", "bread", "salt", "oil"], (await remote.Ask<Basket>(new Add("oil"), TestTimeout)).Items);
         Assert.Equal(2, here.State.Members.Count(static m => m.Status == MemberStatus.Up));
         await Task.WhenAll(first.Terminate(), second.Terminate());
     }
 
-    // Settings that an application writes without a thought of Dynamo.
+    // An application's configuration, with no Dynamo settings.
     private ActorSystem Shop(X509Certificate2 certificate)
     {
         var config = ConfigurationFactory.ParseString($$"""
@@ -75,14 +75,14 @@ public sealed class HostingTests : IDisposable
               }
             }
             """);
-        var print = certificate.Thumbprint;
+        var thumbprint = certificate.Thumbprint;
         var tls = new DotNettySslSetup(
             certificate, suppressValidation: false, requireMutualAuthentication: true,
-            customValidator: (shown, _, _, _, _) => shown?.Thumbprint == print);
+            customValidator: (presented, _, _, _, _) => presented?.Thumbprint == thumbprint);
         return ActorSystem.Create("shop", BootstrapSetup.Create().WithConfig(config).And(tls));
     }
 
-    /// <summary>What the application says to itself: plain classes, by Akka's JSON.</summary>
+    /// <summary>An application message: a plain class that uses Akka's JSON serializer.</summary>
     public sealed record Add(string Item);
 
     /// <summary>A cart.</summary>
@@ -91,19 +91,19 @@ public sealed class HostingTests : IDisposable
     private sealed class Cart : ReceivePersistentActor
     {
         private Basket _basket = new([]);
-        private IActorRef _asker = ActorRefs.Nobody;
+        private IActorRef _replyTo = ActorRefs.Nobody;
 
         public Cart()
         {
             Recover<SnapshotOffer>(offer => _basket = (Basket)offer.Snapshot);
             Command<Add>(add =>
             {
-                _asker = Sender;
+                _replyTo = Sender;
                 _basket = new Basket([.. _basket.Items, add.Item]);
                 SaveSnapshot(_basket);
             });
-            Command<SaveSnapshotSuccess>(_ => _asker.Tell(_basket));
-            Command<SaveSnapshotFailure>(failed => _asker.Tell(new Basket([failed.Cause.Message])));
+            Command<SaveSnapshotSuccess>(_ => _replyTo.Tell(_basket));
+            Command<SaveSnapshotFailure>(failed => _replyTo.Tell(new Basket([failed.Cause.Message])));
         }
 
         public override string PersistenceId => "cart";

@@ -4,13 +4,13 @@ using Dynamo.Testing;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>What objects can be found by: how terms are stored, and what is refused before anything is.</summary>
+/// <summary>The encoding of index terms, and validation of index registrations.</summary>
 public sealed class IndexingTests
 {
     private static readonly DynamoClientOptions Options = new() { Contacts = ["nowhere"] };
 
     [Fact]
-    public void Terms_are_stored_as_the_docs_say_so_that_other_clients_can_ask_for_them()
+    public void Terms_are_stored_in_the_documented_format_that_other_clients_can_query()
     {
         var noon = new DateTime(2026, 12, 24, 12, 0, 0, DateTimeKind.Utc);
         var thing = new Thing
@@ -37,7 +37,7 @@ public sealed class IndexingTests
             .Index<Thing>("things", "tags", x => x.Tags)
             .Index<Thing>("things", "sizes", x => x.Tags.Where(t => t != null).Select(t => t!.Length))
             .Index<Thing>("things", "none", x => x.None).Indexes["things"];
-        // From the object itself, and as it is read again after a merge.
+        // Terms come from the object or, as after a merge, from the deserialized value.
         foreach (var item in (object?[])[thing, null])
         {
             var value = index.Describe(JsonFormat.Web.Write(thing), item, JsonFormat.Web);
@@ -55,16 +55,16 @@ public sealed class IndexingTests
     }
 
     [Fact]
-    public void Times_have_their_order_in_the_index()
+    public void Time_terms_sort_chronologically()
     {
         var random = new Prng(45);
         var before = 0;
         for (var i = 0; i < 2000; i++)
         {
-            var one = Draw();
-            var other = random.Chance(0.5) ? one.AddTicks(random.Below(100)) : Draw();
+            var one = RandomTime();
+            var other = random.Chance(0.5) ? one.AddTicks(random.Below(100)) : RandomTime();
             if (one < DateTime.UnixEpoch) before++;
-            // A time is cut at the microsecond.
+            // Times are truncated to microseconds.
             Assert.Equal(
                 (one.Ticks / 10).CompareTo(other.Ticks / 10),
                 Math.Sign(Term(one).AsSpan().SequenceCompareTo(Term(other))));
@@ -72,31 +72,31 @@ public sealed class IndexingTests
 
         Assert.InRange(before, 100, 1999);
 
-        DateTime Draw() => new((long)(random.Next() % (ulong)(DateTime.MaxValue.Ticks - 100)), DateTimeKind.Utc);
+        DateTime RandomTime() => new((long)(random.Next() % (ulong)(DateTime.MaxValue.Ticks - 100)), DateTimeKind.Utc);
 
         static byte[] Term(DateTime time) => new IndexedField<DateTime>("t", TermKind.Time, static t => t).TermOf(time);
     }
 
     [Fact]
-    public void What_has_no_order_is_refused_when_the_client_is_registered()
+    public void Unsupported_field_types_are_rejected_at_registration()
     {
-        Refused("Price * 100", () => Options.Index<Thing>("things", "price", x => x.Price));
-        Refused("gives Double", () => Options.Index<Thing>("things", "weight", x => x.Weight));
-        Refused("gives Object", () => Options.Index<Thing>("things", "any", x => x.Any));
-        Refused("gives Thing", () => Options.Index<Thing>("things", "self", x => x));
-        Refused("gives Byte[]", () => Options.Index<Thing>("things", "bytes", x => x.Bytes));
-        Refused("names no index field", () => Options.Index<Thing>("things", "a b", x => x.Text));
+        AssertRejected("Price * 100", () => Options.Index<Thing>("things", "price", x => x.Price));
+        AssertRejected("gives Double", () => Options.Index<Thing>("things", "weight", x => x.Weight));
+        AssertRejected("gives Object", () => Options.Index<Thing>("things", "any", x => x.Any));
+        AssertRejected("gives Thing", () => Options.Index<Thing>("things", "self", x => x));
+        AssertRejected("gives Byte[]", () => Options.Index<Thing>("things", "bytes", x => x.Bytes));
+        AssertRejected("names no index field", () => Options.Index<Thing>("things", "a b", x => x.Text));
         var things = Options.Index<Thing>("things", "text", x => x.Text);
-        Refused("index fields of Thing", () => things.Index<string>("things", "length", x => x.Length));
+        AssertRejected("index fields of Thing", () => things.Index<string>("things", "length", x => x.Length));
         var typed = Options.Index<Thing>("shop", "things", "cents", x => (long)(x.Price * 100));
         Assert.NotNull(typed.Indexes[TypedBucket.Name("shop", "things")].Find("CENTS"));
 
-        static void Refused(string sentence, Action register) =>
-            Assert.Contains(sentence, Assert.Throws<ArgumentException>(register).Message, StringComparison.Ordinal);
+        static void AssertRejected(string message, Action register) =>
+            Assert.Contains(message, Assert.Throws<ArgumentException>(register).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void What_is_no_such_object_stays_as_it_was()
+    public void A_value_of_another_type_is_left_unchanged()
     {
         var index = Options.Index<Thing>("things", "number", x => x.Number).Indexes["things"];
         var text = JsonFormat.Web.Write("a text").WithIndex("own_bin", "mine");

@@ -8,7 +8,7 @@ namespace Dynamo.Client.Tests;
 public sealed class InnerWayTests
 {
     [Fact]
-    public async Task It_speaks_to_that_node_alone_and_gets_what_the_others_hold()
+    public async Task The_local_node_coordinates_all_requests_and_replicates_them_to_the_others()
     {
         await using var cluster = LoopbackCluster.Of(4);
         await cluster.StartAll();

@@ -2,14 +2,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Keys and buckets, read a page at a time from a real cluster.</summary>
+/// <summary>Paged listing of keys and buckets against a real cluster.</summary>
 public sealed class KeysTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
-    // More than a page has room for: each is as long as a key may be.
+    // More keys than fit in one page, because each is close to the maximum key length.
     private const int Many = 90;
 
     [Fact]
-    public async Task Every_key_comes_once_whatever_bytes_it_has_and_however_many_there_are()
+    public async Task Every_key_is_listed_once_including_binary_keys_and_across_pages()
     {
         await using var client = nodes.Client(1, 2);
         await Ready(client);
@@ -29,7 +29,7 @@ public sealed class KeysTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Whoever_stops_half_way_leaves_nothing_behind()
+    public async Task An_abandoned_listing_leaves_no_request_in_flight()
     {
         await using var client = nodes.Client(1);
         await Ready(client);
@@ -45,25 +45,25 @@ public sealed class KeysTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         {
             await foreach (var _ in client.Keys("left", cancelled.Token)) await cancelled.CancelAsync();
         });
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (Enumerable.Range(1, 3).Any(i => nodes.Cluster[i].RequestsInFlight > 0))
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, timeout.Token);
     }
 
-    // Until every node has said what it knows.
+    // Waits until every node has reported its protocol level.
     private static async Task Ready(DynamoClient client)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while (true)
         {
             try
             {
-                await foreach (var _ in client.Keys("nothing", patience.Token)) Assert.Fail("There is nothing.");
+                await foreach (var _ in client.Keys("nothing", timeout.Token)) Assert.Fail("The bucket should be empty.");
                 return;
             }
             catch (DynamoException fault) when (fault.Outcome is NotReady)
             {
-                await Task.Delay(100, patience.Token);
+                await Task.Delay(100, timeout.Token);
             }
         }
     }

@@ -6,28 +6,28 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>What an application hears of a client that ends, and of a cluster that has gone.</summary>
+/// <summary>Client shutdown, and a cluster that is replaced by another at the same address.</summary>
 public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     [Fact]
-    public async Task A_client_that_ends_leaves_no_message_undelivered()
+    public async Task Disposing_a_client_produces_no_dead_letters()
     {
         var system = nodes.Outside();
         var lost = new ConcurrentQueue<AllDeadLetters>();
         system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Collector(lost))), typeof(AllDeadLetters));
         var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = [nodes.Contact(1)] });
         Assert.IsType<Stored>((await client.Put("b", "k", "v"u8.ToArray())).Outcome);
-        // Some are under way when it ends.
+        // Some requests are in flight when the client is disposed.
         var late = Enumerable.Range(0, 50).Select(i => client.Put("b", $"k{i}", "v"u8.ToArray())).ToList();
         await client.DisposeAsync();
         await Task.WhenAll(late);
         Assert.IsType<NotReady>((await client.Get("b", "k")).Outcome);
-        await LoopbackCluster.Until(() => lost.Any(static l => l.Message is LineEnded), "The end of a connection is told to nobody.");
+        await LoopbackCluster.Until(() => lost.Any(static l => l.Message is LineEnded), "The connection-closed message is suppressed.");
         Assert.DoesNotContain(lost, static l => l is DeadLetter);
     }
 
     [Fact]
-    public async Task A_client_whose_contacts_lead_to_another_cluster_by_now_says_so()
+    public async Task A_client_reports_that_its_contacts_now_belong_to_another_cluster()
     {
         await using var first = LoopbackCluster.Of(1, "first");
         await first.StartAll();
@@ -42,12 +42,12 @@ public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await using var second = LoopbackCluster.Of(1, "second");
         second.Endpoints = first.Endpoints;
         await second.StartAll();
-        var said = "";
+        var message = "";
         await LoopbackCluster.Until(
-            () => (said = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k")).Result.Message).Contains("second", StringComparison.Ordinal),
+            () => (message = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k")).Result.Message).Contains("second", StringComparison.Ordinal),
             "the other cluster is named");
-        Assert.Contains("No node of the cluster first", said, StringComparison.Ordinal);
-        Assert.Contains("start the application anew", said, StringComparison.Ordinal);
+        Assert.Contains("No node of the cluster first", message, StringComparison.Ordinal);
+        Assert.Contains("start the application anew", message, StringComparison.Ordinal);
     }
 
     private sealed class Collector : ReceiveActor

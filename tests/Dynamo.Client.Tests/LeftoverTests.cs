@@ -9,8 +9,8 @@ using Dynamo.Storage;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>What a client, a node and an embedded cluster leave behind in the process that they were started in: nothing.</summary>
-/// <remarks><c>DYNAMO_ROUNDS=100</c> counts between the 10th and the 100th round; without it a few do.</remarks>
+/// <summary>A client, a node and an embedded cluster leak no threads or file descriptors.</summary>
+/// <remarks><c>DYNAMO_ROUNDS=100</c> compares round 10 with round 100. The default is 8 rounds.</remarks>
 [Collection(nameof(Alone))]
 public sealed class LeftoverTests : IDisposable
 {
@@ -22,7 +22,7 @@ public sealed class LeftoverTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [LinuxFact]
-    public async Task No_thread_socket_or_eventfd_is_left_of_what_was_started_and_stopped()
+    public async Task No_thread_socket_or_eventfd_leaks_across_starts_and_stops()
     {
         var first = Math.Max(3, Rounds / 10);
         for (var i = 0; i < first; i++) await Round();
@@ -54,21 +54,21 @@ public sealed class LeftoverTests : IDisposable
         Assert.Equal("OK", await http.GetStringAsync(new Uri(embedded["node1"].Url + "/ping")));
     }
 
-    // Akka ends the threads of a dispatcher a second after its last actor, and the kernel may take a moment as well.
+    // Akka stops a dispatcher's threads one second after its last actor, and the kernel may lag too.
     private static async Task<SortedDictionary<string, int>> Settled(Predicate<SortedDictionary<string, int>> isEnough)
     {
-        var now = Now();
+        var now = CountResources();
         for (var i = 0; i < 50 && !isEnough(now); i++)
         {
             await Task.Delay(100);
-            now = Now();
+            now = CountResources();
         }
 
         return now;
     }
 
-    // Threads by name, but for those of .NET itself, and open files of the kinds that nobody sees.
-    private static SortedDictionary<string, int> Now()
+    // Counts threads by name (except the runtime's own), sockets and anonymous inodes.
+    private static SortedDictionary<string, int> CountResources()
     {
         var threads = Directory.EnumerateDirectories("/proc/self/task").Select(static task => Read(() => "thread " + File.ReadAllText(task + "/comm").Trim()))
             .Where(static name => !name.StartsWith("thread .NET", StringComparison.Ordinal));
@@ -78,7 +78,7 @@ public sealed class LeftoverTests : IDisposable
         return new(threads.Concat(files).Where(static what => what.Length > 0).CountBy(static what => what).ToDictionary(), StringComparer.Ordinal);
     }
 
-    // It may end while it is looked at.
+    // The thread or descriptor may disappear while it is being read.
     private static string Read(Func<string> what)
     {
         try
@@ -92,11 +92,11 @@ public sealed class LeftoverTests : IDisposable
     }
 }
 
-/// <summary>Tests that look at the whole process: no other runs beside them.</summary>
+/// <summary>Tests that inspect the whole process and so cannot run in parallel with others.</summary>
 [CollectionDefinition(nameof(Alone), DisableParallelization = true)]
 public sealed class Alone;
 
-/// <summary>A test that reads what Linux says of a process.</summary>
+/// <summary>A test that reads /proc and is skipped except on Linux.</summary>
 public sealed class LinuxFactAttribute : FactAttribute
 {
     public LinuxFactAttribute()

@@ -1,50 +1,50 @@
 namespace Dynamo.Client.Tests;
 
-/// <summary>Many requests of one call, for a cluster that takes so many at a time.</summary>
+/// <summary>Adaptive concurrency of multi-key calls against a cluster with an in-flight limit.</summary>
 public sealed class ManyTests
 {
-    private int _underWay, _most, _refused;
+    private int _inFlight, _maxInFlight, _rejected;
 
     [Theory]
     [InlineData(1)]
     [InlineData(20)]
     [InlineData(100)]
-    public async Task Nothing_is_refused_in_the_end_however_few_are_taken_at_a_time(int limit)
+    public async Task Every_request_eventually_succeeds_however_low_the_limit_is(int limit)
     {
-        var answers = new List<(int Index, bool IsRefused)>();
-        await foreach (var answer in Requests(Enumerable.Range(0, 2000), limit)) answers.Add(answer);
-        Assert.Equal(Enumerable.Range(0, 2000), answers.Select(static a => a.Index).Order());
-        Assert.DoesNotContain(answers, static a => a.IsRefused);
-        // A refusal is work as well.
-        Assert.InRange(_refused, 0, 1000);
-        Assert.InRange(_most, 1, 256);
+        var results = new List<(int Index, bool IsRejected)>();
+        await foreach (var result in Requests(Enumerable.Range(0, 2000), limit)) results.Add(result);
+        Assert.Equal(Enumerable.Range(0, 2000), results.Select(static a => a.Index).Order());
+        Assert.DoesNotContain(results, static a => a.IsRejected);
+        // Rejections also cost work, so their number must be bounded.
+        Assert.InRange(_rejected, 0, 1000);
+        Assert.InRange(_maxInFlight, 1, 256);
     }
 
     [Fact]
-    public async Task Who_stops_to_read_stops_the_asking()
+    public async Task No_more_requests_are_sent_when_the_consumer_stops_reading()
     {
-        var asked = 0;
+        var requested = 0;
         await foreach (var _ in Requests(Endless(), 100))
-            if (asked > 500) break;
-        Assert.InRange(asked, 500, 900);
+            if (requested > 500) break;
+        Assert.InRange(requested, 500, 900);
 
         IEnumerable<int> Endless()
         {
-            while (true) yield return asked++;
+            while (true) yield return requested++;
         }
     }
 
     [Fact]
-    public async Task What_is_refused_for_as_long_as_it_may_take_ends_so()
+    public async Task A_request_rejected_until_its_timeout_returns_the_rejection()
     {
-        var answers = new List<(int Index, bool IsRefused)>();
-        await foreach (var answer in Requests([1], 0, TimeSpan.FromMilliseconds(50))) answers.Add(answer);
-        Assert.Equal([(0, true)], answers);
-        Assert.InRange(_refused, 1, 100);
+        var results = new List<(int Index, bool IsRejected)>();
+        await foreach (var result in Requests([1], 0, TimeSpan.FromMilliseconds(50))) results.Add(result);
+        Assert.Equal([(0, true)], results);
+        Assert.InRange(_rejected, 1, 100);
     }
 
     [Fact]
-    public void The_window_halves_once_for_all_that_were_refused_together()
+    public void The_window_halves_once_per_burst_of_rejections()
     {
         var window = new FlightWindow();
         var sent = Enumerable.Range(0, 32).Select(_ => window.Begin()).ToList();
@@ -56,33 +56,34 @@ public sealed class ManyTests
         Assert.Equal(9, window.Size);
     }
 
-    private IAsyncEnumerable<(int Index, bool Answer)> Requests(IEnumerable<int> items, int limit, TimeSpan? patience = null) =>
-        new ManyRequests<int, bool>(items, (_, _) => Ask(limit), static isRefused => isRefused, patience ?? TimeSpan.FromMinutes(1)).Answer(default);
+    private IAsyncEnumerable<(int Index, bool Answer)> Requests(IEnumerable<int> items, int limit, TimeSpan? timeout = null) =>
+        new ManyRequests<int, bool>(items, (_, _) => Ask(limit), static isRejected => isRejected, timeout ?? TimeSpan.FromMinutes(1)).Answer(default);
 
     private async Task<bool> Ask(int limit)
     {
-        var now = Interlocked.Increment(ref _underWay);
+        var now = Interlocked.Increment(ref _inFlight);
         InterlockedMax(now);
         try
         {
             if (now > limit)
             {
-                Interlocked.Increment(ref _refused);
+                Interlocked.Increment(ref _rejected);
                 return true;
             }
 
-            // Not on the threads that tests share, which others may keep busy for seconds: so long all else would be refused.
+            // Avoid xUnit's shared threads: other tests may block them for seconds, and all other requests would be
+            // rejected meanwhile.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             return false;
         }
         finally
         {
-            Interlocked.Decrement(ref _underWay);
+            Interlocked.Decrement(ref _inFlight);
         }
     }
 
     private void InterlockedMax(int now)
     {
-        for (var most = _most; now > most; most = _most) Interlocked.CompareExchange(ref _most, now, most);
+        for (var max = _maxInFlight; now > max; max = _maxInFlight) Interlocked.CompareExchange(ref _maxInFlight, now, max);
     }
 }

@@ -6,7 +6,8 @@ using Record = Dynamo.Core.Record;
 namespace Dynamo.Client.Tests;
 
 /// <summary>
-/// What owners agree on is what a node may answer that has heard the same of them, and never less than what was acknowledged before.
+/// A client-coordinated get returns what a coordinating node would, given the same responses, and never misses an
+/// acknowledged write.
 /// </summary>
 public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
 {
@@ -16,7 +17,7 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
     };
 
     [Fact]
-    public void An_agreement_is_the_answer_of_a_node_that_has_heard_the_same_owners()
+    public void An_agreement_equals_the_result_of_a_node_that_received_the_same_responses()
     {
         var random = new Prng(1);
         var seen = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -32,25 +33,26 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
             var showUpTo = random.Chance(0.5) ? int.MaxValue : 3;
             var owners = cluster.Owners(key).ToList();
             var agreement = new OwnerAgreement(owners.Count);
-            var heard = Record.Empty;
+            var merged = Record.Empty;
             foreach (var owner in Enumerable.Range(0, owners.Count).OrderBy(_ => random.Next()).ToList())
             {
                 var request = new OwnerReadRequest(
                     key, 0, owner == 0 ? int.MaxValue : showUpTo, new GetOptions { R = QuorumSize.Of(r) });
-                var word = cluster.Begin(owners[owner], request);
-                cluster.RunUntil(() => word.Count > 0, TimeSpan.FromSeconds(1));
-                // All goes on meanwhile: where something has come since the owner spoke, nobody knows any more what that was.
+                var responses = cluster.Begin(owners[owner], request);
+                cluster.RunUntil(() => responses.Count > 0, TimeSpan.FromSeconds(1));
+                // The cluster keeps running. If the owner's record has changed since it responded, the expected result
+                // is unknown.
                 var held = Held(cluster, owners[owner], key);
-                if (word[0] is OwnerRead said && said.Versions != VersionsHash.Of(held)) continue;
-                heard = heard.Merge(held);
-                agreement.On(owner, word[0]);
+                if (responses[0] is OwnerRead read && read.Versions != VersionsHash.Of(held)) continue;
+                merged = merged.Merge(held);
+                agreement.On(owner, responses[0]);
                 if (agreement.State == Agreement.Reached) break;
             }
 
             Note(agreement.State.ToString());
             if (agreement.State != Agreement.Reached) continue;
             Assert.True(agreement.Agreeing >= r);
-            var expected = new ReadResult(null, heard, key.Bucket == "lww", default).ToOutcome(key, cluster.Contexts);
+            var expected = new ReadResult(null, merged, key.Bucket == "lww", default).ToOutcome(key, cluster.Contexts);
             Assert.Equal(expected.GetType(), agreement.Answer!.GetType());
             Assert.Equal(VirtualCluster.Texts(expected), VirtualCluster.Texts(agreement.Answer));
             Assert.Equal(VectorOf(cluster, key, expected), VectorOf(cluster, key, agreement.Answer));
@@ -65,21 +67,21 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
 
         output.WriteLine(string.Join(", ", seen));
         foreach (var kind in (string[])["Reached", "Failed", "siblings", "one value", "tombstone", "nothing"])
-            Assert.True(seen.GetValueOrDefault(kind) > 20, $"'{kind}' came {seen.GetValueOrDefault(kind)} times.");
+            Assert.True(seen.GetValueOrDefault(kind) > 20, $"'{kind}' occurred {seen.GetValueOrDefault(kind)} times.");
 
         void Note(string kind) => seen[kind] = seen.GetValueOrDefault(kind) + 1;
     }
 
     [Fact]
-    public void Whatever_ring_a_client_goes_by_an_agreement_shows_the_put_that_was_acknowledged_before()
+    public void An_agreement_includes_the_last_acknowledged_put_whichever_ring_the_client_uses()
     {
         var origin = new ChangeOrigin(new NodeId("n01"), "test", default);
-        var (agreed, refused) = (new int[3], 0);
+        var (agreed, rejected) = (new int[3], 0);
         for (var seed = 1UL; seed <= 3; seed++)
         {
             var random = new Prng(seed);
             var cluster = new VirtualCluster(4, seed, partitions: 16, settings: Settings);
-            // The rings that some client may still go by: a client learns of one when it has come to its end.
+            // The rings that a client may still use. A client learns of a ring once it has settled.
             List<(ulong Version, Ring Ring)> rings = [(0, cluster.Ring)];
             MembershipChange[] changes =
             [
@@ -120,17 +122,17 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
                 }
                 else
                 {
-                    refused++;
+                    rejected++;
                 }
 
-                // The pile stays small.
+                // Keep the number of siblings small.
                 cluster.Put(at, key, "x", VirtualCluster.ContextOf(cluster.Get(at, key)));
             }
         }
 
-        output.WriteLine($"Agreed by the rings of {string.Join(", ", agreed)} gets; {refused} times not.");
+        output.WriteLine($"Agreements per ring: {string.Join(", ", agreed)}; gets without agreement: {rejected}.");
         Assert.All(agreed, static count => Assert.True(count > 20, $"A ring has {count} agreements only."));
-        Assert.True(refused > 50, $"Only {refused} gets met a change.");
+        Assert.True(rejected > 50, $"Only {rejected} gets overlapped a ring change.");
     }
 
     private static void Prepare(VirtualCluster cluster)
@@ -156,7 +158,7 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
         }
     }
 
-    // The owner's own row and what it keeps for others, as its replica tells it.
+    // Merges the owner's own record with its hints, as its replica does when it responds.
     private static Record Held(VirtualCluster cluster, NodeId owner, Key key) => cluster.Store(owner).HintsFor(key)
         .Aggregate(cluster.Local(owner, key), static (record, hint) => record.Merge(hint.Stored.Record));
 

@@ -3,10 +3,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>When the owners' words are the answer of a get that the client coordinates, and when a node must coordinate it.</summary>
+/// <summary>
+/// When the owners' responses decide a client-coordinated get, and when a node must coordinate it instead.
+/// </summary>
 public sealed class OwnerAgreementTests
 {
-    // Words in the order in which they come: s7 shows version 7, d7 names it only, s0 knows nothing, no refuses. Owner i is the i-th.
+    // Responses in arrival order, one per owner: s7 has the value of version 7, d7 only its digest, s0 is "not found"
+    // and no is a rejection.
     [Theory]
     [InlineData("s7", 3, 2, 0, "Open")]
     [InlineData("s7 s7", 3, 2, 0, "Reached")]
@@ -37,11 +40,11 @@ public sealed class OwnerAgreementTests
     [InlineData("s7 s7", 3, 1, 2, "Reached")]
     [InlineData("s7", 3, 0, 0, "Reached")]
     [InlineData("s7", 2, 3, 0, "Failed")]
-    public void It_is_reached_when_as_many_as_asked_for_say_the_same(string words, int asked, int r, int pr, string expected)
+    public void Agreement_is_reached_when_a_quorum_of_responses_match(string responses, int owners, int r, int pr, string expected)
     {
-        var agreement = new OwnerAgreement(asked);
-        var quorum = new ReadQuorum(asked, r, pr, NotFoundOk: true, BasicQuorum: false);
-        Say(agreement, words, quorum);
+        var agreement = new OwnerAgreement(owners);
+        var quorum = new ReadQuorum(owners, r, pr, NotFoundOk: true, BasicQuorum: false);
+        Deliver(agreement, responses, quorum);
         Assert.Equal(expected, agreement.State.ToString());
         if (agreement.State == Agreement.Reached) Assert.NotNull(agreement.Answer);
     }
@@ -52,20 +55,20 @@ public sealed class OwnerAgreementTests
     [InlineData("s7 s7 d6", true)]
     [InlineData("s7 s7 s0", true)]
     [InlineData("s7 s7 no", false)]
-    public void Who_speaks_after_the_answer_changes_nothing_but_may_be_stale(string words, bool isStale)
+    public void A_late_response_does_not_change_the_result_but_may_mark_an_owner_stale(string responses, bool isStale)
     {
         var agreement = new OwnerAgreement(3);
-        Say(agreement, words, new ReadQuorum(3, 2, 0, true, false));
+        Deliver(agreement, responses, new ReadQuorum(3, 2, 0, true, false));
         Assert.Equal((Agreement.Reached, isStale, true), (agreement.State, agreement.IsStale, agreement.IsComplete));
-        Assert.Equal(ShowingOf(7), agreement.Answer);
+        Assert.Equal(ResultOf(7), agreement.Answer);
     }
 
     [Fact]
-    public void Owners_that_count_differently_do_not_agree()
+    public void Owners_with_different_quorum_settings_do_not_agree()
     {
         var agreement = new OwnerAgreement(3);
-        agreement.On(0, Word("s7", new ReadQuorum(3, 2, 0, true, false)));
-        agreement.On(1, Word("s7", new ReadQuorum(3, 2, 1, true, false)));
+        agreement.On(0, ParseResponse("s7", new ReadQuorum(3, 2, 0, true, false)));
+        agreement.On(1, ParseResponse("s7", new ReadQuorum(3, 2, 1, true, false)));
         Assert.Equal(Agreement.Failed, agreement.State);
     }
 
@@ -73,45 +76,45 @@ public sealed class OwnerAgreementTests
     [InlineData("s0", "Failed")]
     [InlineData("s7", "Open")]
     [InlineData("s7 s7", "Reached")]
-    public void Where_owners_without_the_key_do_not_count_a_node_judges_them(string words, string expected)
+    public void Without_NotFoundOk_a_missing_key_is_left_to_a_coordinating_node(string responses, string expected)
     {
         var agreement = new OwnerAgreement(3);
-        Say(agreement, words, new ReadQuorum(3, 2, 0, NotFoundOk: false, BasicQuorum: true));
+        Deliver(agreement, responses, new ReadQuorum(3, 2, 0, NotFoundOk: false, BasicQuorum: true));
         Assert.Equal(expected, agreement.State.ToString());
     }
 
     [Fact]
-    public void An_owner_counts_once_and_a_stranger_never()
+    public void Duplicate_responses_and_responses_from_non_owners_are_ignored()
     {
         var agreement = new OwnerAgreement(3);
         var quorum = new ReadQuorum(3, 2, 0, true, false);
-        agreement.On(0, Word("s7", quorum));
-        agreement.On(0, Word("s7", quorum));
-        agreement.On(3, Word("s7", quorum));
+        agreement.On(0, ParseResponse("s7", quorum));
+        agreement.On(0, ParseResponse("s7", quorum));
+        agreement.On(3, ParseResponse("s7", quorum));
         Assert.Equal((Agreement.Open, 1), (agreement.State, agreement.Agreeing));
     }
 
     [Fact]
-    public void What_is_no_owners_part_is_a_refusal()
+    public void An_unexpected_outcome_counts_as_a_rejection()
     {
         var agreement = new OwnerAgreement(2);
         agreement.On(0, new Found([], default));
-        agreement.On(1, Word("s7", new ReadQuorum(2, 2, 0, true, false)));
+        agreement.On(1, ParseResponse("s7", new ReadQuorum(2, 2, 0, true, false)));
         Assert.Equal(Agreement.Failed, agreement.State);
     }
 
-    private static void Say(OwnerAgreement agreement, string words, ReadQuorum quorum)
+    private static void Deliver(OwnerAgreement agreement, string responses, ReadQuorum quorum)
     {
         var owner = 0;
-        foreach (var word in words.Split(' ')) agreement.On(owner++, Word(word, quorum));
+        foreach (var response in responses.Split(' ')) agreement.On(owner++, ParseResponse(response, quorum));
     }
 
-    private static Outcome Word(string word, ReadQuorum quorum)
+    private static Outcome ParseResponse(string response, ReadQuorum quorum)
     {
-        if (word == "no") return new NotReady("Starting.");
-        var version = ulong.Parse(word[1..], CultureInfo.InvariantCulture);
-        return new OwnerRead(quorum, version, word[0] == 's' ? ShowingOf(version) : null);
+        if (response == "no") return new NotReady("Starting.");
+        var version = ulong.Parse(response[1..], CultureInfo.InvariantCulture);
+        return new OwnerRead(quorum, version, response[0] == 's' ? ResultOf(version) : null);
     }
 
-    private static NotFound ShowingOf(ulong version) => version == 0 ? NotFound.Nothing : new NotFound(default, (long)version);
+    private static NotFound ResultOf(ulong version) => version == 0 ? NotFound.Nothing : new NotFound(default, (long)version);
 }

@@ -7,7 +7,7 @@ using static Dynamo.Core.MembershipChange;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Gets that the client coordinates, against nodes over real connections. Section 6.4.</summary>
+/// <summary>Client-coordinated gets against nodes over real connections. Section 6.4.</summary>
 public sealed class OwnersGetTests : IAsyncLifetime
 {
     private readonly ThreeNodes _nodes = new();
@@ -17,43 +17,43 @@ public sealed class OwnersGetTests : IAsyncLifetime
     public Task DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
-    public async Task They_find_what_a_node_would_find_and_no_node_coordinates_them()
+    public async Task Client_coordinated_gets_return_the_same_results_without_a_coordinating_node()
     {
         await using var client = await Client();
         var before = Coordinated();
         Assert.IsType<NotFound>((await client.Get("b", "k")).Outcome);
         await client.Put("b", "k", "milk"u8.ToArray());
         await client.Put("b", "k", "bread"u8.ToArray());
-        await Quiet();
+        await WaitUntilIdle();
         var both = await client.Get("b", "k");
         Assert.Equal(["bread", "milk"], both.Siblings.Select(ClientTests.Text).Order());
         await client.Put("b", "k", "both"u8.ToArray(), both.Context);
-        await Quiet();
+        await WaitUntilIdle();
         Assert.Equal("both", (await client.Get("b", "k")).Text);
 
-        // A value that one owner shows and the others only name.
+        // A large value, which one owner returns in full and the others only as a digest.
         var large = new byte[700_000];
         new Random(1).NextBytes(large);
         await client.Put("b", "large", large);
-        await Quiet();
+        await WaitUntilIdle();
         Assert.True((await client.Get("b", "large")).Value!.Body.Span.SequenceEqual(large));
 
         await client.Increment("counters", "k", 5);
-        await Quiet();
+        await WaitUntilIdle();
         Assert.Equal(5, (await client.Get("counters", "k")).Count);
         Assert.Equal(before, Coordinated());
         Assert.True(Enumerable.Range(1, 3).All(i => OwnerGets(_nodes.Cluster[i]) >= 5));
 
-        // One that says so is coordinated by a node, told or called.
+        // A node coordinates a get that opts out, whether it is a method call or an actor command.
         await client.Get("b", "large", coordinate: false);
         Assert.Equal(before + 1, Coordinated());
-        var told = await client.Actor.Ask<DynamoReply>(new Get("b", "k") { Coordinate = false }, TimeSpan.FromSeconds(20));
-        Assert.IsType<Found>(told.Outcome);
+        var reply = await client.Actor.Ask<DynamoReply>(new Get("b", "k") { Coordinate = false }, TimeSpan.FromSeconds(20));
+        Assert.IsType<Found>(reply.Outcome);
         Assert.Equal(before + 2, Coordinated());
     }
 
     [Fact]
-    public async Task A_bucket_that_resolves_by_time_shows_the_latest_and_one_of_two_owners_is_served()
+    public async Task A_last_write_wins_bucket_with_two_owners_returns_the_latest_value()
     {
         Assert.Equal("", await _nodes.Cluster[1].SetProperties("lww", new BucketProperties { NVal = 2, AllowMult = false }));
         await LoopbackCluster.Until(
@@ -68,13 +68,13 @@ public sealed class OwnersGetTests : IAsyncLifetime
             await client.Put("lww", $"k{i}", "late"u8.ToArray());
         }
 
-        await Quiet();
+        await WaitUntilIdle();
         for (var i = 0; i < 20; i++) Assert.Equal("late", (await client.Get("lww", $"k{i}")).Text);
         Assert.Equal(before, Coordinated());
     }
 
     [Fact]
-    public async Task A_stale_owner_is_never_believed_and_is_repaired()
+    public async Task A_stale_replica_is_never_returned_and_is_repaired()
     {
         await using var client = await Client();
         var key = Key.Of("b", "stale");
@@ -97,12 +97,12 @@ public sealed class OwnersGetTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_one_node_killed_every_get_is_answered_and_right()
+    public async Task With_one_node_killed_every_get_returns_the_correct_value()
     {
         await using var client = await Client(TimeSpan.FromMilliseconds(300));
         var keys = Enumerable.Range(0, 60).Select(static i => $"k{i}").ToList();
         foreach (var key in keys) Assert.True((await client.Put("b", key, "value"u8.ToArray())).IsSuccess);
-        await Quiet();
+        await WaitUntilIdle();
         var kill = _nodes.Cluster.Kill(2);
         do
         {
@@ -126,7 +126,7 @@ public sealed class OwnersGetTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Through_a_change_of_the_ring_every_get_sees_the_put_before_it()
+    public async Task During_a_ring_change_every_get_sees_the_preceding_put()
     {
         await using var cluster = LoopbackCluster.OfAndMore(3, 1);
         await cluster.StartAll();
@@ -146,14 +146,14 @@ public sealed class OwnersGetTests : IAsyncLifetime
         do await PutAndGet();
         while (!Enumerable.Range(1, 4).All(i => cluster[i].View.Rings is { Next: null, Settled.Number: 1 }));
 
-        // Told by a node that its ring is old, the client asks for the new one and goes by it.
+        // A node reports that the client's ring is stale, so the client fetches the new ring and uses it.
         await LoopbackCluster.Until(
             () =>
             {
                 PutAndGet().GetAwaiter().GetResult();
                 return OwnerGets(cluster[4]) > 0;
             },
-            "the new owner answers the client itself");
+            "the new owner responds to the client directly");
         await system.Terminate();
 
         async Task PutAndGet()
@@ -168,8 +168,9 @@ public sealed class OwnersGetTests : IAsyncLifetime
         }
     }
 
-    // A client that knows the ring: before it does, nodes coordinate its gets. It is patient unless told otherwise: a
-    // get whose owners are silent for half of NodeTimeout goes to a node as well, and a busy machine is silent for long.
+    // Returns a client that already knows the ring; until then, nodes coordinate its gets. NodeTimeout is long by
+    // default, because a get also falls back to a node when its owners are unresponsive for half of it, which happens
+    // on a busy machine.
     private async Task<DynamoClient> Client(TimeSpan? nodeTimeout = null)
     {
         var client = DynamoClient.Start(_nodes.Outside(), new DynamoClientOptions
@@ -177,21 +178,21 @@ public sealed class OwnersGetTests : IAsyncLifetime
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)], CoordinateGets = true,
             NodeTimeout = nodeTimeout ?? TimeSpan.FromSeconds(20), RingRefresh = TimeSpan.FromSeconds(1),
         });
-        // The first get goes to a node, and to another one as well when that is slow to connect; from then on none does.
+        // The first get goes to a node, and to a second one if the first is slow to connect. Later gets do not.
         long before;
         do
         {
             before = Coordinated();
             Assert.True((await client.Get("b", "no such key")).IsSuccess);
-            await Quiet();
+            await WaitUntilIdle();
         }
         while (Coordinated() != before);
         return client;
     }
 
-    // A put is acknowledged by two owners; when the third has it as well no two can differ.
-    private Task Quiet() => LoopbackCluster.Until(
-        () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].RequestsInFlight == 0), "no node has a request under way");
+    // Two owners acknowledge a put. Wait for the third, so that all replicas agree.
+    private Task WaitUntilIdle() => LoopbackCluster.Until(
+        () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].RequestsInFlight == 0), "no node has a request in flight");
 
     private long Coordinated() => Enumerable.Range(1, 3).Sum(i => _nodes.Cluster[i].Counters()[CounterNames.NodeGets]);
 

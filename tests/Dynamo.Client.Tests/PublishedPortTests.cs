@@ -10,18 +10,20 @@ using Dynamo.Storage;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>A node behind a published port, as containers have it: connections are taken while the node is away, and closed.</summary>
+/// <summary>
+/// A node behind a container's published port, which accepts and then closes connections while the node is down.
+/// </summary>
 public sealed class PublishedPortTests
 {
-    // What the node calls itself leads nowhere from outside.
-    private const string Published = "127.0.0.2", Inner = "127.0.0.3", Own = "127.0.0.4";
+    // The node's advertised address is unreachable from outside.
+    private const string Published = "127.0.0.2", Inner = "127.0.0.3", Advertised = "127.0.0.4";
 
     [Fact]
-    public async Task A_node_is_found_soon_after_it_has_started_and_so_is_one_that_was_away()
+    public async Task The_client_connects_soon_after_a_node_starts_or_restarts()
     {
         var self = LoopbackCluster.Name(1);
         var port = LoopbackCluster.FreePorts(self)[self].Port;
-        var endpoints = ImmutableSortedDictionary<NodeId, NodeEndpoint>.Empty.Add(self, new NodeEndpoint(Own, port));
+        var endpoints = ImmutableSortedDictionary<NodeId, NodeEndpoint>.Empty.Add(self, new NodeEndpoint(Advertised, port));
         using var closed = new SemaphoreSlim(0);
         using var listener = new TcpListener(IPAddress.Parse(Published), port);
         listener.Start();
@@ -34,15 +36,15 @@ public sealed class PublishedPortTests
             Timeout = TimeSpan.FromSeconds(30),
             NodeTimeout = TimeSpan.FromMilliseconds(200),
         });
-        for (var life = 1; life <= 2; life++)
+        for (var run = 1; run <= 2; run++)
         {
             await closed.WaitAsync();
-            var waits = client.Put("b", $"k{life}", "milk"u8.ToArray());
-            var akka = new AkkaSettings { Self = self, Host = Own, BindHost = Inner, Port = port };
+            var pending = client.Put("b", $"k{run}", "milk"u8.ToArray());
+            var akka = new AkkaSettings { Self = self, Host = Advertised, BindHost = Inner, Port = port };
             using var node = akka.CreateSystem(ConfigurationFactory.ParseString("akka.coordinated-shutdown.run-by-actor-system-terminate = off"));
             var options = new DynamoActorOptions { Self = self, Founding = LoopbackCluster.Found("one", 1), Endpoints = endpoints };
             await DynamoSystem.StartAsync(node, options, store);
-            Assert.IsType<Stored>((await waits).Outcome);
+            Assert.IsType<Stored>((await pending).Outcome);
             await node.Terminate();
             while (closed.CurrentCount > 0) await closed.WaitAsync();
         }
@@ -79,7 +81,7 @@ public sealed class PublishedPortTests
         }
         catch (Exception fault) when (fault is IOException or ObjectDisposedException or InvalidOperationException)
         {
-            // One end has gone.
+            // One side has closed the connection.
         }
         finally
         {

@@ -2,11 +2,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Calls as programs have them that were written before there were tokens and typed calls: they compile, and store the same bytes.</summary>
+/// <summary>
+/// Calls written before cancellation tokens and typed calls existed still compile and store the same bytes.
+/// </summary>
 public sealed class ReleasedCallsTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     [Fact]
-    public async Task They_mean_what_they_meant()
+    public async Task Released_call_signatures_keep_their_behaviour()
     {
         await using var client = nodes.Client(1);
         var key = Key.Of("released", "k");

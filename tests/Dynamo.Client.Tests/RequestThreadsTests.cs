@@ -6,7 +6,7 @@ namespace Dynamo.Client.Tests;
 /// <summary>The threads that requests run on.</summary>
 public sealed class RequestThreadsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
 
     [Theory]
     [InlineData(0.5, 1, 1)]
@@ -14,11 +14,11 @@ public sealed class RequestThreadsTests
     [InlineData(0.5, 8, 4)]
     [InlineData(0.01, 8, 1)]
     [InlineData(2, 4, 8)]
-    public void There_are_as_many_as_the_cores_and_the_setting_say_and_at_least_one(double perCore, int cores, int count) =>
+    public void The_thread_count_follows_the_cores_and_the_setting_and_is_at_least_one(double perCore, int cores, int count) =>
         Assert.Equal(count, RequestThreadsConfigurator.CountOf(perCore, cores));
 
     [Fact]
-    public void One_thread_does_everything_in_the_order_in_which_it_was_given_also_what_was_given_on_the_way()
+    public void One_thread_runs_tasks_in_submission_order_including_nested_tasks()
     {
         var threads = new RequestThreads("test", 1);
         using var done = new ManualResetEventSlim();
@@ -30,7 +30,7 @@ public sealed class RequestThreadsTests
             threads.Execute(new Step(done.Set));
             See(2);
         }));
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(TestTimeout));
         Assert.Equal([1, 2, 3], seen.Select(static s => s.Step));
         Assert.Single(seen.Select(static s => s.Thread).Distinct());
         threads.Shutdown();
@@ -47,39 +47,39 @@ public sealed class RequestThreadsTests
         for (var i = 0; i < 2; i++)
             threads.Execute(new Step(() =>
             {
-                if (together.SignalAndWait(Patience)) done.Signal();
+                if (together.SignalAndWait(TestTimeout)) done.Signal();
             }));
-        Assert.True(done.Wait(Patience * 2));
+        Assert.True(done.Wait(TestTimeout * 2));
         threads.Shutdown();
     }
 
     [Fact]
-    public void What_was_given_before_the_end_is_done_and_nothing_is_taken_afterwards()
+    public void Shutdown_completes_queued_tasks_and_rejects_new_ones()
     {
         var threads = new RequestThreads("test", 1);
         using var begin = new ManualResetEventSlim();
         using var done = new ManualResetEventSlim();
-        threads.Execute(new Step(() => begin.Wait(Patience)));
+        threads.Execute(new Step(() => begin.Wait(TestTimeout)));
         threads.Execute(new Step(done.Set));
         threads.Shutdown();
         Assert.Throws<RejectedExecutionException>(() => threads.Execute(new Step(static () => { })));
         begin.Set();
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(TestTimeout));
     }
 
     [Fact]
-    public void Who_lends_himself_does_what_he_begins_and_what_follows_and_is_his_own_again()
+    public void A_lent_thread_runs_its_own_and_follow_up_tasks_and_is_then_released()
     {
         var threads = new RequestThreads("test", 1);
         using var hold = new ManualResetEventSlim();
         using var isHeld = new ManualResetEventSlim();
-        // The only thread there is has something to do.
+        // Keep the only worker thread busy.
         threads.Execute(new Step(() =>
         {
             isHeld.Set();
-            hold.Wait(Patience);
+            hold.Wait(TestTimeout);
         }));
-        Assert.True(isHeld.Wait(Patience));
+        Assert.True(isHeld.Wait(TestTimeout));
         var seen = new List<(int Step, int Thread)>();
         threads.Lend(() =>
         {
@@ -98,7 +98,7 @@ public sealed class RequestThreadsTests
             done.Set();
         }));
         hold.Set();
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(TestTimeout));
         Assert.NotEqual(Environment.CurrentManagedThreadId, seen[^1].Thread);
         threads.Shutdown();
 
@@ -106,7 +106,7 @@ public sealed class RequestThreadsTests
     }
 
     [Fact]
-    public void What_is_more_than_a_lent_thread_takes_is_done_by_the_others()
+    public void Tasks_beyond_the_limit_of_a_lent_thread_run_on_the_pool()
     {
         var threads = new RequestThreads("test", 1);
         using var done = new CountdownEvent(1_000);
@@ -114,12 +114,12 @@ public sealed class RequestThreadsTests
         {
             for (var i = 0; i < 1_000; i++) threads.Execute(new Step(() => done.Signal()));
         });
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(TestTimeout));
         threads.Shutdown();
     }
 
     [Fact]
-    public void What_is_begun_by_one_that_fails_is_done_all_the_same()
+    public void Tasks_queued_by_an_action_that_throws_still_run()
     {
         var threads = new RequestThreads("test", 1);
         using var done = new ManualResetEventSlim();
@@ -128,12 +128,12 @@ public sealed class RequestThreadsTests
             threads.Execute(new Step(done.Set));
             throw new InvalidDataException();
         }));
-        Assert.True(done.Wait(Patience));
+        Assert.True(done.Wait(TestTimeout));
         threads.Shutdown();
     }
 
     [Fact]
-    public async Task A_system_has_those_of_its_own_dispatcher()
+    public async Task Each_actor_system_has_its_own_request_threads()
     {
         using var first = ActorSystem.Create("first", OwnSystem.Settings("127.0.0.1"));
         using var second = ActorSystem.Create("second", OwnSystem.Settings("127.0.0.1"));

@@ -31,7 +31,7 @@ public sealed class ResolverTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Asked_to_it_writes_the_merged_value_back_and_gives_the_context_of_that()
+    public async Task WriteBack_stores_the_merged_value_and_returns_its_context()
     {
         await using var client = Client();
         await client.Put("joined", "back", "milk"u8.ToArray());
@@ -44,7 +44,7 @@ public sealed class ResolverTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task One_value_or_another_bucket_is_left_as_it_is()
+    public async Task Single_values_and_other_buckets_are_not_merged()
     {
         await using var client = Client();
         await client.Put("joined", "one", "milk"u8.ToArray());

@@ -2,11 +2,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>What a node tells of its ring, and what a client makes of it.</summary>
+/// <summary>The encoding of ring snapshots, and how the client applies them.</summary>
 public sealed class RingSnapshotTests
 {
     [Fact]
-    public void Any_number_of_nodes_and_partitions_survives_the_way()
+    public void Snapshots_round_trip_for_any_number_of_nodes_and_partitions()
     {
         var random = new Random(1);
         var widths = new SortedSet<int>();
@@ -42,10 +42,10 @@ public sealed class RingSnapshotTests
     }
 
     [Fact]
-    public void Owners_that_do_not_fit_the_nodes_are_refused()
+    public void Owners_that_do_not_match_the_nodes_are_rejected()
     {
         var good = Snapshot(3, 8, 1, static () => 2);
-        foreach (var (bad, word) in (((RingSnapshot, string)[])
+        foreach (var (bad, message) in (((RingSnapshot, string)[])
             [
                 (good with { Owners = [.. good.Owners.Select(static _ => (ushort)3)] }, "none of its nodes"),
                 (good with { Owners = [.. good.Owners, .. good.Owners] }, "one owner for each partition"),
@@ -55,32 +55,32 @@ public sealed class RingSnapshotTests
         {
             var reader = new WireReader(Written(bad));
             Assert.Null(RingSnapshot.Read(ref reader));
-            Assert.Contains(word, reader.Error, StringComparison.Ordinal);
+            Assert.Contains(message, reader.Error, StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void Requests_go_to_the_owner_by_the_newest_ring_that_was_told_whole()
+    public void Requests_are_routed_by_the_newest_complete_ring()
     {
         var driver = new RouterDriver(knowsRing: false);
         Assert.Null(driver.AskForRing().Known);
         driver.Ring();
         Assert.Equal(0UL, driver.AskForRing().Known);
-        // A ring of one node that is none of the founders.
-        var lonely = new NodeId("node9");
-        var newer = new RingSnapshot(driver.Founding, 3, [new(lonely, "", true)], [.. new ushort[16]]);
+        // A ring whose only node is not an initial member.
+        var onlyNode = new NodeId("node9");
+        var newer = new RingSnapshot(driver.Founding, 3, [new(onlyNode, "", true)], [.. new ushort[16]]);
         driver.Ring(newer with { Owners = [] });
         Assert.Equal(0UL, driver.AskForRing().Known);
         driver.Ring(newer);
         Assert.Equal(3UL, driver.AskForRing().Known);
         driver.Request(RouterDriver.Read);
-        Assert.Equal(lonely, Assert.Single(driver.Sent).To);
-        // An answer without the owners that are known already says who can be reached, and an older ring changes nothing.
+        Assert.Equal(onlyNode, Assert.Single(driver.Sent).To);
+        // A snapshot without owners only updates reachability, and an older ring is ignored.
         driver.Ring(newer with { Owners = [] });
         driver.Ring();
         driver.Answer(0, NotFound.Nothing);
         driver.Request(RouterDriver.Read, "more");
-        Assert.Equal(lonely, driver.Sent[1].To);
+        Assert.Equal(onlyNode, driver.Sent[1].To);
     }
 
     private static RingSnapshot Snapshot(int nodes, int partitions, ulong version, Func<ushort> owner)

@@ -2,13 +2,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Connections that end, and nodes to which there is none.</summary>
+/// <summary>Routing when connections close or do not exist yet.</summary>
 public sealed class RouterConnectionTests
 {
     private static readonly Stored Ok = new(new byte[] { 7 }, []);
 
     [Fact]
-    public void Until_others_have_spoken_the_contact_takes_every_request()
+    public void The_contact_gets_every_request_until_other_nodes_respond()
     {
         var driver = new RouterDriver(knowsRing: false, needsConnections: true);
         driver.Request(RouterDriver.Read, "waits");
@@ -17,7 +17,7 @@ public sealed class RouterConnectionTests
         Assert.All(driver.Sent, sent => Assert.Equal(driver.Preference[4], sent.To));
         Assert.Equal(2, driver.Sent.Count);
 
-        // Meanwhile the others are connected to, and then an owner is asked.
+        // Meanwhile the client connects to the other nodes, so the next request goes to an owner.
         driver.Pass(TimeSpan.FromMilliseconds(1), driver.Preference[0]);
         Assert.Equal(driver.Preference[..4].Order(), driver.Asked.Order());
         driver.Request(RouterDriver.Read, "next");
@@ -25,7 +25,7 @@ public sealed class RouterConnectionTests
     }
 
     [Fact]
-    public void What_a_lost_node_was_asked_goes_to_the_next_or_ends_as_what_nobody_knows()
+    public void Requests_on_a_lost_connection_fail_over_or_time_out_with_an_unknown_result()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "get");
@@ -41,7 +41,7 @@ public sealed class RouterConnectionTests
     }
 
     [Fact]
-    public void When_all_are_lost_a_get_waits_and_is_asked_of_the_first_that_is_back()
+    public void When_all_connections_are_lost_a_get_waits_for_the_first_node_to_return()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -58,7 +58,7 @@ public sealed class RouterConnectionTests
     }
 
     [Fact]
-    public void What_surely_has_not_left_is_sent_to_another_node_even_a_blind_put_or_an_increment()
+    public void An_unsent_request_goes_to_another_node_even_if_it_is_not_idempotent()
     {
         var driver = new RouterDriver(ResendPolicy.Never);
         driver.Request(RouterDriver.Count);
@@ -71,7 +71,7 @@ public sealed class RouterConnectionTests
     }
 
     [Fact]
-    public void A_silent_node_that_was_connected_to_anew_is_asked_again_what_may_be_asked_twice()
+    public void Idempotent_requests_are_resent_after_reconnecting_to_an_unresponsive_node()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "get");
@@ -88,7 +88,7 @@ public sealed class RouterConnectionTests
     }
 
     [Fact]
-    public void What_no_node_takes_is_refused_at_once_and_goes_nowhere()
+    public void Invalid_requests_are_rejected_without_being_sent()
     {
         var driver = new RouterDriver();
         driver.Request(Put(new Value { Body = new byte[17_000_000] }), "17 MB");
@@ -99,7 +99,7 @@ public sealed class RouterConnectionTests
         Assert.IsType<BadContext>(driver.Ended["context"]);
         Assert.Empty(driver.Sent);
 
-        // A node has told what it takes.
+        // The limit applies once a node has reported its maximum value size.
         driver.Request(Put(new Value { Body = new byte[2_000_000] }), "before");
         driver.Ring(mostValueBytes: 1 << 20);
         driver.Request(Put(new Value { Body = new byte[2_000_000] }), "after");

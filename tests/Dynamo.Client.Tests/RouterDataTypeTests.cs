@@ -4,7 +4,8 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>
-/// What data types ask of the router: that nodes know them, that a node coordinates, and that nothing counts twice.
+/// Routing of data type requests: all nodes must support them, a node coordinates them, and no increment is applied
+/// twice.
 /// </summary>
 public sealed class RouterDataTypeTests
 {
@@ -21,10 +22,10 @@ public sealed class RouterDataTypeTests
     [InlineData(0, false)]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public void They_are_refused_with_a_sentence_until_every_node_knows_them(int level, bool areSent)
+    public void Data_type_requests_are_rejected_until_every_node_supports_them(int level, bool areSent)
     {
         var driver = new RouterDriver(needsConnections: true);
-        Tell(driver, level);
+        ReportLevel(driver, level);
         driver.Request(new GetRequest(Cart, GetOptions.None), "get");
         driver.Request(Add(), "add");
         Assert.Equal(areSent ? 2 : 0, driver.Sent.Count);
@@ -35,7 +36,7 @@ public sealed class RouterDataTypeTests
     }
 
     [Fact]
-    public void A_node_coordinates_their_gets_also_where_the_client_does_so_with_others()
+    public void A_node_coordinates_data_type_gets_even_when_CoordinateGets_is_set()
     {
         var driver = new RouterDriver(coordinateGets: true);
         driver.Request(new GetRequest(Cart, GetOptions.None), coordinate: true);
@@ -43,7 +44,7 @@ public sealed class RouterDataTypeTests
     }
 
     [Fact]
-    public void Their_contexts_may_be_as_long_as_those_of_many_elements_are()
+    public void Data_type_contexts_have_a_larger_size_limit()
     {
         var driver = new RouterDriver();
         driver.Request(Add(new byte[DataContext.MaxTokenBytes]));
@@ -60,7 +61,7 @@ public sealed class RouterDataTypeTests
     [InlineData(ResendPolicy.Always)]
     [InlineData(ResendPolicy.WithContext)]
     [InlineData(ResendPolicy.Never)]
-    public void An_update_that_counts_is_never_sent_again_and_its_silence_says_that_it_may_count(ResendPolicy policy)
+    public void An_update_with_an_increment_is_never_resent_and_its_timeout_may_take_effect(ResendPolicy policy)
     {
         var driver = new RouterDriver(policy);
         driver.Request(Count);
@@ -75,7 +76,7 @@ public sealed class RouterDataTypeTests
     [InlineData(ResendPolicy.WithContext, true, true)]
     [InlineData(ResendPolicy.Never, true, false)]
     [InlineData(ResendPolicy.Always, false, true)]
-    public void Whether_any_other_is_sent_again_is_a_matter_of_policy(ResendPolicy policy, bool context, bool again)
+    public void The_resend_policy_decides_whether_other_updates_are_resent(ResendPolicy policy, bool context, bool again)
     {
         var driver = new RouterDriver(policy);
         driver.Request(Add(context ? new byte[] { 1 } : []));
@@ -83,12 +84,12 @@ public sealed class RouterDataTypeTests
         Assert.Equal(again ? 2 : 1, driver.Sent.Count);
     }
 
-    private static void Tell(RouterDriver driver, int level)
+    private static void ReportLevel(RouterDriver driver, int level)
     {
         ImmutableArray<RingSnapshot.Node> nodes =
             [.. driver.Founding.Members.Select(static m => new RingSnapshot.Node(m.Node, "", true))];
-        var teller = driver.Founding.Members[0].Node;
-        driver.Ring(new RingSnapshot(driver.Founding, 0, nodes, []) { Teller = teller, FormatLevel = level }, teller);
+        var reporter = driver.Founding.Members[0].Node;
+        driver.Ring(new RingSnapshot(driver.Founding, 0, nodes, []) { Teller = reporter, FormatLevel = level }, reporter);
         driver.Sent.Clear();
     }
 }

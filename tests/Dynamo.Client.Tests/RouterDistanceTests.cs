@@ -2,18 +2,18 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Requests go to the nearest owner that is well.</summary>
+/// <summary>Requests go to the nearest healthy owner.</summary>
 public sealed class RouterDistanceTests
 {
     private static readonly TimeSpan Far = TimeSpan.FromMilliseconds(80);
 
     [Fact]
-    public void A_near_owner_is_sent_what_comes_as_long_as_it_answers()
+    public void The_nearest_owner_gets_all_requests_while_it_keeps_responding()
     {
-        var driver = Away(0, 1);
+        var driver = WithDistantNodes(0, 1);
         for (var i = 0; i < 20; i++) driver.Request(RouterDriver.Write(context: false), $"{i}");
         Assert.All(driver.Sent, send => Assert.Equal(driver.Preference[2], send.To));
-        // It owes answers for longer than the way to the others takes.
+        // Its responses are now overdue by more than the round trip to the other owners.
         driver.Pass(Far * 3);
         driver.Request(RouterDriver.Write(context: false), "late");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
@@ -23,26 +23,26 @@ public sealed class RouterDistanceTests
     }
 
     [Fact]
-    public void Among_owners_that_are_equally_far_all_is_as_where_none_is()
+    public void Equally_distant_owners_share_the_load()
     {
-        var driver = Away(0, 1, 2);
+        var driver = WithDistantNodes(0, 1, 2);
         for (var i = 0; i < 4; i++) driver.Request(RouterDriver.Write(context: false), $"{i}");
         Assert.Equal([0, 1, 2, 0], driver.Sent.Select(s => driver.Preference.IndexOf(s.To)));
     }
 
     [Fact]
-    public void The_nearest_owner_shows_a_long_value()
+    public void The_nearest_owner_returns_the_full_value()
     {
-        var driver = Away(0, 1);
+        var driver = WithDistantNodes(0, 1);
         driver.Request(RouterDriver.Read, coordinate: true);
         var whole = Assert.Single(driver.Sent, static s => ((OwnerReadRequest)s.Request).ShowUpTo == int.MaxValue);
         Assert.Equal(driver.Preference[2], whole.To);
     }
 
     [Fact]
-    public void A_far_node_may_be_silent_for_longer_before_another_is_asked()
+    public void A_distant_node_gets_a_longer_timeout_before_failover()
     {
-        var (near, far) = (Away(), Away(0, 1, 2, 3, 4));
+        var (near, far) = (WithDistantNodes(), WithDistantNodes(0, 1, 2, 3, 4));
         foreach (var driver in (RouterDriver[])[near, far])
         {
             driver.Request(RouterDriver.Read);
@@ -54,11 +54,11 @@ public sealed class RouterDistanceTests
         Assert.Equal(2, far.Sent.Count);
     }
 
-    // These answer after 80 ms when they are asked for the ring, and the others at once.
-    private static RouterDriver Away(params int[] far)
+    // Returns a driver in which the given nodes respond to ring requests after 80 ms and the others immediately.
+    private static RouterDriver WithDistantNodes(params int[] far)
     {
         var driver = new RouterDriver(needsConnections: true);
-        // The first answer is to whoever has just connected, and the next ones tell the way.
+        // The first response includes connection setup, so only later ones measure the round trip.
         for (var round = 0; round < 4; round++)
         {
             driver.Asked.Clear();

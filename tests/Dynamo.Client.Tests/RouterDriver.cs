@@ -3,9 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>
-/// Drives a <see cref="RequestRouter"/> by hand: time stands still until it is moved, nodes answer when told to.
-/// </summary>
+/// <summary>Drives a <see cref="RequestRouter"/> with a manual clock and scripted node responses.</summary>
 internal sealed class RouterDriver
 {
     public static readonly Key Cart = Key.Of("carts", "alice");
@@ -36,12 +34,12 @@ internal sealed class RouterDriver
 
     public Founding Founding { get; }
 
-    /// <summary>All nodes in the order in which the key prefers them.</summary>
+    /// <summary>All nodes in the order of the preference list of <see cref="Cart"/>.</summary>
     public ImmutableArray<NodeId> Preference { get; }
 
     public Instant Now { get; private set; } = new(3_600_000_000);
 
-    /// <summary>What was sent, oldest first.</summary>
+    /// <summary>The requests sent, oldest first.</summary>
     public List<RouterEffect.Send> Sent { get; } = [];
 
     /// <summary>Nodes that were asked for the ring.</summary>
@@ -49,10 +47,10 @@ internal sealed class RouterDriver
 
     public int ContactsAsked { get; private set; }
 
-    /// <summary>Outcomes, by what the request was given with.</summary>
+    /// <summary>The outcomes of completed requests, by request name.</summary>
     public SortedDictionary<string, Outcome> Ended { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>What was given to a client of the linked cluster.</summary>
+    /// <summary>The requests passed to the fallback cluster's client.</summary>
     public List<RouterEffect.FallBack> Elsewhere { get; } = [];
 
     public bool IsFallbackThere
@@ -62,7 +60,7 @@ internal sealed class RouterDriver
 
     public int InFlight => _router.InFlight;
 
-    /// <summary>When the router wants to be told the time.</summary>
+    /// <summary>The time at which the router next needs a timer tick.</summary>
     public Instant Deadline => _router.Deadline;
 
     public static GetRequest Read => new(Cart, GetOptions.None);
@@ -81,38 +79,38 @@ internal sealed class RouterDriver
         Collect();
     }
 
-    /// <summary>The node of one sending answers.</summary>
-    public void Answer(int sending, Outcome outcome)
+    /// <summary>Delivers the response to the request at the given index of <see cref="Sent"/>.</summary>
+    public void Answer(int index, Outcome outcome)
     {
-        _router.OnOutcome(Sent[sending].To, Sent[sending].Correlation, outcome, Now, _effects);
+        _router.OnOutcome(Sent[index].To, Sent[index].Correlation, outcome, Now, _effects);
         Collect();
     }
 
-    /// <summary>The connection to a node ends.</summary>
+    /// <summary>Closes the connection to a node.</summary>
     public void Lose(NodeId node)
     {
         _router.OnLost(node, Now, _effects);
         Collect();
     }
 
-    /// <summary>A silent node gets another connection.</summary>
+    /// <summary>Replaces the connection to an unresponsive node.</summary>
     public void Reconnect(NodeId node)
     {
         _router.OnReconnected(node, Now, _effects);
         Collect();
     }
 
-    /// <summary>A sending surely has not left.</summary>
-    public void Unsent(int sending)
+    /// <summary>Reports that the request at the given index of <see cref="Sent"/> was never transmitted.</summary>
+    public void Unsent(int index)
     {
-        _router.OnUnsent(Sent[sending].To, Sent[sending].Correlation, Now, _effects);
+        _router.OnUnsent(Sent[index].To, Sent[index].Correlation, Now, _effects);
         Collect();
     }
 
-    /// <summary>A node tells the ring, and the largest value that it takes.</summary>
-    public void Ring(int mostValueBytes) => Ring(new RingSnapshot(Founding, 0, [], []) { MostValueBytes = mostValueBytes });
+    /// <summary>Delivers a ring snapshot that specifies the maximum value size.</summary>
+    public void Ring(int maxValueBytes) => Ring(new RingSnapshot(Founding, 0, [], []) { MostValueBytes = maxValueBytes });
 
-    /// <summary>A node tells the ring.</summary>
+    /// <summary>Delivers a ring snapshot of the initial members.</summary>
     public void Ring(NodeId from = default, ulong version = 0, Founding? founding = null, params NodeId[] unreachable)
     {
         founding ??= Founding;
@@ -120,23 +118,23 @@ internal sealed class RouterDriver
         Ring(new RingSnapshot(founding, version, [.. nodes], version == 0 ? [] : founding.ToRing().OwnerIndexes), from);
     }
 
-    /// <summary>A node tells a ring.</summary>
+    /// <summary>Delivers the given ring snapshot.</summary>
     public void Ring(RingSnapshot snapshot, NodeId from = default)
     {
         _router.OnRing(from, snapshot, Now, _effects);
         Collect();
     }
 
-    /// <summary>What nodes are asked for the ring with now.</summary>
+    /// <summary>Returns the ring request that the router would send now.</summary>
     public RingRequest AskForRing() => _router.AskForRing();
 
     public void RingVersion(ulong version) => _router.OnRingVersion(version, Now);
 
     /// <summary>
-    /// Time goes on; the router is woken exactly when it asks to be. <paramref name="living"/> nodes answer when asked
-    /// for the ring.
+    /// Advances the clock and wakes the router at each of its deadlines. The <paramref name="responsive"/> nodes respond to
+    /// ring requests.
     /// </summary>
-    public void Pass(TimeSpan time, params NodeId[] living)
+    public void Pass(TimeSpan time, params NodeId[] responsive)
     {
         var end = Now + time;
         while (_router.Deadline <= end)
@@ -146,8 +144,8 @@ internal sealed class RouterDriver
             var asked = Asked.Count;
             _router.OnTime(Now, _effects);
             Collect();
-            Assert.True(_router.Deadline > Now, "Told the time, a router must not ask for the same time again.");
-            foreach (var node in Asked.Skip(asked).Where(living.Contains).ToList()) Ring(node);
+            Assert.True(_router.Deadline > Now, "The deadline must advance after a timer tick.");
+            foreach (var node in Asked.Skip(asked).Where(responsive.Contains).ToList()) Ring(node);
         }
 
         Now = end;
@@ -169,7 +167,7 @@ internal sealed class RouterDriver
                     Sent.Add(send);
                     break;
                 case RouterEffect.Done done:
-                    Assert.True(Ended.TryAdd((string)done.Asker, done.Outcome), "A request ends once.");
+                    Assert.True(Ended.TryAdd((string)done.Asker, done.Outcome), "A request must complete only once.");
                     break;
                 case RouterEffect.FallBack request:
                     Elsewhere.Add(request);

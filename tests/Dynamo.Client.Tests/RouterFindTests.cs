@@ -3,8 +3,7 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>
-/// A page of a search is asked of one node after the other until one gives it, and of none that would not know what it
-/// is.
+/// A page of an index query is requested from one node after another, and only once all nodes support indexes.
 /// </summary>
 public sealed class RouterFindTests
 {
@@ -15,7 +14,7 @@ public sealed class RouterFindTests
     private readonly RouterDriver _driver = new();
 
     [Fact]
-    public void Who_refuses_is_followed_by_another_and_the_node_knows_how_long_it_has()
+    public void A_rejected_query_goes_to_another_node_with_the_remaining_timeout()
     {
         _driver.Request(Find with { Timeout = TimeSpan.FromSeconds(4) });
         _driver.Answer(0, new NotReady("It starts."));
@@ -28,7 +27,7 @@ public sealed class RouterFindTests
     }
 
     [Fact]
-    public void One_who_is_slow_is_waited_for_and_one_who_is_silent_or_gone_is_not()
+    public void A_slow_node_is_awaited_but_an_unresponsive_or_disconnected_node_is_not()
     {
         _driver.Request(Find);
         _driver.Pass(TimeSpan.FromSeconds(5), [.. _driver.Preference]);
@@ -38,13 +37,13 @@ public sealed class RouterFindTests
         _driver.Lose(_driver.Sent[1].To);
         _driver.Pass(TimeSpan.FromSeconds(1), [.. _driver.Preference.Remove(_driver.Sent[0].To)]);
         Assert.Equal(3, _driver.Sent.Select(static sent => sent.To).Distinct().Count());
-        // A late answer is as good as any.
+        // A late response is still accepted.
         _driver.Answer(0, Page);
         Assert.Equal(Page, _driver.Ended["it"]);
     }
 
     [Fact]
-    public void What_nobody_answers_ends_as_a_read_does()
+    public void A_query_without_a_result_fails_like_a_read()
     {
         _driver.Request(Find);
         _driver.Pass(TimeSpan.FromSeconds(11));
@@ -57,7 +56,7 @@ public sealed class RouterFindTests
     }
 
     [Fact]
-    public void Searches_of_one_bucket_begin_at_all_nodes_in_turn()
+    public void Queries_of_one_bucket_are_distributed_round_robin()
     {
         for (var i = 0; i < 5; i++) _driver.Request(Find, $"{i}");
         Assert.Equal(5, _driver.Sent.Select(static sent => sent.To).Distinct().Count());
@@ -66,25 +65,25 @@ public sealed class RouterFindTests
     [Theory]
     [InlineData("orders")]
     [InlineData("\uDFFFshop\uDFFForders")]
-    public void Until_every_node_knows_it_there_is_a_sentence(string bucket)
+    public void Queries_are_rejected_until_every_node_supports_indexes(string bucket)
     {
         var driver = new RouterDriver(needsConnections: true, knowsRing: false);
         var find = Find with { Range = Find.Range with { Bucket = bucket } };
-        var teller = driver.Preference[0];
-        Tell(FindRequest.Level - 1);
+        var reporter = driver.Preference[0];
+        ReportLevel(FindRequest.Level - 1);
         driver.Request(find, "early");
-        var refused = Assert.IsType<NotReady>(driver.Ended["early"]);
-        Assert.StartsWith("Keys can be found by index fields when", refused.Reason, StringComparison.Ordinal);
+        var rejected = Assert.IsType<NotReady>(driver.Ended["early"]);
+        Assert.StartsWith("Keys can be found by index fields when", rejected.Reason, StringComparison.Ordinal);
         Assert.Empty(driver.Sent);
-        Tell(FindRequest.Level);
+        ReportLevel(FindRequest.Level);
         driver.Request(find, "late");
         Assert.Single(driver.Sent);
 
-        void Tell(int level)
+        void ReportLevel(int level)
         {
             var nodes = driver.Preference.Select(static node => new RingSnapshot.Node(node, "", Reachable: true));
-            var ring = new RingSnapshot(driver.Founding, 0, [.. nodes], []) { Teller = teller, FormatLevel = level };
-            driver.Ring(ring, teller);
+            var ring = new RingSnapshot(driver.Founding, 0, [.. nodes], []) { Teller = reporter, FormatLevel = level };
+            driver.Ring(ring, reporter);
         }
     }
 }

@@ -2,14 +2,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>The rest of a listing comes from the node that had its beginning, or not at all.</summary>
+/// <summary>A listing can continue only on the node that returned its first page.</summary>
 public sealed class RouterListingTests
 {
     private static readonly Listing Page = new("carts", [], Last: false);
     private readonly RouterDriver _driver = new();
 
     [Fact]
-    public void The_next_page_is_asked_of_the_node_that_had_the_last()
+    public void The_next_page_is_requested_from_the_same_node()
     {
         _driver.Request(Step(ListingStep.Begin), "first");
         _driver.Answer(0, new NotReady("It starts."));
@@ -26,12 +26,12 @@ public sealed class RouterListingTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Without_that_node_the_listing_ends_with_a_sentence(bool isSilent)
+    public void The_listing_fails_with_a_message_if_that_node_is_lost(bool isUnresponsive)
     {
         _driver.Request(Step(ListingStep.Begin), "first");
         _driver.Answer(0, Page);
         _driver.Request(Step(ListingStep.GoOn), "second");
-        if (isSilent) _driver.Pass(TimeSpan.FromSeconds(12));
+        if (isUnresponsive) _driver.Pass(TimeSpan.FromSeconds(12));
         else _driver.Lose(_driver.Sent[0].To);
         AssertEnded("second");
         Assert.Equal(2, _driver.Sent.Count);

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Gets that the client coordinates: whom it asks, when a node takes over, and what is repaired.</summary>
+/// <summary>Client-coordinated gets: which owners are queried, when a node takes over, and read repair.</summary>
 public sealed class RouterOwnersTests
 {
     private static readonly ReadQuorum Quorum = new(3, 2, 0, true, false);
@@ -10,7 +10,7 @@ public sealed class RouterOwnersTests
     private readonly RouterDriver _driver = new(coordinateGets: true);
 
     [Fact]
-    public void Every_owner_is_asked_and_two_that_agree_are_the_answer()
+    public void Every_owner_is_queried_and_two_matching_responses_decide_the_result()
     {
         _driver.Request(RouterDriver.Read);
         Assert.Equal(_driver.Preference.Take(3), _driver.Sent.Select(static s => s.To));
@@ -27,21 +27,21 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void Nobody_is_woken_for_a_request_that_has_ended()
+    public void A_completed_request_leaves_no_timer_behind()
     {
         _driver.Request(RouterDriver.Read, "mine");
         _driver.Request(RouterDriver.Read, "a node's", coordinate: false);
         Assert.True(_driver.Deadline <= _driver.Now + RouterDriver.NodeTimeout);
         _driver.Answer(3, Seven);
         foreach (var owner in (int[])[0, 1]) _driver.Answer(owner, Holds(7));
-        // One owner has not spoken yet.
+        // One owner has not responded yet.
         Assert.True(_driver.Deadline <= _driver.Now + RouterDriver.NodeTimeout);
         _driver.Answer(2, Holds(7));
-        Assert.True(_driver.Deadline > _driver.Now + RouterDriver.NodeTimeout, "The next is to ask for the ring.");
+        Assert.True(_driver.Deadline > _driver.Now + RouterDriver.NodeTimeout, "Only the ring refresh should be scheduled.");
     }
 
     [Fact]
-    public void The_setting_is_what_a_get_says_nothing_about()
+    public void A_get_can_override_the_CoordinateGets_setting()
     {
         _driver.Request(RouterDriver.Read, "node", coordinate: false);
         Assert.IsType<GetRequest>(Assert.Single(_driver.Sent).Request);
@@ -53,7 +53,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void Owners_are_told_the_clients_ring_and_overrides()
+    public void Owners_receive_the_ring_version_and_the_request_options()
     {
         _driver.Ring(_driver.Preference[0], version: 4);
         var overrides = new GetOptions { R = QuorumSize.All, PR = QuorumSize.One };
@@ -63,7 +63,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void Where_owners_differ_a_node_that_has_spoken_coordinates_in_the_time_that_is_left()
+    public void When_owners_disagree_a_responsive_node_coordinates_within_the_remaining_time()
     {
         _driver.Request(new GetRequest(RouterDriver.Cart, new GetOptions { R = QuorumSize.All }));
         _driver.Pass(TimeSpan.FromMilliseconds(100));
@@ -81,7 +81,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void An_owner_that_lacks_something_is_repaired_by_a_node_once_at_a_time_and_nobody_hears_of_it()
+    public void A_stale_owner_triggers_one_background_repair_at_a_time()
     {
         ReadWithAStaleOwner("first");
         ReadWithAStaleOwner("second");
@@ -90,7 +90,7 @@ public sealed class RouterOwnersTests
         Assert.Equal(["first", "second"], _driver.Ended.Keys);
         Assert.Equal(0, _driver.InFlight);
 
-        // And again once that is over.
+        // Another repair starts once the first has completed.
         ReadWithAStaleOwner("third");
         Assert.Equal(2, _driver.Sent.Count(static s => s.Request is GetRequest));
 
@@ -105,7 +105,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void When_the_ring_is_on_its_way_round_nodes_coordinate_for_a_while()
+    public void Nodes_coordinate_for_a_while_during_a_ring_change()
     {
         _driver.Request(RouterDriver.Read, "first");
         _driver.Answer(0, new NotReady("Another ring."));
@@ -122,7 +122,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void One_silent_owner_delays_nobody_and_is_suspected_and_then_nodes_coordinate()
+    public void An_unresponsive_owner_causes_no_delay_and_nodes_coordinate_once_it_is_suspected()
     {
         _driver.Request(RouterDriver.Read);
         _driver.Answer(0, Holds(7));
@@ -136,7 +136,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void When_too_many_are_silent_a_node_that_has_spoken_coordinates_and_a_late_word_changes_nothing()
+    public void Without_a_quorum_a_responsive_node_takes_over_and_late_responses_are_ignored()
     {
         _driver.Request(RouterDriver.Read);
         _driver.Answer(1, Holds(7));
@@ -149,7 +149,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void When_everybody_is_silent_the_get_ends_in_time()
+    public void A_get_times_out_when_no_node_responds()
     {
         _driver.Request(new GetRequest(RouterDriver.Cart, new GetOptions { Timeout = TimeSpan.FromMilliseconds(300) }));
         _driver.Pass(TimeSpan.FromMilliseconds(299));
@@ -160,7 +160,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void With_an_owner_out_of_reach_nodes_coordinate_for_then_fallbacks_have_a_say()
+    public void Nodes_coordinate_when_an_owner_is_unreachable_so_that_fallbacks_are_read()
     {
         _driver.Ring(unreachable: _driver.Preference[2]);
         _driver.Request(RouterDriver.Read);
@@ -168,7 +168,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void How_many_owners_a_bucket_has_is_learnt_from_them()
+    public void The_replication_factor_of_a_bucket_is_learned_from_responses()
     {
         _driver.Request(RouterDriver.Read, "first");
         var five = Quorum with { N = 5, R = 3 };
@@ -177,7 +177,7 @@ public sealed class RouterOwnersTests
         _driver.Request(RouterDriver.Read, "second");
         Assert.Equal(_driver.Preference, _driver.Sent.Skip(3).Select(static s => s.To));
 
-        // From three of which it is one: the others refuse, and then there is nobody to agree with.
+        // N drops to 1: the other nodes reject the read, and a single owner needs no agreement.
         _driver.Answer(3, new OwnerRead(Quorum with { N = 1, R = 1 }, 7, Seven));
         for (var i = 4; i < 8; i++) _driver.Answer(i, new Unavailable(QuorumKind.R, 1, 0));
         Assert.Same(Seven, _driver.Ended["second"]);
@@ -187,7 +187,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void An_owners_part_is_no_answer_of_a_get_that_a_node_coordinates()
+    public void An_owner_read_does_not_complete_a_node_coordinated_get()
     {
         _driver.Request(RouterDriver.Read, coordinate: false);
         _driver.Answer(0, Holds(7));
@@ -197,7 +197,7 @@ public sealed class RouterOwnersTests
     }
 
     [Fact]
-    public void They_count_as_requests_under_way_and_end_when_the_client_stops()
+    public void Client_coordinated_gets_count_as_in_flight_and_fail_when_the_client_stops()
     {
         var driver = new RouterDriver(maxInFlight: 1, coordinateGets: true);
         driver.Request(RouterDriver.Read, "first");

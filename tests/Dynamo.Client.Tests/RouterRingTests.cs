@@ -2,11 +2,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>When the ring is asked for, and of whom.</summary>
+/// <summary>When the client requests the ring, and from which node.</summary>
 public sealed class RouterRingTests
 {
     [Fact]
-    public void Before_the_ring_is_known_requests_wait_and_the_contacts_are_asked_again_and_again()
+    public void Requests_wait_and_contacts_are_polled_until_the_ring_is_known()
     {
         var driver = new RouterDriver(knowsRing: false);
         driver.Request(RouterDriver.Read);
@@ -18,7 +18,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void Without_a_ring_a_request_ends_as_one_that_was_not_sent()
+    public void Without_a_ring_a_request_fails_as_NotReady()
     {
         var driver = new RouterDriver(knowsRing: false);
         driver.Request(RouterDriver.Write(context: false));
@@ -39,7 +39,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void A_node_that_is_ahead_makes_the_client_ask_at_once()
+    public void A_newer_ring_version_triggers_an_immediate_refresh()
     {
         var driver = new RouterDriver();
         driver.RingVersion(0);
@@ -51,7 +51,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void A_node_that_has_joined_gets_requests_once_it_has_answered()
+    public void A_new_member_gets_requests_once_it_has_responded()
     {
         var driver = new RouterDriver();
         var newcomer = new NodeId("node6");
@@ -69,7 +69,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void A_node_that_has_joined_and_does_not_answer_is_asked_again()
+    public void An_unresponsive_new_member_is_probed_again()
     {
         var driver = new RouterDriver();
         var newcomer = new NodeId("node6");
@@ -81,7 +81,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void A_silent_node_makes_the_client_ask_at_once()
+    public void An_unresponsive_node_triggers_an_immediate_refresh()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -90,7 +90,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void When_no_node_of_the_ring_answers_the_contacts_are_asked_again()
+    public void The_contacts_are_queried_again_when_no_member_responds()
     {
         var driver = new RouterDriver();
         driver.Pass(TimeSpan.FromSeconds(14));
@@ -98,7 +98,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void A_newer_ring_takes_the_place_of_the_old_one_in_the_middle_of_a_request()
+    public void A_newer_ring_replaces_the_old_one_during_a_request()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -110,7 +110,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void The_ring_of_another_cluster_is_refused()
+    public void The_ring_of_another_cluster_is_rejected()
     {
         var driver = new RouterDriver();
         Assert.True(Founding.TryCreate("other", 16, 3, [new RingMember(new NodeId("stranger"))], out var other, out _));
@@ -120,7 +120,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void Who_is_unreachable_for_the_node_that_told_the_ring_is_asked_at_once_and_its_own_word_counts_more()
+    public void A_node_reported_unreachable_is_probed_immediately_and_its_response_overrides_the_report()
     {
         var driver = new RouterDriver();
         var others = driver.Preference[1..].ToArray();
@@ -128,7 +128,7 @@ public sealed class RouterRingTests
         driver.Pass(TimeSpan.FromMilliseconds(1), others);
         Assert.Equal(others.Order(), driver.Asked.Order());
 
-        // The one that told so is cut off itself: it refuses, and the next one serves.
+        // The reporting node is itself isolated: it rejects the write, and the next node serves it.
         driver.Request(RouterDriver.Write(context: false));
         driver.Answer(0, new Unavailable(QuorumKind.W, 2, 1));
         Assert.Equal(driver.Preference.Take(2), driver.Sent.Select(static s => s.To));
@@ -137,7 +137,7 @@ public sealed class RouterRingTests
     }
 
     [Fact]
-    public void Against_a_node_that_has_spoken_lately_anothers_word_counts_nothing()
+    public void A_report_of_unreachability_is_ignored_for_a_node_that_responded_recently()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "first");
@@ -152,7 +152,7 @@ public sealed class RouterRingTests
         Assert.Equal(driver.Preference[4], driver.Sent[^1].To);
     }
 
-    // The ring after a node has joined that takes the key's partition and no other.
+    // Returns the ring after the join of a node that owns only the key's partition.
     private static RingSnapshot WithOneMore(Founding founding, NodeId joined, Key key)
     {
         var nodes = founding.Members.Select(static m => m.Node).Append(joined).Select(static n => new RingSnapshot.Node(n, "", true)).ToArray();

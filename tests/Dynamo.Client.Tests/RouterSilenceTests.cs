@@ -2,14 +2,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Nodes that say nothing: suspicion, sending again, and what a write's outcome may claim.</summary>
+/// <summary>Unresponsive nodes: suspicion, resending, and whether a failed write may have taken effect.</summary>
 public sealed class RouterSilenceTests
 {
     private static readonly TimeSpan Second = RouterDriver.NodeTimeout;
     private static readonly Stored Ok = new(new byte[] { 7 }, []);
 
     [Fact]
-    public void A_get_goes_to_the_next_node_when_the_first_is_silent_and_the_next_request_does_not_go_there()
+    public void A_get_fails_over_from_an_unresponsive_node_and_later_requests_avoid_it()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -23,7 +23,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void A_suspected_node_is_used_again_once_it_has_said_a_word()
+    public void A_suspected_node_is_used_again_once_it_responds()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -41,7 +41,7 @@ public sealed class RouterSilenceTests
     [InlineData(ResendPolicy.WithContext, true, true)]
     [InlineData(ResendPolicy.Never, true, false)]
     [InlineData(ResendPolicy.Always, false, true)]
-    public void Whether_a_silent_nodes_put_is_sent_again_is_a_matter_of_policy(
+    public void The_resend_policy_decides_whether_a_put_to_an_unresponsive_node_is_resent(
         ResendPolicy policy, bool context, bool again)
     {
         var driver = new RouterDriver(policy);
@@ -54,7 +54,7 @@ public sealed class RouterSilenceTests
     [InlineData(ResendPolicy.Always)]
     [InlineData(ResendPolicy.WithContext)]
     [InlineData(ResendPolicy.Never)]
-    public void An_increment_is_never_sent_again_and_its_silence_says_that_it_may_count(ResendPolicy policy)
+    public void An_increment_is_never_resent_and_its_timeout_may_take_effect(ResendPolicy policy)
     {
         var driver = new RouterDriver(policy);
         driver.Request(RouterDriver.Count);
@@ -64,7 +64,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void An_increment_that_a_node_has_refused_goes_to_the_next()
+    public void A_rejected_increment_goes_to_the_next_node()
     {
         var driver = new RouterDriver(ResendPolicy.Never);
         driver.Request(RouterDriver.Count);
@@ -86,7 +86,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void A_put_waits_for_a_node_that_is_slow_with_it_but_lives()
+    public void A_put_waits_for_a_slow_node_that_is_still_alive()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
@@ -97,7 +97,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void A_blind_put_that_nobody_answers_ends_as_one_that_may_take_effect()
+    public void A_blind_put_without_a_response_times_out_and_may_take_effect()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: false));
@@ -108,7 +108,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void A_get_that_nobody_answers_has_asked_everybody_suspects_included()
+    public void A_get_tries_every_node_including_suspected_ones_before_it_times_out()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -118,7 +118,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void The_first_node_may_still_answer_after_the_second_was_asked()
+    public void A_late_response_from_the_first_node_is_accepted_after_failover()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
@@ -128,7 +128,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void A_refusal_by_the_second_node_says_nothing_about_what_the_silent_first_one_did()
+    public void A_write_may_take_effect_on_an_unresponsive_node_even_if_the_others_reject_it()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
@@ -140,7 +140,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void A_second_nodes_time_out_without_effect_does_not_speak_for_the_first()
+    public void A_write_may_take_effect_on_the_first_node_even_if_it_had_no_effect_on_the_second()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
@@ -150,7 +150,7 @@ public sealed class RouterSilenceTests
     }
 
     [Fact]
-    public void What_healthy_nodes_refuse_is_not_tried_on_a_suspect()
+    public void A_request_rejected_by_all_healthy_nodes_is_not_tried_on_a_suspected_node()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "first");

@@ -19,7 +19,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void An_owner_that_others_cannot_reach_is_passed_over()
+    public void An_owner_reported_unreachable_is_skipped()
     {
         var driver = new RouterDriver();
         driver.Ring(unreachable: driver.Preference[0]);
@@ -28,22 +28,22 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void An_owner_that_owes_answers_is_passed_over_until_it_has_given_them()
+    public void An_owner_with_outstanding_requests_is_skipped_until_it_responds()
     {
         var driver = new RouterDriver();
         for (var i = 0; i < 4; i++) driver.Request(RouterDriver.Write(context: false), $"{i}");
-        // Each owner is sent one; then the first again, since one is not more than twice one. Nobody but an owner is asked.
+        // Each owner gets one request, then the first gets another because the load is equal. Only owners are used.
         Assert.Equal([0, 1, 2, 0], driver.Sent.Select(s => driver.Preference.IndexOf(s.To)));
         driver.Answer(1, Ok);
         driver.Request(RouterDriver.Read, "4");
         Assert.Equal(driver.Preference[1], driver.Sent[^1].To);
-        foreach (var sending in (int[])[0, 2, 3, 4]) driver.Answer(sending, Ok);
+        foreach (var index in (int[])[0, 2, 3, 4]) driver.Answer(index, Ok);
         driver.Request(RouterDriver.Read, "5");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
     }
 
     [Fact]
-    public void A_request_that_is_given_up_is_not_held_against_its_node_for_ever()
+    public void A_timed_out_request_no_longer_counts_towards_the_load_of_its_node()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: false) with { Options = new PutOptions { Timeout = TimeSpan.FromMilliseconds(300) } }, "lost");
@@ -51,7 +51,7 @@ public sealed class RouterTests
         Assert.IsType<TimedOut>(driver.Ended["lost"]);
         driver.Request(RouterDriver.Read, "next");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
-        // Its answer comes after all, and counts for nothing.
+        // The late response is ignored.
         driver.Answer(0, Ok);
         driver.Answer(1, NotFound.Nothing);
         driver.Answer(1, NotFound.Nothing);
@@ -60,7 +60,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void An_ill_owner_is_passed_over_however_little_it_has_to_do()
+    public void An_unhealthy_owner_is_skipped_even_when_idle()
     {
         var driver = new RouterDriver();
         driver.Ring(unreachable: driver.Preference[1]);
@@ -69,7 +69,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void Any_node_means_all_healthy_ones_in_turn_and_an_owner_after_a_refusal()
+    public void AnyNode_routing_rotates_over_healthy_nodes_and_retries_on_an_owner()
     {
         var driver = new RouterDriver(routing: RequestRouting.AnyNode);
         driver.Ring(unreachable: driver.Preference[0]);
@@ -78,15 +78,15 @@ public sealed class RouterTests
         Assert.Equal(driver.Preference.Skip(1).Order(), first.Order());
         Assert.Equal(first, driver.Sent.Skip(4).Select(static s => s.To));
 
-        var refused = first.FindIndex(node => node != driver.Preference[1]);
-        driver.Answer(refused, new NotReady("Starting."));
+        var rejected = first.FindIndex(node => node != driver.Preference[1]);
+        driver.Answer(rejected, new NotReady("Starting."));
         Assert.Equal(driver.Preference[1], driver.Sent[^1].To);
         driver.Answer(8, Ok);
-        Assert.Same(Ok, driver.Ended[$"{refused}"]);
+        Assert.Same(Ok, driver.Ended[$"{rejected}"]);
     }
 
     [Fact]
-    public void What_waited_for_the_ring_goes_to_any_node_too()
+    public void AnyNode_routing_applies_to_requests_that_waited_for_the_ring()
     {
         var driver = new RouterDriver(knowsRing: false, routing: RequestRouting.AnyNode);
         for (var i = 0; i < 5; i++) driver.Request(RouterDriver.Read, $"{i}");
@@ -96,7 +96,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void One_word_of_a_node_outweighs_what_others_say_of_it()
+    public void A_response_from_a_node_overrides_reports_that_it_is_unreachable()
     {
         var driver = new RouterDriver();
         driver.Ring(unreachable: driver.Preference[0]);
@@ -105,7 +105,7 @@ public sealed class RouterTests
         Assert.Equal(driver.Preference[0], driver.Sent[0].To);
     }
 
-    public static TheoryData<bool, Outcome> Refusals => new()
+    public static TheoryData<bool, Outcome> Rejections => new()
     {
         { false, new NotReady("Starting.") },
         { true, new NotReady("Starting.") },
@@ -114,20 +114,20 @@ public sealed class RouterTests
     };
 
     [Theory]
-    [MemberData(nameof(Refusals))]
-    public void What_a_node_refuses_before_it_begins_goes_to_the_next_one_at_once(bool write, Outcome refusal)
+    [MemberData(nameof(Rejections))]
+    public void A_request_rejected_before_execution_goes_to_the_next_node_immediately(bool write, Outcome rejection)
     {
         var driver = new RouterDriver();
         driver.Request(write ? RouterDriver.Write(context: false) : RouterDriver.Read);
-        driver.Answer(0, refusal);
-        driver.Answer(1, refusal);
+        driver.Answer(0, rejection);
+        driver.Answer(1, rejection);
         Assert.Equal(driver.Preference.Take(3), driver.Sent.Select(static s => s.To));
         driver.Answer(2, Ok);
         Assert.Same(Ok, driver.Ended["it"]);
     }
 
     [Fact]
-    public void When_all_refuse_the_last_refusal_is_the_outcome()
+    public void When_all_nodes_reject_a_request_the_last_rejection_is_the_outcome()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: false));
@@ -138,7 +138,7 @@ public sealed class RouterTests
     [Theory]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void An_answer_that_another_node_would_give_as_well_is_final(bool write, bool mayTakeEffect)
+    public void An_outcome_that_a_retry_cannot_improve_is_final(bool write, bool mayTakeEffect)
     {
         var driver = new RouterDriver();
         driver.Request(write ? RouterDriver.Write(context: true) : RouterDriver.Read);
@@ -151,7 +151,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void Beyond_the_limit_requests_are_refused()
+    public void Requests_beyond_MaxInFlight_are_rejected()
     {
         var driver = new RouterDriver(maxInFlight: 2);
         driver.Request(RouterDriver.Read, "1");
@@ -164,7 +164,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void A_node_is_told_less_time_than_there_is_so_that_it_answers_before_the_client_gives_up()
+    public void A_node_gets_a_shorter_timeout_so_that_it_responds_before_the_client_gives_up()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -176,7 +176,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void A_timeout_that_no_node_accepts_is_refused_here()
+    public void An_invalid_timeout_is_rejected_by_the_client()
     {
         var driver = new RouterDriver();
         driver.Request(new GetRequest(RouterDriver.Cart, new GetOptions { Timeout = TimeSpan.Zero }));
@@ -184,7 +184,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void Answers_that_come_late_twice_or_unasked_do_nothing()
+    public void Late_duplicate_and_unsolicited_responses_are_ignored()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
@@ -196,7 +196,7 @@ public sealed class RouterTests
     }
 
     [Fact]
-    public void When_the_client_stops_nothing_is_left_without_an_outcome()
+    public void Stopping_the_client_completes_every_pending_request()
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "get");

@@ -3,7 +3,9 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>A time to live goes to no node that would drop the batch it comes in.</summary>
+/// <summary>
+/// Requests with a TTL or a bucket type are not sent to older nodes, which would drop the whole batch.
+/// </summary>
 public sealed class RouterTtlTests
 {
     private static readonly Instant Now = new(3_600_000_000);
@@ -18,47 +20,47 @@ public sealed class RouterTtlTests
     private readonly Founding _founding = new RouterDriver().Founding;
 
     [Fact]
-    public void It_is_refused_with_a_sentence_until_a_node_says_that_every_member_knows_it()
+    public void A_TTL_is_rejected_until_every_member_supports_it()
     {
-        // What was asked before anybody answered learns it, too.
+        // This also applies to a request made before any node responded.
         _router.Request(Put, "early", Now, _effects);
-        Assert.Empty(Refused());
-        Tell(level: 0);
-        Assert.Equal(["early"], Refused());
+        Assert.Empty(TakeRejected());
+        ReportLevel(level: 0);
+        Assert.Equal(["early"], TakeRejected());
         _router.Request(Put, "next", Now, _effects);
-        Assert.Equal(["next"], Refused());
-        Assert.True(_router.Deadline <= Now + TimeSpan.FromSeconds(1), "It asks again soon.");
-        Tell(level: 1);
+        Assert.Equal(["next"], TakeRejected());
+        Assert.True(_router.Deadline <= Now + TimeSpan.FromSeconds(1), "The ring should be requested again soon.");
+        ReportLevel(level: 1);
         _router.Request(Put, "later", Now, _effects);
-        Assert.Empty(Refused());
+        Assert.Empty(TakeRejected());
         Assert.Equal(1, _router.InFlight);
     }
 
     [Fact]
-    public void Neither_does_a_key_of_a_bucket_type()
+    public void A_bucket_type_is_rejected_until_every_member_supports_it()
     {
         ClientRequest[] typed =
         [
             new GetRequest(Typed, GetOptions.None), new PutRequest(Typed, default, new Value(), PutOptions.None),
             new DeleteRequest(Typed, default, PutOptions.None, GetOptions.None), new IncrementRequest(Typed, 1, PutOptions.None),
         ];
-        Tell(level: 0);
+        ReportLevel(level: 0);
         foreach (var request in typed) _router.Request(request, request.GetType().Name, Now, _effects);
-        Assert.Equal(typed.Select(static r => r.GetType().Name), Refused());
-        Tell(level: 1);
+        Assert.Equal(typed.Select(static r => r.GetType().Name), TakeRejected());
+        ReportLevel(level: 1);
         foreach (var request in typed) _router.Request(request, request.GetType().Name, Now, _effects);
-        Assert.Empty(Refused());
+        Assert.Empty(TakeRejected());
         Assert.Equal(typed.Length, _router.InFlight);
     }
 
-    private void Tell(int level)
+    private void ReportLevel(int level)
     {
         ImmutableArray<RingSnapshot.Node> nodes = [.. _founding.Members.Select(static m => new RingSnapshot.Node(m.Node, "", true))];
-        var teller = _founding.Members[0].Node;
-        _router.OnRing(teller, new RingSnapshot(_founding, 0, nodes, []) { Teller = teller, FormatLevel = level }, Now, _effects);
+        var reporter = _founding.Members[0].Node;
+        _router.OnRing(reporter, new RingSnapshot(_founding, 0, nodes, []) { Teller = reporter, FormatLevel = level }, Now, _effects);
     }
 
-    private List<string> Refused()
+    private List<string> TakeRejected()
     {
         List<RouterEffect.Done> done = [.. _effects.OfType<RouterEffect.Done>()];
         _effects.Clear();

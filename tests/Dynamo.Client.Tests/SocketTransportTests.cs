@@ -8,11 +8,11 @@ using Google.Protobuf;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>The transport itself, and systems that speak through it.</summary>
+/// <summary>The socket transport, alone and between actor systems.</summary>
 public sealed class SocketTransportTests : IAsyncLifetime
 {
-    private const string Akkas = "akka.remote.dot-netty.tcp.transport-class = \"" + ClientProtocol.AkkaTransport + "\"\n";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private const string StockTransport = "akka.remote.dot-netty.tcp.transport-class = \"" + ClientProtocol.AkkaTransport + "\"\n";
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
     private readonly List<ActorSystem> _systems = [];
     private readonly List<SocketTransport> _transports = [];
 
@@ -28,18 +28,18 @@ public sealed class SocketTransportTests : IAsyncLifetime
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public async Task Systems_talk_whichever_of_them_has_Akkas_own_transport_and_nothing_is_lost_or_changes_its_place(bool firstHasAkkas, bool secondHasAkkas)
+    public async Task Messages_arrive_complete_and_in_order_when_either_system_uses_the_stock_transport(bool firstIsStock, bool secondIsStock)
     {
-        var first = System(firstHasAkkas ? Akkas : "");
-        var second = System(secondHasAkkas ? Akkas : "");
+        var first = System(firstIsStock ? StockTransport : "");
+        var second = System(secondIsStock ? StockTransport : "");
         second.ActorOf(Props.Create(static () => new Echo()), "echo");
-        var echo = await first.ActorSelection($"{AddressOf(second)}/user/echo").ResolveOne(Patience);
+        var echo = await first.ActorSelection($"{AddressOf(second)}/user/echo").ResolveOne(TestTimeout);
         const int count = 5_000;
         var done = new TaskCompletionSource<List<string>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var asker = first.ActorOf(Props.Create(() => new Asker(echo, count, done)));
-        Assert.NotNull(asker);
-        var answers = await done.Task.WaitAsync(Patience);
-        Assert.Equal(Enumerable.Range(0, count).Select(Asker.Text), answers);
+        var requester = first.ActorOf(Props.Create(() => new Requester(echo, count, done)));
+        Assert.NotNull(requester);
+        var responses = await done.Task.WaitAsync(TestTimeout);
+        Assert.Equal(Enumerable.Range(0, count).Select(Requester.Text), responses);
     }
 
     [Fact]
@@ -48,22 +48,22 @@ public sealed class SocketTransportTests : IAsyncLifetime
         var (first, second) = (System(""), System("akka.remote.dot-netty.tcp.max-reader-threads = 0"));
         second.ActorOf(Props.Create(static () => new Echo()), "echo");
         var echo = first.ActorSelection($"{AddressOf(second)}/user/echo");
-        Assert.Equal("hello", await echo.Ask<string>("hello", Patience));
+        Assert.Equal("hello", await echo.Ask<string>("hello", TestTimeout));
     }
 
     [Fact]
-    public async Task Who_does_not_read_stops_the_writer_and_nobody_else_and_is_let_go()
+    public async Task A_peer_that_does_not_read_causes_backpressure_and_does_not_block_shutdown()
     {
         var (transport, _, _) = await Listening();
-        using var deaf = new TcpListener(IPAddress.Loopback, 0);
-        deaf.Start();
-        var handle = await transport.Associate(At((IPEndPoint)deaf.LocalEndpoint));
-        using var accepted = await deaf.AcceptSocketAsync();
+        using var stalledPeer = new TcpListener(IPAddress.Loopback, 0);
+        stalledPeer.Start();
+        var handle = await transport.Associate(At((IPEndPoint)stalledPeer.LocalEndpoint));
+        using var accepted = await stalledPeer.AcceptSocketAsync();
         var frame = ByteString.CopyFrom(new byte[64 * 1024]);
         var written = 0;
-        while (handle.Write(frame)) Assert.True(++written < 1_000, "It takes whatever it is given.");
-        Assert.True(written > 16, $"It waits after {written} frames.");
-        // Reading makes room again, and everything that was taken comes.
+        while (handle.Write(frame)) Assert.True(++written < 1_000, "The transport applies no backpressure.");
+        Assert.True(written > 16, $"Backpressure began after only {written} frames.");
+        // Reading frees buffer space, and every accepted frame arrives.
         var buffer = new byte[1024 * 1024];
         for (long left = (long)written * (frame.Length + 4); left > 0;)
         {
@@ -77,13 +77,13 @@ public sealed class SocketTransportTests : IAsyncLifetime
         {
         }
 
-        Assert.True(await transport.Shutdown().WaitAsync(Patience));
+        Assert.True(await transport.Shutdown().WaitAsync(TestTimeout));
     }
 
     [Theory]
     [InlineData(typeof(OutOfMemoryException))]
     [InlineData(typeof(InvalidOperationException))]
-    public async Task A_moment_in_which_a_connection_cannot_be_taken_is_not_the_end_of_taking_connections(Type fault)
+    public async Task The_transport_keeps_accepting_connections_after_a_transient_failure(Type fault)
     {
         var (transport, address, inbound) = await Listening();
         var (start, left) = (transport.StartThread, 3);
@@ -93,14 +93,14 @@ public sealed class SocketTransportTests : IAsyncLifetime
             start(run);
         };
         for (var i = 0; i < 3; i++) await transport.Associate(address);
-        await LoopbackCluster.Until(() => Volatile.Read(ref left) <= 0, "the three have been refused a thread");
+        await LoopbackCluster.Until(() => Volatile.Read(ref left) <= 0, "three thread starts have failed");
         var handle = await transport.Associate(address);
         Assert.True(handle.Write(ByteString.CopyFromUtf8("x")));
-        Assert.NotNull(await inbound.Task.WaitAsync(Patience));
+        Assert.NotNull(await inbound.Task.WaitAsync(TestTimeout));
     }
 
     [Fact]
-    public async Task A_port_is_listened_on_by_one_only()
+    public async Task Listening_on_a_port_in_use_fails()
     {
         var (_, address, _) = await Listening();
         var fault = await Assert.ThrowsAsync<SocketException>(Transport($"port = {address.Port}").Listen);
@@ -112,10 +112,10 @@ public sealed class SocketTransportTests : IAsyncLifetime
     [InlineData("enable-ssl = true\nssl.certificate.path = no-such-file", "no-such-file cannot be read")]
     [InlineData("byte-order = big-endian", "little-endian")]
     [InlineData("maximum-frame-size = 100b", "maximum-frame-size")]
-    public void What_it_cannot_do_stops_the_start(string setting, string sentence)
+    public void Unsupported_settings_fail_at_startup(string setting, string message)
     {
         var fault = Assert.Throws<ConfigurationException>(() => Transport(setting));
-        Assert.Contains(sentence, fault.Message, StringComparison.Ordinal);
+        Assert.Contains(message, fault.Message, StringComparison.Ordinal);
     }
 
     private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
@@ -161,21 +161,21 @@ public sealed class SocketTransportTests : IAsyncLifetime
         public Echo() => ReceiveAny(message => Sender.Tell(message));
     }
 
-    private sealed class Asker : ReceiveActor
+    private sealed class Requester : ReceiveActor
     {
-        private readonly List<string> _answers = [];
+        private readonly List<string> _responses = [];
 
-        public Asker(IActorRef echo, int count, TaskCompletionSource<List<string>> done)
+        public Requester(IActorRef echo, int count, TaskCompletionSource<List<string>> done)
         {
             for (var i = 0; i < count; i++) echo.Tell(Text(i));
             Receive<string>(text =>
             {
-                _answers.Add(text);
-                if (_answers.Count == count) done.TrySetResult(_answers);
+                _responses.Add(text);
+                if (_responses.Count == count) done.TrySetResult(_responses);
             });
         }
 
-        // Most are short, and some nearly as long as a frame may be.
+        // Most messages are short; a few are close to the maximum frame size.
         public static string Text(int i) => $"{i} {new string('x', i % 500 == 0 ? 100_000 : i % 97)}";
     }
 }

@@ -28,7 +28,7 @@ public sealed class StoredDataTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
     }
 
     [Fact]
-    public async Task Ten_thousand_elements_are_added_seen_and_removed_as_seen()
+    public async Task A_set_of_ten_thousand_elements_supports_observed_removes()
     {
         await using var client = nodes.Client(1);
         var set = client.Set("carts", "large");
@@ -36,14 +36,14 @@ public sealed class StoredDataTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
         await set.Add(items);
         var seen = await set.Get();
         Assert.Equal(items, seen);
-        Assert.True(seen.Version.Length > ContextCodec.MaxTokenBytes, "Longer than a plain key's context may be.");
+        Assert.True(seen.Version.Length > ContextCodec.MaxTokenBytes, "The context should exceed the limit for plain keys.");
         await set.AsOf(seen).Remove("item 00007");
         Assert.False(await set.Contains("item 00007"));
         Assert.True(await set.Contains("item 00008"));
     }
 
     [Fact]
-    public async Task A_map_that_an_application_returns_is_the_JSON_that_a_node_gives()
+    public async Task A_serialized_map_equals_the_JSON_of_the_HTTP_API()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, HttpPort = 0, Partitions = 8 });
         var map = cluster["node1"].Map("people", "alice");
@@ -54,7 +54,7 @@ public sealed class StoredDataTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
         var shown = await http.GetStringAsync(new Uri(cluster["node1"].Url + "/buckets/people/datatypes/alice"));
         var returned = JsonSerializer.Serialize(await map.Get(), JsonSerializerOptions.Web);
         Assert.Equal(shown, returned);
-        // What a page gives back is taken.
+        // A context that a web page sends back is accepted.
         using var page = JsonDocument.Parse(returned);
         await map.Update(static p => p.Set("tags").Add("old"));
         await map.AsOf(page.RootElement.GetProperty("context").GetString()!).Delete();
@@ -62,7 +62,7 @@ public sealed class StoredDataTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
     }
 
     [Fact]
-    public async Task Who_does_not_want_to_wait_does_not_and_a_failure_names_the_key()
+    public async Task Updates_can_be_cancelled_and_a_failure_names_the_key()
     {
         await using var client = nodes.Client(1);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(

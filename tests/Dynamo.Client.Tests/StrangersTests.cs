@@ -3,26 +3,26 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>What does not belong to the protocol does not travel, in either direction.</summary>
+/// <summary>Messages outside the client protocol are dropped in both directions.</summary>
 public sealed class StrangersTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     public sealed record Foreign(string Text);
 
     [Fact]
-    public async Task A_node_drops_what_a_stranger_sends_as_json_and_serves_on()
+    public async Task A_node_drops_unknown_JSON_messages_and_keeps_serving()
     {
-        // This one speaks the JSON that Akka speaks by default.
-        var stranger = nodes.Outside("akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
+        // This system uses Akka's default JSON serializer.
+        var outsider = nodes.Outside("akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
         var gateway = $"akka.tcp://dynamo@{nodes.Contact(1)}{ClientProtocol.GatewayPath}";
-        var selection = stranger.ActorSelection(gateway);
+        var selection = outsider.ActorSelection(gateway);
         for (var i = 0; i < 10; i++) selection.Tell(new Foreign("hello"));
         var options = new DynamoClientOptions { Contacts = [nodes.Contact(1)] };
-        await using var client = DynamoClient.Start(stranger, options);
+        await using var client = DynamoClient.Start(outsider, options);
         Assert.IsType<Stored>((await client.Put("b", "stranger", "milk"u8.ToArray())).Outcome);
     }
 
     [Fact]
-    public async Task A_client_drops_nonsense_and_goes_on()
+    public async Task A_client_drops_malformed_messages_and_keeps_working()
     {
         await using var client = nodes.Client(1);
         client.Actor.Tell(new ClientReplies(new byte[] { 9, 9, 9 }));
@@ -33,7 +33,7 @@ public sealed class StrangersTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public void Every_message_of_the_protocol_keeps_its_serializer_and_survives_it()
+    public void Every_protocol_message_round_trips_through_the_client_serializer()
     {
         var system = nodes.Outside();
         object[] messages =

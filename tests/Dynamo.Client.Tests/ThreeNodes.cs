@@ -4,9 +4,7 @@ using Dynamo.Actors.Testing;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>
-/// A cluster of three nodes and an actor system outside of it, shared by tests that leave the nodes alone.
-/// </summary>
+/// <summary>A three-node cluster and external actor systems, shared by tests that do not stop nodes.</summary>
 public sealed class ThreeNodes : IAsyncLifetime
 {
     private readonly List<ActorSystem> _outside = [];

@@ -9,7 +9,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>A client of a node that speaks TLS.</summary>
+/// <summary>The client against a node that requires TLS.</summary>
 public sealed class TlsClientTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-tls-").FullName;
@@ -21,7 +21,7 @@ public sealed class TlsClientTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        // A password with what HOCON would read otherwise.
+        // The password contains characters that must be escaped in HOCON.
         DevelopmentCertificates.Create(
             new CertificateOptions { Folder = _folder, Hosts = ["localhost"], Password = "a\"b\\c${d}" }, DateTimeOffset.UtcNow);
         var self = new NodeId("node1");
@@ -48,7 +48,7 @@ public sealed class TlsClientTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_client_with_TLS_gets_what_it_put_directly_or_by_the_receptionist(bool useClusterClient)
+    public async Task A_TLS_client_works_directly_and_through_the_receptionist(bool useClusterClient)
     {
         await using var client = Client(DynamoClient.TlsConfig(Certificate, "a\"b\\c${d}"), useClusterClient, seconds: 60);
         Assert.IsType<Stored>((await client.Put("b", "k", "milk"u8.ToArray())).Outcome);
@@ -56,7 +56,7 @@ public sealed class TlsClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_without_TLS_is_not_heard()
+    public async Task A_client_without_TLS_is_not_served()
     {
         await using var plain = Client(ConfigurationFactory.Empty, useClusterClient: false);
         var write = plain.Put("b", "plain", "milk"u8.ToArray());
@@ -67,7 +67,7 @@ public sealed class TlsClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_that_verifies_speaks_to_no_node_whose_certificate_the_machine_does_not_trust()
+    public async Task A_verifying_client_rejects_a_node_with_an_untrusted_certificate()
     {
         await using var client = Client(DynamoClient.TlsConfig(Certificate, "a\"b\\c${d}", verifyDialled: true), useClusterClient: false);
         Assert.IsNotType<Stored>((await client.Put("b", "verified", "milk"u8.ToArray())).Outcome);

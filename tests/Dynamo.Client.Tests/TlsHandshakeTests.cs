@@ -12,94 +12,94 @@ using Dynamo.Platform;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Which certificate a system shows, and whose rules it follows.</summary>
+/// <summary>Certificate reloading and validation in TLS handshakes.</summary>
 public sealed class TlsHandshakeTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-handshake-").FullName;
     private byte[] _server = [];
 
-    private string File1 => DevelopmentCertificates.NodeFile(_folder, "node");
+    private string CertificateFile => DevelopmentCertificates.NodeFile(_folder, "node");
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void A_certificate_that_is_renewed_is_shown_from_then_on_and_nothing_else_takes_its_place()
+    public void A_renewed_certificate_is_loaded_and_an_invalid_one_is_rejected()
     {
         Renew();
-        var identity = TlsIdentity.OfFile(File1, "secret", keepsName: true);
-        var first = PrintOf(identity);
+        var identity = TlsIdentity.OfFile(CertificateFile, "secret", keepsName: true);
+        var first = ThumbprintOf(identity);
         Assert.Null(identity.Check());
-        var whole = File.ReadAllBytes(File1);
-        Refused(whole[..100], "cannot be read: ");
-        Refused([], "cannot be read: ");
-        Refused(Made("dynamo-node", DateTimeOffset.UtcNow.AddDays(-1)), "has expired on ");
-        Refused(Made("another", DateTimeOffset.UtcNow.AddDays(1)), "bears \"another\" as its first DNS name and not \"dynamo-node\"");
-        File.Delete(File1);
+        var whole = File.ReadAllBytes(CertificateFile);
+        AssertRejected(whole[..100], "cannot be read: ");
+        AssertRejected([], "cannot be read: ");
+        AssertRejected(CreateCertificate("dynamo-node", DateTimeOffset.UtcNow.AddDays(-1)), "has expired on ");
+        AssertRejected(CreateCertificate("another", DateTimeOffset.UtcNow.AddDays(1)), "bears \"another\" as its first DNS name and not \"dynamo-node\"");
+        File.Delete(CertificateFile);
         Assert.Equal((null, true, null), (identity.Check(), identity.Check()!.Fault.StartsWith("cannot be read: ", StringComparison.Ordinal), identity.Check()));
-        File.WriteAllBytes(File1, whole);
-        Assert.Equal((null, null, first), (identity.Check(), identity.Check(), PrintOf(identity)));
+        File.WriteAllBytes(CertificateFile, whole);
+        Assert.Equal((null, null, first), (identity.Check(), identity.Check(), ThumbprintOf(identity)));
 
         Renew();
-        Assert.Equal((null, first), (identity.Check(), PrintOf(identity)));
-        Assert.Equal(new CertificateRead(File1, ""), identity.Check());
-        using var renewed = X509CertificateLoader.LoadPkcs12FromFile(File1, "secret");
-        Assert.Equal(renewed.Thumbprint, PrintOf(identity));
+        Assert.Equal((null, first), (identity.Check(), ThumbprintOf(identity)));
+        Assert.Equal(new CertificateRead(CertificateFile, ""), identity.Check());
+        using var renewed = X509CertificateLoader.LoadPkcs12FromFile(CertificateFile, "secret");
+        Assert.Equal(renewed.Thumbprint, ThumbprintOf(identity));
 
-        // Said once, when two looks have found the same.
-        void Refused(byte[] bytes, string why)
+        // An error is reported once, after two consecutive checks find the same contents.
+        void AssertRejected(byte[] bytes, string reason)
         {
-            File.WriteAllBytes(File1, bytes);
+            File.WriteAllBytes(CertificateFile, bytes);
             Assert.Null(identity.Check());
             var read = identity.Check();
-            Assert.StartsWith(why, read!.Fault, StringComparison.Ordinal);
-            Assert.Equal((File1, null, first), (read.File, identity.Check(), PrintOf(identity)));
+            Assert.StartsWith(reason, read!.Fault, StringComparison.Ordinal);
+            Assert.Equal((CertificateFile, null, first), (read.File, identity.Check(), ThumbprintOf(identity)));
         }
     }
 
     [Fact]
-    public async Task A_client_shows_and_trusts_what_its_files_hold_when_it_connects()
+    public async Task A_client_reloads_its_certificate_and_authority_when_it_connects()
     {
         Renew();
-        var tls = new DynamoClientTls { Certificate = File1, Password = "secret", Authority = DevelopmentCertificates.AuthorityFile(_folder) };
+        var tls = new DynamoClientTls { Certificate = CertificateFile, Password = "secret", Authority = DevelopmentCertificates.AuthorityFile(_folder) };
         var client = new ClientHandshake(tls);
-        Assert.Equal(Print(), await Shown(client));
+        Assert.Equal(CurrentThumbprint(), await PresentedThumbprint(client));
         Renew();
-        Assert.Equal(Print(), await Shown(client));
-        var last = Print();
-        await File.WriteAllTextAsync(File1, "half");
-        Assert.Equal(last, await Shown(client));
+        Assert.Equal(CurrentThumbprint(), await PresentedThumbprint(client));
+        var last = CurrentThumbprint();
+        await File.WriteAllTextAsync(CertificateFile, "half");
+        Assert.Equal(last, await PresentedThumbprint(client));
 
-        // Another authority, and a node whose certificate it has signed.
+        // Switch to a new certificate authority and a node certificate signed by it.
         File.Delete(Path.Combine(_folder, "ca.pfx"));
         Renew();
-        Assert.Equal(Print(), await Shown(client));
+        Assert.Equal(CurrentThumbprint(), await PresentedThumbprint(client));
 
-        string Print()
+        string CurrentThumbprint()
         {
-            using var certificate = X509CertificateLoader.LoadPkcs12FromFile(File1, "secret");
+            using var certificate = X509CertificateLoader.LoadPkcs12FromFile(CertificateFile, "secret");
             return certificate.Thumbprint;
         }
     }
 
     [Fact]
-    public void A_certificate_file_that_is_missing_is_called_so()
+    public void A_missing_certificate_file_is_reported()
     {
-        var fault = Assert.Throws<ArgumentException>(() => new ClientHandshake(new DynamoClientTls { Certificate = File1 }));
-        Assert.Equal($"The certificate file {File1} cannot be read: Could not find file '{File1}'.", fault.Message);
+        var fault = Assert.Throws<ArgumentException>(() => new ClientHandshake(new DynamoClientTls { Certificate = CertificateFile }));
+        Assert.Equal($"The certificate file {CertificateFile} cannot be read: Could not find file '{CertificateFile}'.", fault.Message);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task An_application_that_gives_its_system_a_setup_has_its_own_rule(bool accepts)
+    public async Task A_custom_validator_in_the_actor_system_setup_is_used(bool accepts)
     {
         Renew();
-        using var certificate = X509CertificateLoader.LoadPkcs12FromFile(File1, "secret");
-        var asked = new TaskCompletionSource<SslPolicyErrors>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var certificate = X509CertificateLoader.LoadPkcs12FromFile(CertificateFile, "secret");
+        var validated = new TaskCompletionSource<SslPolicyErrors>(TaskCreationOptions.RunContinuationsAsynchronously);
         var setup = new DotNettySslSetup(certificate, false, true, (_, _, _, errors, _) =>
         {
-            asked.TrySetResult(errors);
+            validated.TrySetResult(errors);
             return accepts;
         });
         var config = ConfigurationFactory.ParseString("""
@@ -110,35 +110,35 @@ public sealed class TlsHandshakeTests : IDisposable
         using var second = ActorSystem.Create("test", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), setup));
         second.ActorOf(Props.Create(static () => new Echo()), "echo");
         var echo = first.ActorSelection($"{((ExtendedActorSystem)second).Provider.DefaultAddress}/user/echo");
-        if (accepts) Assert.Equal("x", await echo.Ask<string>("x", Patience));
+        if (accepts) Assert.Equal("x", await echo.Ask<string>("x", TestTimeout));
         else await Assert.ThrowsAnyAsync<Exception>(() => echo.Ask<string>("x", TimeSpan.FromSeconds(2)));
-        // Nobody vouches for it here, and the rule was asked all the same.
-        Assert.NotEqual(SslPolicyErrors.None, await asked.Task.WaitAsync(Patience));
+        // The certificate is untrusted, but the custom validator was still called.
+        Assert.NotEqual(SslPolicyErrors.None, await validated.Task.WaitAsync(TestTimeout));
     }
 
     [Fact]
-    public async Task An_address_is_called_wrong_when_each_connection_with_TLS_ends_there_and_not_when_some_do()
+    public async Task An_address_is_reported_only_after_many_consecutive_TLS_connections_are_closed()
     {
         Renew();
         var config = ConfigurationFactory.ParseString($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp {
               enable-ssl = on
-              ssl { suppress-validation = on, certificate { path = "{{File1.Replace('\\', '/')}}", password = secret } }
+              ssl { suppress-validation = on, certificate { path = "{{CertificateFile.Replace('\\', '/')}}", password = secret } }
             }
             """);
         using var system = ActorSystem.Create("test", config.WithFallback(OwnSystem.Settings("127.0.0.1")));
-        var told = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Hearer(told))), typeof(Answered));
+        var reported = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new ErrorListener(reported))), typeof(Answered));
         var transport = new SocketTransport(system, system.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
         var address = new Address("ssl.tcp", "test", "127.0.0.1", ((IPEndPoint)other.LocalEndpoint).Port);
-        // It starts, stops or is busy.
+        // A few closed connections may only mean that the peer is starting, stopping or busy.
         for (var i = 0; i < 19; i++) await End();
-        Assert.False(told.Task.IsCompleted);
+        Assert.False(reported.Task.IsCompleted);
         await End();
-        Assert.Contains("ends each connection with TLS", await told.Task.WaitAsync(Patience), StringComparison.Ordinal);
+        Assert.Contains("ends each connection with TLS", await reported.Task.WaitAsync(TestTimeout), StringComparison.Ordinal);
 
         async Task End()
         {
@@ -148,43 +148,43 @@ public sealed class TlsHandshakeTests : IDisposable
         }
     }
 
-    private static string PrintOf(TlsIdentity identity) => identity.Now().Certificate.Thumbprint;
+    private static string ThumbprintOf(TlsIdentity identity) => identity.Now().Certificate.Thumbprint;
 
-    // What a client shows to a server that has the folder's certificate as of now, or the last good one.
-    private async Task<string?> Shown(ClientHandshake client)
+    // Returns the thumbprint that the client presents to a server using the latest valid certificate.
+    private async Task<string?> PresentedThumbprint(ClientHandshake client)
     {
-        if (new FileInfo(File1).Length > 100) _server = await File.ReadAllBytesAsync(File1);
+        if (new FileInfo(CertificateFile).Length > 100) _server = await File.ReadAllBytesAsync(CertificateFile);
         using var certificate = X509CertificateLoader.LoadPkcs12(_server, "secret");
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         using var caller = new TcpClient();
         await caller.ConnectAsync((IPEndPoint)listener.LocalEndpoint);
         using var called = await listener.AcceptTcpClientAsync();
-        var shown = "";
-        await using var server = new SslStream(called.GetStream(), false, (_, its, _, _) => (shown = its?.GetCertHashString()) is not null);
-        var answer = server.AuthenticateAsServerAsync(certificate, clientCertificateRequired: true, checkCertificateRevocation: false);
-        await using var stream = await client.Encrypt(caller.GetStream(), default).WaitAsync(Patience);
-        await answer.WaitAsync(Patience);
-        return shown;
+        var presented = "";
+        await using var server = new SslStream(called.GetStream(), false, (_, clientCertificate, _, _) => (presented = clientCertificate?.GetCertHashString()) is not null);
+        var handshake = server.AuthenticateAsServerAsync(certificate, clientCertificateRequired: true, checkCertificateRevocation: false);
+        await using var stream = await client.Encrypt(caller.GetStream(), default).WaitAsync(TestTimeout);
+        await handshake.WaitAsync(TestTimeout);
+        return presented;
     }
 
-    private static byte[] Made(string name, DateTimeOffset until)
+    private static byte[] CreateCertificate(string name, DateTimeOffset until)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(name);
         request.CertificateExtensions.Add(names.Build());
-        using var made = request.CreateSelfSigned(until.AddDays(-5), until);
-        return made.Export(X509ContentType.Pkcs12, "secret");
+        using var certificate = request.CreateSelfSigned(until.AddDays(-5), until);
+        return certificate.Export(X509ContentType.Pkcs12, "secret");
     }
 
     private void Renew() => DevelopmentCertificates.Create(
         new CertificateOptions { Folder = _folder, Hosts = ["localhost"], Password = "secret", Force = true }, DateTimeOffset.UtcNow);
 
-    private sealed class Hearer : ReceiveActor
+    private sealed class ErrorListener : ReceiveActor
     {
-        public Hearer(TaskCompletionSource<string> told) => Receive<Answered>(answered => told.TrySetResult(answered.Fault));
+        public ErrorListener(TaskCompletionSource<string> reported) => Receive<Answered>(answered => reported.TrySetResult(answered.Fault));
     }
 
     private sealed class Echo : ReceiveActor

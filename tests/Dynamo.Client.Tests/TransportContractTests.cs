@@ -9,17 +9,19 @@ using Google.Protobuf;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>What Akka.Remote may expect of a transport: of ours, with and without TLS, and of Akka's own.</summary>
+/// <summary>
+/// The Akka.Remote transport contract, checked for our transport (with and without TLS) and the stock one.
+/// </summary>
 public sealed class TransportContractTests : IAsyncLifetime
 {
-    private const string Ours = "Dynamo.Client.SocketTransport, Dynamo.Client", Akkas = ClientProtocol.AkkaTransport;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private const string Ours = "Dynamo.Client.SocketTransport, Dynamo.Client", Stock = ClientProtocol.AkkaTransport;
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-transport-").FullName;
     private readonly List<Transport> _transports = [];
     private ActorSystem _system = null!;
 
-    // Akka's, on a busy machine, now and then waits for ever for a handshake of TLS.
-    public static TheoryData<string, bool> Each => new() { { Ours, false }, { Akkas, false }, { Ours, true } };
+    // The stock transport is not tested with TLS: on a busy machine its handshake occasionally hangs.
+    public static TheoryData<string, bool> Transports => new() { { Ours, false }, { Stock, false }, { Ours, true } };
 
     public Task InitializeAsync()
     {
@@ -32,13 +34,13 @@ public sealed class TransportContractTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        foreach (var transport in _transports) await transport.Shutdown().WaitAsync(Patience);
-        await _system.Terminate().WaitAsync(Patience);
+        foreach (var transport in _transports) await transport.Shutdown().WaitAsync(TestTimeout);
+        await _system.Terminate().WaitAsync(TestTimeout);
         Directory.Delete(_folder, recursive: true);
     }
 
     [Theory]
-    [MemberData(nameof(Each))]
+    [MemberData(nameof(Transports))]
     public async Task Frames_of_any_length_arrive_whole_and_in_order_both_ways(string kind, bool tls)
     {
         var (here, there, _, _) = await Connected(kind, tls);
@@ -61,8 +63,8 @@ public sealed class TransportContractTests : IAsyncLifetime
     }
 
     [Theory]
-    [MemberData(nameof(Each))]
-    public async Task What_was_written_before_a_close_arrives_though_the_other_end_was_writing_too(string kind, bool tls)
+    [MemberData(nameof(Transports))]
+    public async Task Frames_written_before_a_close_arrive_even_if_the_peer_was_also_writing(string kind, bool tls)
     {
         var (here, there, _, _) = await Connected(kind, tls);
         const int count = 200;
@@ -85,61 +87,61 @@ public sealed class TransportContractTests : IAsyncLifetime
     }
 
     [Theory]
-    [MemberData(nameof(Each))]
-    public async Task When_a_transport_ends_its_connections_do_and_it_makes_no_more(string kind, bool tls)
+    [MemberData(nameof(Transports))]
+    public async Task Shutdown_closes_all_connections_and_prevents_new_ones(string kind, bool tls)
     {
         var (here, there, transport, address) = await Connected(kind, tls);
-        Assert.True(await transport.Shutdown().WaitAsync(Patience));
+        Assert.True(await transport.Shutdown().WaitAsync(TestTimeout));
         Assert.IsType<Disassociated>(await there.Events.Next());
         Assert.IsType<Disassociated>(await here.Events.Next());
         Assert.False(here.Handle.Write(ByteString.CopyFromUtf8("too late")));
-        await Assert.ThrowsAnyAsync<Exception>(() => transport.Associate(address).WaitAsync(Patience));
+        await Assert.ThrowsAnyAsync<Exception>(() => transport.Associate(address).WaitAsync(TestTimeout));
     }
 
     [Theory]
-    [MemberData(nameof(Each))]
-    public async Task Who_speaks_something_else_is_cut_off_and_others_are_served(string kind, bool tls)
+    [MemberData(nameof(Transports))]
+    public async Task A_peer_that_uses_another_protocol_is_disconnected_and_others_are_served(string kind, bool tls)
     {
         var (transport, address, inbound) = await Listening(kind, tls);
-        using var stranger = new TcpClient();
-        await stranger.ConnectAsync(IPAddress.Loopback, address.Port!.Value);
-        await stranger.GetStream().WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
-        // Whoever is to be told of a connection has to listen to it first.
+        using var httpClient = new TcpClient();
+        await httpClient.ConnectAsync(IPAddress.Loopback, address.Port!.Value);
+        await httpClient.GetStream().WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
+        // An inbound association delivers events only after a listener is registered.
         if (!tls) Listen(await inbound.Next());
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(TestTimeout);
         try
         {
-            while (await stranger.GetStream().ReadAsync(new byte[100], limit.Token) > 0)
+            while (await httpClient.GetStream().ReadAsync(new byte[100], limit.Token) > 0)
             {
             }
         }
         catch (IOException)
         {
-            // A reset is an end, too.
+            // A reset also counts as closed.
         }
 
-        var handle = await transport.Associate(address).WaitAsync(Patience);
+        var handle = await transport.Associate(address).WaitAsync(TestTimeout);
         Listen(handle);
         Assert.True(handle.Write(ByteString.CopyFromUtf8("here")));
-        var heard = Assert.IsType<InboundPayload>(await Listen(await inbound.Next()).Next());
-        Assert.Equal("here", heard.Payload.ToStringUtf8());
+        var received = Assert.IsType<InboundPayload>(await Listen(await inbound.Next()).Next());
+        Assert.Equal("here", received.Payload.ToStringUtf8());
     }
 
     [Theory]
-    [MemberData(nameof(Each))]
-    public async Task Where_nobody_listens_there_is_no_connection(string kind, bool tls)
+    [MemberData(nameof(Transports))]
+    public async Task Connecting_to_a_closed_port_fails(string kind, bool tls)
     {
         var (transport, address, _) = await Listening(kind, tls);
         using var closed = new TcpListener(IPAddress.Loopback, 0);
         closed.Start();
         var nowhere = address.WithPort(((IPEndPoint)closed.LocalEndpoint).Port);
         closed.Stop();
-        await Assert.ThrowsAsync<InvalidAssociationException>(() => transport.Associate(nowhere).WaitAsync(Patience));
+        await Assert.ThrowsAsync<InvalidAssociationException>(() => transport.Associate(nowhere).WaitAsync(TestTimeout));
     }
 
     [Theory]
-    [MemberData(nameof(Each))]
-    public async Task What_others_reach_it_at_may_differ_from_what_it_listens_on(string kind, bool tls)
+    [MemberData(nameof(Transports))]
+    public async Task The_public_address_may_differ_from_the_bound_address(string kind, bool tls)
     {
         var (address, _) = await Make(kind, tls, "public-hostname = shop.example\npublic-port = 4711").Listen();
         Assert.Equal($"{(tls ? "ssl.tcp" : "tcp")}://test@shop.example:4711", address.ToString());
@@ -147,11 +149,11 @@ public sealed class TransportContractTests : IAsyncLifetime
 
     private static async Task Write(End end, byte[] frame)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(TestTimeout);
         while (!end.Handle.Write(ByteString.CopyFrom(frame))) await Task.Delay(5, limit.Token);
     }
 
-#pragma warning disable CS0618 // What Akka.Remote calls goes through it.
+#pragma warning disable CS0618 // Akka.Remote still calls this obsolete method.
     private static void Close(AssociationHandle handle) => handle.Disassociate();
 #pragma warning restore CS0618
 
@@ -165,9 +167,9 @@ public sealed class TransportContractTests : IAsyncLifetime
     private async Task<(End Here, End There, Transport Transport, Address Address)> Connected(string kind, bool tls)
     {
         var (transport, address, inbound) = await Listening(kind, tls);
-        var handle = await transport.Associate(address).WaitAsync(Patience);
+        var handle = await transport.Associate(address).WaitAsync(TestTimeout);
         var here = new End(handle, Listen(handle));
-        // Who has connected speaks first.
+        // The connecting side sends first.
         Assert.True(handle.Write(ByteString.CopyFromUtf8("first")));
         var other = await inbound.Next();
         var there = new End(other, Listen(other));
@@ -178,7 +180,7 @@ public sealed class TransportContractTests : IAsyncLifetime
     private async Task<(Transport Transport, Address Address, Inbound Inbound)> Listening(string kind, bool tls)
     {
         var transport = Make(kind, tls);
-        var (address, listener) = await transport.Listen().WaitAsync(Patience);
+        var (address, listener) = await transport.Listen().WaitAsync(TestTimeout);
         var inbound = new Inbound();
         listener.SetResult(inbound);
         return (transport, address, inbound);
@@ -212,27 +214,27 @@ public sealed class TransportContractTests : IAsyncLifetime
 
     private sealed class Inbound : IAssociationEventListener
     {
-        private readonly Seen<AssociationHandle> _seen = new();
+        private readonly ReceivedQueue<AssociationHandle> _received = new();
 
-        public void Notify(IAssociationEvent ev) => _seen.Add(((InboundAssociation)ev).Association);
+        public void Notify(IAssociationEvent ev) => _received.Add(((InboundAssociation)ev).Association);
 
-        public Task<AssociationHandle> Next() => _seen.Next();
+        public Task<AssociationHandle> Next() => _received.Next();
     }
 
     private sealed class Events : IHandleEventListener
     {
-        private readonly Seen<IHandleEvent> _seen = new();
+        private readonly ReceivedQueue<IHandleEvent> _received = new();
 
-        public int Left => _seen.Left;
+        public int Left => _received.Left;
 
-        public void Notify(IHandleEvent ev) => _seen.Add(ev);
+        public void Notify(IHandleEvent ev) => _received.Add(ev);
 
-        public Task<IHandleEvent> Next() => _seen.Next();
+        public Task<IHandleEvent> Next() => _received.Next();
     }
 
-    /// <summary>What has come, in order.</summary>
-    /// <remarks>Who waits for more holds no thread: Akka's transport needs those of the pool.</remarks>
-    private sealed class Seen<T>
+    /// <summary>A queue of received items.</summary>
+    /// <remarks>Waiting does not block a thread, because the stock transport needs the thread pool.</remarks>
+    private sealed class ReceivedQueue<T>
     {
         private readonly Channel<T> _all = Channel.CreateUnbounded<T>();
 
@@ -240,6 +242,6 @@ public sealed class TransportContractTests : IAsyncLifetime
 
         public void Add(T what) => Assert.True(_all.Writer.TryWrite(what));
 
-        public Task<T> Next() => _all.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+        public Task<T> Next() => _all.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
     }
 }

@@ -6,7 +6,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Client.Tests;
 
-/// <summary>Objects of an application in a real cluster: read, written, changed by several at once.</summary>
+/// <summary>Typed reads, writes and concurrent updates against a real cluster.</summary>
 public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     private DynamoClient Client() => DynamoClient.Start(
@@ -14,7 +14,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.Merge<Basket>("baskets", static (a, b) => a.Union(b)).KeepLatest("profiles"));
 
     [Fact]
-    public async Task What_is_written_is_read_and_nothing_is_null()
+    public async Task Read_returns_the_written_object_or_null_for_a_missing_key()
     {
         await using var client = Client();
         Assert.Null(await client.Read<Basket>("baskets", "nobody"));
@@ -26,7 +26,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_bucket_of_a_type_is_named_with_it()
+    public async Task Typed_calls_support_bucket_types()
     {
         foreach (var name in (string[])[TypedBucket.OfType("shop"), TypedBucket.ActivationOf("shop")])
             Assert.Equal("", await nodes.Cluster[2].SetProperties(name, BucketProperties.Standard));
@@ -43,12 +43,12 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.Null(await client.Read<Basket>("baskets", "typed"));
         Assert.Equal(["eggs"], JsonFormat.Web.Read<Basket>((await client.Get(key, coordinate: true)).Value!)!.Items);
         Assert.Equal("Unknown bucket type: none", (await client.Get(Key.Of("none", "b", "k"))).Outcome.Sentence);
-        var nobody = await Assert.ThrowsAsync<InvalidOperationException>(() => client.Update<Basket>(Key.Of("shop", "b", "k"), static b => b));
-        Assert.Contains(".Merge<T>(\"shop\", \"b\", ", nobody.Message, StringComparison.Ordinal);
+        var noMerge = await Assert.ThrowsAsync<InvalidOperationException>(() => client.Update<Basket>(Key.Of("shop", "b", "k"), static b => b));
+        Assert.Contains(".Merge<T>(\"shop\", \"b\", ", noMerge.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Two_who_wrote_at_once_are_no_fault_of_who_reads()
+    public async Task Read_resolves_siblings_without_throwing()
     {
         await using var client = Client();
         foreach (var item in (string[])["milk", "bread"])
@@ -60,7 +60,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Nothing_is_lost_when_many_change_one_object()
+    public async Task Concurrent_updates_of_one_object_lose_nothing()
     {
         await using var client = Client();
         await using var other = Client();
@@ -76,7 +76,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [InlineData(1)]
     [InlineData(8)]
     [InlineData(100)]
-    public async Task Writers_that_come_between_are_merged_at_once(int count)
+    public async Task Writes_during_an_update_are_merged_immediately(int count)
     {
         await using var client = Client();
         var between = Enumerable.Range(0, count).Select(static i => $"honey{i:00}").ToList();
@@ -92,7 +92,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Updates_of_one_key_by_one_client_do_not_have_to_merge_each_other()
+    public async Task Updates_of_one_key_by_one_client_are_serialized()
     {
         var merges = 0;
         await using var client = DynamoClient.Start(
@@ -104,12 +104,12 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         var items = Enumerable.Range(0, 50).Select(static i => $"item{i:00}").ToList();
         await Task.WhenAll(items.Select(item => client.Update<Basket>("baskets", "own", b => (b ?? new Basket([])).Add(item))));
         Assert.Equal(items, (await client.Read<Basket>("baskets", "own"))!.Items.Order());
-        // A node that is silent for a second is not waited for: what it stored after all is merged.
+        // The client retries after a node is unresponsive for a second, so a few merges can still occur.
         Assert.InRange(merges, 0, 10);
     }
 
     [Fact]
-    public async Task An_update_within_another_one_of_the_same_key_does_not_wait_for_ever()
+    public async Task A_nested_update_of_the_same_key_does_not_deadlock()
     {
         await using var client = Client();
         var isInner = false;
@@ -128,7 +128,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Giving_null_deletes()
+    public async Task An_update_that_returns_null_deletes_the_key()
     {
         await using var client = Client();
         await client.Write("baskets", "gone", new Basket(["milk"]));
@@ -138,7 +138,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task An_update_without_a_merge_function_says_so_before_anybody_writes_at_once()
+    public async Task An_update_without_a_merge_function_fails_even_without_a_conflict()
     {
         await using var client = Client();
         var fault = await Assert.ThrowsAsync<InvalidOperationException>(() => client.Update<int>("unmerged", "n", static n => n + 1));
@@ -147,22 +147,22 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task An_update_where_the_latest_is_kept_works_and_warns_once()
+    public async Task An_update_in_a_KeepLatest_bucket_works_and_warns_once()
     {
         using var system = ActorSystem.Create("shop", "akka { loglevel = WARNING, stdout-loglevel = OFF, loggers = [] }");
-        using var heard = Inbox.Create(system);
-        system.EventStream.Subscribe(heard.Receiver, typeof(Warning));
+        using var warnings = Inbox.Create(system);
+        system.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
         await using var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.KeepLatest("profiles").KeepLatest("pages"));
         Assert.Equal(1, await client.Update<int>("profiles", "n", static n => n + 1));
         Assert.Equal(2, await client.Update<int>("profiles", "n", static n => n + 1));
         await client.Update<int>("pages", "n", static n => n + 1);
         foreach (var bucket in (string[])["profiles", "pages"])
-            Assert.Contains($"Update in {bucket} may lose changes", $"{heard.Receive(TimeSpan.FromSeconds(30))}", StringComparison.Ordinal);
+            Assert.Contains($"Update in {bucket} may lose changes", $"{warnings.Receive(TimeSpan.FromSeconds(30))}", StringComparison.Ordinal);
         await system.Terminate();
     }
 
     [Fact]
-    public async Task A_burst_is_worked_off_and_whoever_answers_at_once_still_does()
+    public async Task Typed_calls_retry_under_overload_while_raw_puts_fail_fast()
     {
         await using var client = DynamoClient.Start(
             nodes.Outside(), new DynamoClientOptions { Contacts = [nodes.Contact(1)], MaxInFlight = 8 }.Merge<Basket>("baskets", static (a, b) => a.Union(b)));
@@ -174,7 +174,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task More_writers_at_once_than_a_key_may_have_versions_all_succeed()
+    public async Task More_concurrent_writers_than_the_sibling_limit_all_succeed()
     {
         await using var client = Client();
         var items = Enumerable.Range(0, 150).Select(static i => $"item{i:000}").ToList();
@@ -184,17 +184,17 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public void Fields_are_stored_and_what_cannot_be_is_left_out()
+    public void Fields_are_serialized_and_unsupported_ones_are_skipped()
     {
         Assert.Equal(("milk", 2), JsonFormat.Web.Read<(string, int)>(JsonFormat.Web.Write(("milk", 2))));
         Assert.Equal(7, JsonFormat.Web.Read<Both>(JsonFormat.Web.Write(new Both { number = 7 }))!.Number);
         Assert.Equal("home", JsonFormat.Web.Read<Page>(JsonFormat.Web.Write(new Page { Name = "home", Shown = static () => { } }))!.Name);
-        // As it was stored without them.
+        // A value that was stored before fields were serialized.
         Assert.Equal(default, JsonFormat.Web.Read<(string, int)>(new Value { Body = "{}"u8.ToArray(), ContentType = "application/json" }));
     }
 
     [Fact]
-    public async Task A_text_is_stored_as_text_and_bytes_as_they_are()
+    public async Task Strings_are_stored_as_text_and_byte_arrays_unchanged()
     {
         await using var client = Client();
         await client.Write("profiles", "text", "milk");
@@ -206,7 +206,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public void JSON_is_read_as_editors_save_it()
+    public void JSON_is_read_with_a_byte_order_mark_and_in_any_case()
     {
         Value Of(byte[] body, string type = Value.DefaultContentType) => new() { Body = body, ContentType = type };
         byte[] marked = [0xEF, 0xBB, 0xBF, .. """{ "Items": ["milk"] }"""u8];
@@ -217,7 +217,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task What_cannot_be_read_is_named_with_its_key()
+    public async Task A_deserialization_error_names_the_key()
     {
         await using var client = Client();
         await client.Write("baskets", "odd", "milk");
@@ -231,7 +231,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task Who_cancels_waits_no_longer()
+    public async Task Cancellation_ends_pending_calls()
     {
         await using var nowhere = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"] });
         using var cancel = new CancellationTokenSource();
@@ -247,7 +247,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task All_requests_of_a_call_share_its_time()
+    public async Task All_requests_of_a_call_share_its_timeout()
     {
         var limit = TimeSpan.FromSeconds(2);
         await using var cluster = LoopbackCluster.Of(1);
@@ -259,7 +259,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Task? later = null;
         var update = client.Update<int>("b", "k", n =>
         {
-            // The cluster goes away, and most of the call's time is spent before it writes.
+            // Stop the cluster and use up most of the call's timeout before it writes.
             cluster.DisposeAsync().AsTask().Wait();
             client.Get(Key.Of("b", "k"), new GetOptions { Timeout = limit * 0.8 }).Wait();
             later ??= client.Get(Key.Of("b", "k"), new GetOptions { Timeout = limit * 0.7 });
@@ -269,7 +269,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.False(later!.IsCompleted);
     }
 
-#pragma warning disable SA1307, SA1401, CA1051, IDE1006 // Classes as applications have them.
+#pragma warning disable SA1307, SA1401, CA1051, IDE1006 // These classes imitate application code.
     private sealed class Both
     {
         public int number;

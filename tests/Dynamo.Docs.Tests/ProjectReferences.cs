@@ -3,31 +3,30 @@ using Microsoft.CodeAnalysis;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>What a web project can use that names certain packages: the framework, these, and all that they bring along.</summary>
+/// <summary>The assemblies available to a web project: the framework, its packages and their dependencies.</summary>
 internal static class ProjectReferences
 {
     private static readonly Dictionary<string, MetadataReference> Files =
         ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).DistinctBy(static file => Path.GetFileName(file))
         .ToDictionary(static file => Path.GetFileName(file), static file => (MetadataReference)MetadataReference.CreateFromFile(file));
 
-    // From the file that the build of these tests makes: by package, what it needs and its assemblies.
-    private static readonly Dictionary<string, (string[] Needs, string[] Assemblies)> Packages = Read();
+    // The dependencies and assemblies of each package, from this project's deps.json.
+    private static readonly Dictionary<string, (string[] Dependencies, string[] Assemblies)> Packages = Read();
 
-    /// <summary>Of every package that these tests have.</summary>
+    /// <summary>The references of all packages that this test project uses.</summary>
     public static IReadOnlyList<MetadataReference> All { get; } = [.. Files.Values];
 
-    /// <summary>Of some.</summary>
-    /// <param name="packages">Their names.</param>
+    /// <summary>Returns the references of a project that uses only the named packages.</summary>
     public static IReadOnlyList<MetadataReference> To(IEnumerable<string> packages)
     {
         var (found, waiting) = (new HashSet<string>(), new Queue<string>(packages));
         while (waiting.TryDequeue(out var package))
-            if (found.Add(package)) foreach (var need in Packages[package].Needs) waiting.Enqueue(need);
+            if (found.Add(package)) foreach (var dependency in Packages[package].Dependencies) waiting.Enqueue(dependency);
         var others = Packages.Where(p => !found.Contains(p.Key)).SelectMany(static p => p.Value.Assemblies).ToHashSet();
         return [.. Files.Where(file => !others.Contains(file.Key)).Select(static file => file.Value)];
     }
 
-    private static Dictionary<string, (string[] Needs, string[] Assemblies)> Read()
+    private static Dictionary<string, (string[] Dependencies, string[] Assemblies)> Read()
     {
         var file = Path.Combine(AppContext.BaseDirectory, $"{typeof(ProjectReferences).Assembly.GetName().Name}.deps.json");
         using var json = JsonDocument.Parse(File.ReadAllBytes(file));

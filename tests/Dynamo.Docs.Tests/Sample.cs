@@ -3,22 +3,22 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>A program of a page: a block of C# that begins with its usings, and those that follow until the next one does.</summary>
-/// <param name="Page">The file, from the repository's folder.</param>
-/// <param name="Number">Which one of the page, from 1.</param>
-/// <param name="Code">The blocks, one below the other.</param>
+/// <summary>A program in the docs: a C# block that starts with usings, plus later blocks that do not.</summary>
+/// <param name="Page">The path of the page, relative to the repository root.</param>
+/// <param name="Number">The position of the sample on its page, starting at 1.</param>
+/// <param name="Code">The concatenated code blocks.</param>
 public sealed partial record Sample(string Page, int Number, string Code)
 {
-    /// <summary>Where the repository lies.</summary>
-    public static string Repository { get; } = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(Here())!, "..", ".."));
+    /// <summary>The root directory of the repository.</summary>
+    public static string Repository { get; } = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
 
     /// <summary>Whether it is a test instead of a program.</summary>
     public bool IsTest => Code.Contains("[Fact]", StringComparison.Ordinal);
 
-    /// <summary>What the program is to print: each call of <c>Console.WriteLine</c> has it behind it, as a comment.</summary>
+    /// <summary>The expected output, taken from the comment after each <c>Console.WriteLine</c> call.</summary>
     public IEnumerable<string> Printed => Print().Matches(Code).Select(static m => m.Groups[1].Value.Trim());
 
-    /// <summary>All of them.</summary>
+    /// <summary>Returns all samples in README.md and docs/.</summary>
     public static IReadOnlyList<Sample> All()
     {
         var samples = new List<Sample>();
@@ -42,7 +42,7 @@ public sealed partial record Sample(string Page, int Number, string Code)
 
     public override string ToString() => $"{Page} {Number}";
 
-    private static string Here([CallerFilePath] string path = "") => path;
+    private static string ThisFile([CallerFilePath] string path = "") => path;
 
     [GeneratedRegex(@"^```csharp\r?\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
     private static partial Regex Block();

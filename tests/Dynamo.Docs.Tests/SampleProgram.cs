@@ -7,7 +7,7 @@ namespace Dynamo.Docs.Tests;
 /// <summary>Compiles a sample as a new console or web project would, and runs it in this process.</summary>
 internal static class SampleProgram
 {
-    // What the SDK lets a project use without a word.
+    // The SDK's implicit usings.
     private static readonly string[] Implicit =
     [
         "System", "System.Collections.Generic", "System.IO", "System.Linq", "System.Net.Http", "System.Threading", "System.Threading.Tasks",
@@ -20,15 +20,10 @@ internal static class SampleProgram
         "Microsoft.Extensions.Hosting", "Microsoft.Extensions.Logging",
     ];
 
-    /// <summary>Compiles; fails with the compiler's words when that cannot be done.</summary>
-    /// <param name="sample">Whose it is.</param>
-    /// <param name="files">Its files.</param>
+    /// <summary>Compiles a sample and returns its entry point. Fails the test with the diagnostics on error.</summary>
     public static MethodInfo Compile(Sample sample, params string[] files) => Compile(sample, ProjectReferences.All, files);
 
-    /// <inheritdoc cref="Compile(Sample, string[])"/>
-    /// <param name="sample">Whose it is.</param>
-    /// <param name="references">What its project can use.</param>
-    /// <param name="files">Its files.</param>
+    /// <summary>Compiles a sample against the given references and returns its entry point.</summary>
     public static MethodInfo Compile(Sample sample, IReadOnlyList<MetadataReference> references, params string[] files)
     {
         var isWeb = files.Any(static code => code.Contains("WebApplication", StringComparison.Ordinal));
@@ -40,13 +35,12 @@ internal static class SampleProgram
         ];
         var options = new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable);
         using var bytes = new MemoryStream();
-        var made = CSharpCompilation.Create($"Sample{Guid.NewGuid():N}", trees, references, options).Emit(bytes);
-        Assert.True(made.Success, $"{sample} does not compile:\n{string.Join('\n', made.Diagnostics.Where(static d => d.Severity >= DiagnosticSeverity.Warning))}");
+        var result = CSharpCompilation.Create($"Sample{Guid.NewGuid():N}", trees, references, options).Emit(bytes);
+        Assert.True(result.Success, $"{sample} does not compile:\n{string.Join('\n', result.Diagnostics.Where(static d => d.Severity >= DiagnosticSeverity.Warning))}");
         return Assembly.Load(bytes.ToArray()).EntryPoint!;
     }
 
-    /// <summary>Runs a program to its end.</summary>
-    /// <returns>What it has printed.</returns>
+    /// <summary>Runs a program to completion and returns its console output.</summary>
     public static string Run(MethodInfo program, params string[] arguments)
     {
         var before = Console.Out;

@@ -4,11 +4,14 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The samples of README.md and docs/ compile as they are printed, usings included, run, and print what they say.</summary>
-/// <remarks>They share a cluster, as they do when somebody tries one after the other: no two may keep different things under one key.</remarks>
+/// <summary>The samples in README.md and docs/ compile as printed, run, and produce the documented output.</summary>
+/// <remarks>
+/// They share one cluster, as they would for a reader who tries them in turn, so they must not use the same key for
+/// different data.
+/// </remarks>
 public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
 {
-    // Where the samples look for a cluster: here it is one of these tests.
+    // The addresses used in the samples, which are replaced with the test node's address.
     private const string Contact = "localhost:18098", AkkaContact = "127.0.0.1:18098";
 
     public static TheoryData<Sample> Programs => [.. Sample.All().Where(static s => !IsWeb(s) && !IsSpec(s) && !s.IsTest)];
@@ -17,18 +20,18 @@ public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
 
     [Theory]
     [MemberData(nameof(Programs), DisableDiscoveryEnumeration = true)]
-    public void A_program_prints_what_its_comments_say(Sample sample)
+    public void A_program_prints_the_output_in_its_comments(Sample sample)
     {
-        var printed = SampleProgram.Run(SampleProgram.Compile(sample, Here(sample)));
+        var printed = SampleProgram.Run(SampleProgram.Compile(sample, WithTestAddress(sample)));
         var lines = printed.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(sample.Printed, lines.Where(static line => !Logged().IsMatch(line)));
     }
 
     [Theory]
     [MemberData(nameof(Applications), DisableDiscoveryEnumeration = true)]
-    public async Task An_application_keeps_a_cart(Sample sample)
+    public async Task A_web_application_stores_a_cart(Sample sample)
     {
-        var program = SampleProgram.Compile(sample, Here(sample));
+        var program = SampleProgram.Compile(sample, WithTestAddress(sample));
         Environment.SetEnvironmentVariable("Dynamo__Contacts", node.Address);
         Environment.SetEnvironmentVariable("ASPNETCORE_URLS", "http://127.0.0.1:0");
         using var started = new StartedHost();
@@ -50,7 +53,7 @@ public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
 
     private static bool IsWeb(Sample sample) => sample.Code.Contains("WebApplication.", StringComparison.Ordinal);
 
-    private string Here(Sample sample) => sample.Code
+    private string WithTestAddress(Sample sample) => sample.Code
         .Replace(AkkaContact, node.Address, StringComparison.Ordinal)
         .Replace(Contact, node.Address, StringComparison.Ordinal);
 

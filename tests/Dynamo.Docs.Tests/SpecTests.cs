@@ -3,11 +3,11 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The project that docs/guide/multi-node-specs.md prints, file by file: made, built and run as a reader would.</summary>
+/// <summary>Creates, builds and runs the project in docs/guide/multi-node-specs.md as a reader would.</summary>
 public sealed partial class SpecTests
 {
     [KitFact]
-    public async Task The_spec_of_the_page_is_green()
+    public async Task The_spec_on_the_page_passes()
     {
         var page = await File.ReadAllTextAsync(Path.Combine(Sample.Repository, "docs", "guide", "multi-node-specs.md"));
         var folder = Directory.CreateTempSubdirectory("dynamo-specs");
@@ -25,9 +25,9 @@ public sealed partial class SpecTests
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             })!;
-            var said = await Task.WhenAll(test.StandardOutput.ReadToEndAsync(), test.StandardError.ReadToEndAsync());
+            var output = await Task.WhenAll(test.StandardOutput.ReadToEndAsync(), test.StandardError.ReadToEndAsync());
             await test.WaitForExitAsync();
-            Assert.True(test.ExitCode == 0, string.Concat(said));
+            Assert.True(test.ExitCode == 0, string.Concat(output));
         }
         finally
         {
@@ -35,11 +35,11 @@ public sealed partial class SpecTests
         }
     }
 
-    // `Name.cs`, perhaps a few words, and the file.
+    // Matches `Name.cs`, optional prose, and the code block with the file's contents.
     [GeneratedRegex(@"^`([\w.]+)`[^\n]*\n(?:[^\n`]+[^\n]*\n)*\n```\w+\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
     private static partial Regex NamedFile();
 
-    /// <summary>A test that is skipped where no feed has given Akka.NET's multi-node test kit.</summary>
+    /// <summary>A test that is skipped unless Akka.NET's multi-node test kit has been restored.</summary>
     private sealed class KitFactAttribute : FactAttribute
     {
         public KitFactAttribute()

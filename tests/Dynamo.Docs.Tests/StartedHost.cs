@@ -6,7 +6,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The host that a program builds next in this process: .NET tells of it as it tells test hosts and design tools.</summary>
+/// <summary>Captures the next host built in this process, through the diagnostic event that test hosts use.</summary>
 internal sealed class StartedHost : IDisposable, IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
     private readonly TaskCompletionSource<IHost> _built = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -14,18 +14,18 @@ internal sealed class StartedHost : IDisposable, IObserver<DiagnosticListener>, 
 
     public StartedHost() => _subscriptions.Add(DiagnosticListener.AllListeners.Subscribe(this));
 
-    /// <summary>Where it serves, once it does; fails when the program ends before.</summary>
+    /// <summary>Waits for the host to start and returns its URL. Fails if the program exits first.</summary>
     public async Task<string> Url(Task program)
     {
         if (await Task.WhenAny(_built.Task, program) == program) await program;
         var host = await _built.Task;
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var tell = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted.Register(started.SetResult);
+        using var registration = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted.Register(started.SetResult);
         if (await Task.WhenAny(started.Task, program) == program) await program;
         return host.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First();
     }
 
-    /// <summary>Stops it, and so ends its program.</summary>
+    /// <summary>Stops the host, which ends its program.</summary>
     public async Task Stop() => await (await _built.Task).StopAsync();
 
     public void OnNext(DiagnosticListener value)

@@ -1,17 +1,17 @@
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The test that docs/guide/testing.md prints, with the application that docs/guide/hosting.md prints.</summary>
+/// <summary>Runs the test in docs/guide/testing.md against the application in docs/guide/hosting.md.</summary>
 public sealed class TestingPageTests
 {
     [Fact]
-    public async Task The_test_of_the_page_is_green()
+    public async Task The_test_on_the_page_passes()
     {
         var samples = Sample.All();
         var application = samples.First(static s => s.Page == "docs/guide/hosting.md");
         var page = samples.Single(static s => s is { Page: "docs/guide/testing.md", IsTest: true });
         var assembly = SampleProgram.Compile(page, application.Code, page.Code, "public partial class Program;").DeclaringType!.Assembly;
 
-        // A project's build lays these out.
+        // A project build would normally provide the deps.json file and the content root.
         var name = assembly.GetName().Name!;
         var dependencies = Path.Combine(AppContext.BaseDirectory, $"{name}.deps.json");
         await File.WriteAllTextAsync(dependencies, "{}");

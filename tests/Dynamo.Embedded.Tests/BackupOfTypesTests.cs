@@ -4,9 +4,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>
-/// A backup has bucket types, what lies in buckets of them, and sets and maps without what was removed.
-/// </summary>
+/// <summary>A backup preserves bucket types, their keys, and sets and maps including their removals.</summary>
 public class BackupOfTypesTests
 {
     private static readonly Key Typed = Key.Of("kv", "b", "k"), Cart = Key.OfData("kv", "b", "k");
@@ -15,7 +13,7 @@ public class BackupOfTypesTests
     private static readonly DataPath Visits = DataPath.Root(DataKind.Map).Field(DataKind.Counter, "visits"u8);
 
     [Fact]
-    public async Task A_whole_cluster_comes_back_with_bucket_types_and_data_types()
+    public async Task A_whole_cluster_is_restored_with_bucket_types_and_data_types()
     {
         using var cancel = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         using var folder = new TempFolder();
@@ -53,7 +51,7 @@ public class BackupOfTypesTests
         Assert.Equal("plain", Text(Assert.Single((await Read(other, Typed)).Siblings).Value!.Body));
         Assert.Equal(1199, DataValue.Of((await Read(other, Cart)).Siblings)!.Elements.Length);
 
-        // What was seen before can be removed, and a counter goes on from where it was.
+        // A context from before the backup still removes elements, and the counter continues from its value.
         await Do(other, new DataUpdate(DataKind.Set).Remove(Items, "e0001"u8).ToRequest(Cart, seen));
         await Do(other, new DataUpdate(DataKind.Map).Increment(Visits, 1).ToRequest(Profile));
         Assert.Equal("e0002", Text(DataValue.Of((await Read(other, Cart)).Siblings)!.Elements[0]));

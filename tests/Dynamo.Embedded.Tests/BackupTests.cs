@@ -5,7 +5,10 @@ using Dynamo.Storage;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>A node is backed up while clients write, delete and reap, loses its disk, and is restored: nothing is lost, nothing comes back.</summary>
+/// <summary>
+/// A node is backed up during writes, deletes and reaping, loses its disk and is restored. No write is lost and no
+/// deleted value is resurrected.
+/// </summary>
 public class BackupTests
 {
     private const int Keys = 400;
@@ -16,11 +19,12 @@ public class BackupTests
         ReapEvery = TimeSpan.FromMilliseconds(200), ReapAfter = TimeSpan.FromMilliseconds(500), FenceEvery = TimeSpan.FromMilliseconds(50),
     };
 
-    // What was acknowledged last of each key; null for a delete.
+    // The last acknowledged value of each key, or null for a delete.
     private readonly ConcurrentDictionary<string, string?> _last = new();
 
-    // What was written and never seen by the client that wrote later: with a node away a read may miss the latest write, and what is written
-    // then stands beside it. What was seen and written over must never come back. Each key has one client, so its set has one user.
+    // Values that no later write has superseded. While a node is down a read may miss the latest write, so the next
+    // write becomes its sibling. Superseded values must never reappear. Each key has one client, so its set needs no
+    // lock.
     private readonly ConcurrentDictionary<string, HashSet<string>> _unseen = new();
     private long _writes, _deletes, _settled;
 
@@ -32,11 +36,11 @@ public class BackupTests
         var (data, backup) = (Path.Combine(folder.Path, "data"), Path.Combine(folder.Path, "backup"));
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 4, Partitions = 16, DataFolder = data, Settings = Settings });
         await cluster.WhenConnected(cancel.Token);
-        using var enough = new CancellationTokenSource();
-        var load = Enumerable.Range(0, 6).Select(client => Load(cluster, client, enough.Token)).ToArray();
+        using var stopLoad = new CancellationTokenSource();
+        var load = Enumerable.Range(0, 6).Select(client => Load(cluster, client, stopLoad.Token)).ToArray();
         await Until(() => Interlocked.Read(ref _writes) > 1500, cancel.Token);
 
-        // Slow enough to be under way still when the next one is asked for.
+        // Throttled so that it is still running when the second backup is requested.
         Assert.Equal("", await cluster["node2"].Port.Backup(backup, 200_000));
         Assert.StartsWith("A backup to", await cluster["node2"].Port.Backup(backup + "2", null), StringComparison.Ordinal);
         await Until(() => cluster["node2"].Port.LastBackup is { IsRunning: false }, cancel.Token);
@@ -53,7 +57,7 @@ public class BackupTests
         while (await cluster["node2"].Port.Restore() is not { IsOver: true }) await Task.Delay(20, cancel.Token);
         var progress = (await cluster["node2"].Port.Restore())!;
         Assert.True(progress.Partitions > 8);
-        await enough.CancelAsync();
+        await stopLoad.CancelAsync();
         await Task.WhenAll(load);
         await cluster.Repair(cancel.Token);
 
@@ -63,7 +67,7 @@ public class BackupTests
     }
 
     [Fact]
-    public async Task A_whole_cluster_comes_back_from_its_backups()
+    public async Task A_whole_cluster_is_restored_from_its_backups()
     {
         using var cancel = new CancellationTokenSource(Limit);
         using var folder = new TempFolder();
@@ -91,7 +95,7 @@ public class BackupTests
     }
 
     [Fact]
-    public async Task A_damaged_backup_and_one_of_another_node_are_refused_with_a_sentence()
+    public async Task A_corrupt_backup_and_the_backup_of_another_node_are_rejected_with_a_message()
     {
         using var cancel = new CancellationTokenSource(Limit);
         using var folder = new TempFolder();
@@ -117,11 +121,11 @@ public class BackupTests
         Assert.False(Directory.Exists(Path.Combine(folder.Path, "new", "restored")));
     }
 
-    // Each client has keys of its own, so the last acknowledged write is what there must be.
-    private async Task Load(EmbeddedCluster cluster, int client, CancellationToken enough)
+    // Each client has its own keys, so the last acknowledged write is the expected value.
+    private async Task Load(EmbeddedCluster cluster, int client, CancellationToken stopLoad)
     {
         var random = new Random(client);
-        while (!enough.IsCancellationRequested)
+        while (!stopLoad.IsCancellationRequested)
         {
             var key = $"c{client}-{random.Next(Keys)}";
             var node = cluster[$"node{random.Next(4) + 1}"];
@@ -130,14 +134,14 @@ public class BackupTests
             var context = read switch { Found found => found.Context, NotFound missing => missing.Context, _ => default };
             var value = random.Next(3) == 0 ? null : $"{client}-{random.NextInt64()}";
             var written = value is null ? await node.Delete("b", key, context) : await node.Put("b", key, value, context);
-            Note(key, read, value, written);
+            RecordWrite(key, read, value, written);
             _last[key] = written is Stored ? value : await Settle(cluster, key);
             Interlocked.Increment(ref _writes);
             if (value is null) Interlocked.Increment(ref _deletes);
         }
     }
 
-    // A key with a write of unknown end is written again, each time with another value, until one is acknowledged.
+    // Rewrites a key whose last write has an unknown result, with a new value each time, until a write is acknowledged.
     private async Task<string> Settle(EmbeddedCluster cluster, string key)
     {
         while (true)
@@ -147,13 +151,13 @@ public class BackupTests
             var context = read switch { Found found => found.Context, NotFound missing => missing.Context, _ => default };
             var value = $"settled-{Interlocked.Increment(ref _settled)}";
             var written = await cluster["node1"].Put("b", key, value, context);
-            Note(key, read, value, written);
+            RecordWrite(key, read, value, written);
             if (written is Stored) return value;
         }
     }
 
-    // A write that was acknowledged takes away what its client had seen; one of unknown end may or may not.
-    private void Note(string key, Outcome read, string? value, Outcome written)
+    // An acknowledged write supersedes the values that its client read. A write with an unknown result may not.
+    private void RecordWrite(string key, Outcome read, string? value, Outcome written)
     {
         var unseen = _unseen.GetOrAdd(key, static _ => []);
         if (written is Stored) unseen.ExceptWith(Values(read));
@@ -162,18 +166,18 @@ public class BackupTests
 
     private async Task Compare(EmbeddedCluster cluster)
     {
-        var wrong = new List<string>();
+        var errors = new List<string>();
         foreach (var (key, value) in _last)
         {
             var read = await cluster["node2"].Get("b", key, new GetOptions { R = QuorumSize.All });
-            var there = Values(read);
-            if (value is not null && !there.Contains(value)) wrong.Add($"{key}: {value} is lost");
-            wrong.AddRange(there.Where(s => !_unseen[key].Contains(s)).Select(s => $"{key}: {s} is back"));
+            var stored = Values(read);
+            if (value is not null && !stored.Contains(value)) errors.Add($"{key}: {value} is lost");
+            errors.AddRange(stored.Where(s => !_unseen[key].Contains(s)).Select(s => $"{key}: {s} was resurrected"));
         }
 
-        // Reads seldom miss a write, so for nearly every key there is one right answer.
+        // Reads rarely miss a write, so nearly every key has exactly one valid result.
         Assert.True(_last.Count(last => _unseen[last.Key].Count == (last.Value is null ? 0 : 1)) > _last.Count * 0.9);
-        Assert.Empty(wrong);
+        Assert.Empty(errors);
     }
 
     private static long Reaped(EmbeddedCluster cluster) => cluster.Nodes.Where(static node => node.IsUp)

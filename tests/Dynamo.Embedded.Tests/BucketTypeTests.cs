@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>Bucket types with a true store, over HTTP and across a restart.</summary>
+/// <summary>Bucket types with on-disk storage, over HTTP and across a restart.</summary>
 public class BucketTypeTests
 {
     [Fact]
-    public async Task A_type_is_created_once_and_outlives_the_cluster_with_all_it_holds()
+    public async Task A_bucket_type_is_created_once_and_survives_a_restart_with_its_data()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedOptions { Nodes = 3, HttpPort = 0, DataFolder = folder.Path };

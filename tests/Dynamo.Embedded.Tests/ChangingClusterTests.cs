@@ -8,7 +8,7 @@ namespace Dynamo.Embedded.Tests;
 /// <summary>A cluster grows and shrinks while clients use it. Sections 4.8 and 4.9 of the paper.</summary>
 public class ChangingClusterTests(ITestOutputHelper output)
 {
-    private static readonly CancellationToken Soon = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
 
     private static readonly EmbeddedOptions Small = new() { Nodes = 3, Partitions = 16 };
 
@@ -25,14 +25,14 @@ public class ChangingClusterTests(ITestOutputHelper output)
 
         await cluster.Join("node4");
         await cluster.Join("node5");
-        // Two commits, two rings, one after the other: the joiner dies while the first of them is on its way.
+        // Two commits produce two successive rings. The joining node is killed during the first transition.
         await Until(async () => (await Status(cluster, "node4")) is { Next: not null, TransfersLeft: > 0 });
         cluster.Kill("node4");
         await KillUnderLoadTests.Requests(first, 300);
         Assert.NotNull((await Status(cluster, "node1")).Next);
         Report(load.Switch("one joiner down"));
         cluster.Restart("node4");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         Report(load.Switch("five", [.. cluster.Nodes.Select(static n => n.Url)]));
         AssertShares(cluster, "node1", "node2", "node3", "node4", "node5");
         await KillUnderLoadTests.Requests([.. cluster.Nodes], 500);
@@ -40,7 +40,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         EmbeddedMember[] staying = [.. cluster.Nodes.Where(static n => n.Name.Name != "node2")];
         Report(load.Switch("one leaves", [.. staying.Select(static n => n.Url)]));
         await cluster.Leave("node2");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         cluster.Kill("node2");
         Report(load.Switch("four"));
         AssertShares(cluster, "node1", "node3", "node4", "node5");
@@ -48,16 +48,16 @@ public class ChangingClusterTests(ITestOutputHelper output)
         Report(await load.Stop());
         await AssertComplete(cluster, load, staying);
 
-        // A joined node's folder tells it again who is a member.
+        // After a restart, a joined node recovers the membership from its data directory.
         cluster.Kill("node5");
         cluster.Restart("node5");
-        await cluster.WhenConnected(Soon);
+        await cluster.WhenConnected(Deadline);
         await Until(async () => (await Status(cluster, "node5")) is { Next: null, Commits: 3 });
         await AssertComplete(cluster, load, staying);
     }
 
     [Fact]
-    public async Task A_cluster_that_has_changed_starts_again_as_it_was()
+    public async Task Membership_changes_survive_a_cluster_restart()
     {
         using var folder = new TempFolder();
         var options = Small with { DataFolder = folder.Path };
@@ -66,13 +66,13 @@ public class ChangingClusterTests(ITestOutputHelper output)
             for (var i = 0; i < 50; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
             await cluster.Join("node4", weight: 2);
             await cluster.Leave("node1");
-            await cluster.WhenSettled(Soon);
+            await cluster.WhenSettled(Deadline);
             Assert.Equal("node1 is no member of the cluster any more: it has left.", (await cluster["node1"].Get("b", "key0")).Sentence);
         }
 
         await using (var cluster = EmbeddedCluster.Start(options))
         {
-            await cluster.WhenSettled(Soon);
+            await cluster.WhenSettled(Deadline);
             Assert.Equal(["node1", "node2", "node3", "node4"], cluster.Nodes.Select(static n => n.Name.Name));
             for (var i = 0; i < 50; i++)
                 Assert.Equal(["v"], EmbeddedClusterTests.Texts(await cluster["node4"].Get("b", $"key{i}")));
@@ -86,17 +86,17 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await using var cluster = EmbeddedCluster.Start(Small with { Nodes = 5 });
         for (var i = 0; i < 50; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         await cluster.SetWeight("node1", 2);
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         AssertShares(cluster, "node1", "node2", "node3", "node4", "node5");
         cluster.Kill("node5");
         await Until(() => !cluster["node1"].CanReach(new NodeId("node5")));
         await cluster.Replace("node5", "spare");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         cluster.Kill("node4");
         await Until(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
         await cluster.Remove("node4");
         await cluster.SetWeight("node1", 1);
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
 
         AssertShares(cluster, "node1", "node2", "node3", "spare");
         foreach (var node in (string[])["node1", "node2", "node3", "spare"])
@@ -115,21 +115,21 @@ public class ChangingClusterTests(ITestOutputHelper output)
         cluster.Heal();
         await Until(() => cluster["node1"].CanReach(new NodeId("node4")));
         await cluster.Replace("node4", "node5");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         cluster.Kill("node4");
         cluster.Kill("node3");
         await cluster.Replace("node3", "node6");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
 
         AssertShares(cluster, "node1", "node2", "node5", "node6");
         for (var i = 0; i < 500; i++) Assert.Equal(["v"], EmbeddedClusterTests.Texts(await cluster["node6"].Get("b", $"key{i}")));
     }
 
     [Fact]
-    public async Task What_makes_no_sense_is_refused_in_a_sentence_and_changes_nothing()
+    public async Task Invalid_changes_are_rejected_with_a_message_and_have_no_effect()
     {
         await using var cluster = EmbeddedCluster.Start(Small);
-        (Func<Task> Change, string Says)[] refused =
+        (Func<Task> Change, string Message)[] rejected =
         [
             (() => cluster.Leave("node9"), "node9 is not a member, so it cannot leave."),
             (() => cluster.Join("node2"), "node2 is a member already."),
@@ -141,15 +141,15 @@ public class ChangingClusterTests(ITestOutputHelper output)
             (() => cluster.Replace("node7", "node8"), "node7 is not a member, so it cannot be replaced."),
             (() => cluster.Replace("node1", "node2"), "node2 is a member already, so it cannot replace node1."),
         ];
-        foreach (var (change, says) in refused)
-            Assert.StartsWith(says, (await Assert.ThrowsAsync<EmbeddedChangeException>(change)).Message);
+        foreach (var (change, message) in rejected)
+            Assert.StartsWith(message, (await Assert.ThrowsAsync<EmbeddedChangeException>(change)).Message);
         Assert.Equal(3, cluster.Nodes.Count);
         var status = await Status(cluster, "node1");
         Assert.Equal((0, null, 0), (status.Commits, status.Next, status.Staged.Length));
     }
 
     [Fact]
-    public async Task The_last_node_stays_and_fewer_nodes_than_N_are_warned_of()
+    public async Task The_last_node_cannot_leave_and_fewer_than_N_nodes_cause_a_warning()
     {
         await using var cluster = EmbeddedCluster.Start(Small with { Nodes = 2 });
         var port = cluster["node1"].Port;
@@ -159,23 +159,23 @@ public class ChangingClusterTests(ITestOutputHelper output)
         Assert.Empty((await port.ClearStaged()).Value!.Staged);
 
         await cluster.Leave("node2");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         Assert.Equal(
             "node1 is the last member, so it cannot leave.",
             (await Assert.ThrowsAsync<EmbeddedChangeException>(() => cluster.Leave("node1"))).Message);
     }
 
     [Fact]
-    public async Task A_node_that_was_removed_alive_is_asked_nothing_any_more()
+    public async Task A_live_node_that_was_force_removed_gets_no_more_requests()
     {
         await using var cluster = EmbeddedCluster.Start(Small with { Nodes = 4 });
         await cluster.Remove("node1", force: true);
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         const string Gone = "node1 is no member of the cluster any more: it was removed.";
         await Until(async () => (await cluster["node1"].Port.Status()).Absence == Gone);
         Assert.Equal(Gone, Assert.IsType<NotReady>(await cluster["node1"].Put("b", "k", "v")).Sentence);
         await cluster.Join("node5");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         Assert.Equal(2, (await Status(cluster, "node5")).Commits);
         AssertShares(cluster, "node2", "node3", "node4", "node5");
     }
@@ -200,23 +200,23 @@ public class ChangingClusterTests(ITestOutputHelper output)
 
         plan = (await one.Plan()).Value!;
         Assert.NotNull((await one.Commit(PlanMark.Of(plan))).Value);
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         Assert.Equal(6, cluster["node1"].Port.Ring.Members.Length);
     }
 
     [Fact]
-    public async Task A_node_that_is_down_says_so_and_the_next_port_is_the_joiners()
+    public async Task A_joined_node_serves_HTTP_and_reports_when_it_is_down()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(Small with { HttpPort = 0 });
         await cluster.Join("node4", zone: "cellar");
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         using var http = new HttpClient();
-        Assert.Equal("OK", await http.GetStringAsync(new Uri($"{cluster["node4"].Url}/ping"), Soon));
+        Assert.Equal("OK", await http.GetStringAsync(new Uri($"{cluster["node4"].Url}/ping"), Deadline));
         Assert.Contains(
-            cluster["node4"].Url, await http.GetStringAsync(new Uri($"{cluster["node1"].Url}/admin/cluster"), Soon));
+            cluster["node4"].Url, await http.GetStringAsync(new Uri($"{cluster["node1"].Url}/admin/cluster"), Deadline));
         cluster.Kill("node4");
-        var answer = await cluster["node4"].Port.Membership();
-        Assert.Equal((null, "node4 is down.", false), (answer.Value, answer.Sentence, answer.IsReady));
+        var response = await cluster["node4"].Port.Membership();
+        Assert.Equal((null, "node4 is down.", false), (response.Value, response.Sentence, response.IsReady));
         Assert.Equal(4, cluster["node4"].Port.Ring.Members.Length);
     }
 
@@ -226,7 +226,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
     private static async Task<MembershipStatus> Status(EmbeddedCluster cluster, string node) =>
         (await cluster[node].Port.Membership()).Value ?? throw new InvalidOperationException($"{node} is down.");
 
-    // Every owner's own store holds what was acknowledged, asked of nobody else; and nobody else holds anything.
+    // Checks with local reads that every owner has the acknowledged writes and that no other node has a copy.
     private static async Task AssertComplete(EmbeddedCluster cluster, HttpLoad load, EmbeddedMember[] members)
     {
         var ring = cluster["node1"].Port.Ring;
@@ -238,7 +238,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
             {
                 var isOwner = owners.Contains(node.Name);
                 if (isOwner) compared++;
-                // An owner whose acknowledgement W did not need may still be writing, and who is none any more still dropping.
+                // An owner outside the write quorum may still be writing, and a former owner may still be deleting.
                 await Until(async () => await load.ReadLocal(node.Url, key) is var held
                     && (isOwner ? held.DefaultIfEmpty().Max() >= load.Acknowledged(key) : held.Length == 0));
             }
@@ -266,7 +266,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
 
     private static async Task Until(Func<Task<bool>> condition)
     {
-        while (!await condition()) await Task.Delay(5, Soon);
+        while (!await condition()) await Task.Delay(5, Deadline);
     }
 
     private void Report(LoadPhase phase)

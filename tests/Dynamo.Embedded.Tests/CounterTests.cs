@@ -3,13 +3,13 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>Counters over real storage and HTTP, while nodes are cut off and killed.</summary>
+/// <summary>Counters with on-disk storage and HTTP, during partitions and node failures.</summary>
 public class CounterTests(ITestOutputHelper output)
 {
-    private static readonly CancellationToken Soon = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
 
     [Fact]
-    public async Task Both_sides_of_a_partition_count_and_every_node_tells_the_sum_afterwards()
+    public async Task Increments_on_both_sides_of_a_partition_converge_to_their_sum()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 3, HttpPort = 0 });
         var w1 = new PutOptions { W = QuorumSize.One };
@@ -25,16 +25,16 @@ public class CounterTests(ITestOutputHelper output)
         using var http = new HttpClient();
         foreach (var node in cluster.Nodes)
             await EmbeddedClusterTests.Until(async () =>
-                await http.GetStringAsync(new Uri($"{node.Url}/buckets/visits/counters/home"), Soon) == "95");
+                await http.GetStringAsync(new Uri($"{node.Url}/buckets/visits/counters/home"), Deadline) == "95");
     }
 
     [Fact]
-    public async Task What_is_acknowledged_while_nodes_are_killed_and_restarted_is_counted_exactly_once()
+    public async Task Acknowledged_increments_are_counted_exactly_once_across_kills_and_restarts()
     {
         const int workers = 8, each = 150;
         using var folder = new TempFolder();
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 5, DataFolder = folder.Path });
-        long acknowledged = 0, perhaps = 0, done = 0;
+        long acknowledged = 0, indeterminate = 0, done = 0;
         var work = Enumerable.Range(0, workers).Select(worker => Task.Run(async () =>
         {
             for (var i = 0; i < each; i++)
@@ -43,7 +43,7 @@ public class CounterTests(ITestOutputHelper output)
                 var outcome = await node.Increment("visits", "home", 1, new PutOptions { Timeout = TimeSpan.FromSeconds(2) });
                 if (outcome is Stored) Interlocked.Increment(ref acknowledged);
                 else if (outcome is TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true })
-                    Interlocked.Increment(ref perhaps);
+                    Interlocked.Increment(ref indeterminate);
                 Interlocked.Increment(ref done);
             }
         })).ToArray();
@@ -66,8 +66,8 @@ public class CounterTests(ITestOutputHelper output)
         });
         var read = Assert.IsType<Found>(await cluster["node2"].Get("visits", "home", new GetOptions { R = QuorumSize.All }));
         var value = (long)Counter.ValueOf(read.Siblings)!;
-        output.WriteLine($"{acknowledged} acknowledged, {perhaps} perhaps, {value} counted in {read.Siblings.Length} entries");
-        Assert.InRange(value, acknowledged, acknowledged + perhaps);
+        output.WriteLine($"{acknowledged} acknowledged, {indeterminate} indeterminate, {value} counted in {read.Siblings.Length} entries");
+        Assert.InRange(value, acknowledged, acknowledged + indeterminate);
         Assert.True(acknowledged > workers * each / 2, $"only {acknowledged} were acknowledged");
 
         Task Passed(long count) =>

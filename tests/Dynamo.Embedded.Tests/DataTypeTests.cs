@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>Sets and maps over real storage, while nodes are cut off.</summary>
+/// <summary>Sets and maps on real storage, including during partitions.</summary>
 public class DataTypeTests
 {
     private static readonly DataPath Items = DataPath.Root(DataKind.Set), Root = DataPath.Root(DataKind.Map);
@@ -11,7 +11,7 @@ public class DataTypeTests
     private static readonly PutOptions One = new() { W = QuorumSize.One };
 
     [Fact]
-    public async Task A_set_shows_what_was_added_and_not_removed()
+    public async Task A_set_contains_the_elements_added_and_not_removed()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var node = cluster["node1"].Port;
@@ -27,7 +27,7 @@ public class DataTypeTests
     }
 
     [Fact]
-    public async Task A_remove_takes_what_was_seen_and_leaves_what_came_beside_it()
+    public async Task A_remove_affects_observed_elements_but_not_concurrent_adds()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var (left, right) = (cluster["node1"].Port, cluster["node2"].Port);
@@ -42,7 +42,7 @@ public class DataTypeTests
     }
 
     [Fact]
-    public async Task A_map_keeps_fields_of_all_kinds_and_removing_a_map_in_it_leaves_what_was_changed_meanwhile()
+    public async Task A_map_stores_all_field_kinds_and_removing_a_nested_map_keeps_concurrent_updates()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var node = cluster["node1"].Port;
@@ -70,7 +70,7 @@ public class DataTypeTests
     }
 
     [Fact]
-    public async Task A_map_that_was_seen_can_be_removed_by_a_node_that_holds_nothing_of_it()
+    public async Task An_observed_map_can_be_removed_through_a_node_without_a_replica()
     {
         await using var cluster = EmbeddedCluster.Start(5);
         var home = Root.Field(DataKind.Map, "home"u8);
@@ -80,16 +80,16 @@ public class DataTypeTests
         var seen = ((Found)await cluster["node1"].Port.Execute(new GetRequest(Cart, GetOptions.None))).Context;
         var ring = cluster.Founding.ToRing();
         string[] owners = [.. ring.PreferenceList(ring.PartitionOf(Cart), 3).Select(static owner => owner.Name)];
-        string[] strangers = [.. ring.Members.Select(static member => member.Node.Name).Except(owners)];
-        cluster.Partition(strangers, owners);
-        await Update(cluster[strangers[0]].Port, new DataUpdate(DataKind.Map).Remove(home), seen);
+        string[] nonOwners = [.. ring.Members.Select(static member => member.Node.Name).Except(owners)];
+        cluster.Partition(nonOwners, owners);
+        await Update(cluster[nonOwners[0]].Port, new DataUpdate(DataKind.Map).Remove(home), seen);
         cluster.Heal();
         await EmbeddedClusterTests.Until(async () =>
             (await Map(cluster["node1"].Port)).Fields is [{ Kind: DataKind.Register }]);
     }
 
     [Fact]
-    public async Task A_remove_takes_along_what_the_element_that_was_seen_had_replaced()
+    public async Task A_remove_also_covers_the_adds_that_the_observed_add_superseded()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var (left, right) = (cluster["node1"].Port, cluster["node2"].Port);
@@ -105,7 +105,7 @@ public class DataTypeTests
     }
 
     [Fact]
-    public async Task Listings_name_data_types_among_the_keys_and_their_buckets_among_the_buckets()
+    public async Task Listings_include_data_type_keys_and_their_buckets()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var node = cluster["node1"];
@@ -151,7 +151,7 @@ public class DataTypeTests
     }
 
     [Fact]
-    public async Task What_is_removed_and_changed_at_once_begins_anew()
+    public async Task A_field_removed_and_updated_in_one_request_is_reset()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var (node, other) = (cluster["node1"].Port, cluster["node2"].Port);
@@ -170,7 +170,7 @@ public class DataTypeTests
     }
 
     [Fact]
-    public async Task What_counts_distinct_things_is_deleted_whole()
+    public async Task A_HyperLogLog_is_deleted_as_a_whole()
     {
         await using var cluster = EmbeddedCluster.Start(3);
         var node = cluster["node1"].Port;

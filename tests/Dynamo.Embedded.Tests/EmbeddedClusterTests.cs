@@ -7,8 +7,8 @@ namespace Dynamo.Embedded.Tests;
 
 public class EmbeddedClusterTests
 {
-    // Made anew for each wait: all tests together may well take longer.
-    private static CancellationToken Soon => new CancellationTokenSource(TimeSpan.FromMinutes(2)).Token;
+    // A new token for each wait, because all tests together may take longer than the limit.
+    private static CancellationToken Deadline => new CancellationTokenSource(TimeSpan.FromMinutes(2)).Token;
 
     [Fact]
     public async Task Three_nodes_keep_a_cart_through_a_partition()
@@ -28,7 +28,7 @@ public class EmbeddedClusterTests
     }
 
     [Fact]
-    public async Task Values_may_expire_from_the_first_request_on()
+    public async Task TTLs_work_from_the_first_request()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         var brief = new PutOptions { Ttl = TimeSpan.FromMilliseconds(200) };
@@ -47,22 +47,22 @@ public class EmbeddedClusterTests
         await using (var cluster = await EmbeddedCluster.StartAsync(options))
         {
             foreach (var node in cluster.Nodes)
-                Assert.Equal("OK", await http.GetStringAsync(new Uri($"{node.Url}/ping"), Soon));
+                Assert.Equal("OK", await http.GetStringAsync(new Uri($"{node.Url}/ping"), Deadline));
             var put = await http.PutAsync(
                 new Uri($"{cluster["node1"].Url}/buckets/carts/keys/alice"),
-                new StringContent("milk", Encoding.UTF8, "text/plain"), Soon);
+                new StringContent("milk", Encoding.UTF8, "text/plain"), Deadline);
             Assert.Equal(HttpStatusCode.NoContent, put.StatusCode);
         }
 
         await using (var cluster = await EmbeddedCluster.StartAsync(options))
         {
             foreach (var node in cluster.Nodes)
-                Assert.Equal("milk", await http.GetStringAsync(new Uri($"{node.Url}/buckets/carts/keys/alice"), Soon));
+                Assert.Equal("milk", await http.GetStringAsync(new Uri($"{node.Url}/buckets/carts/keys/alice"), Deadline));
         }
     }
 
     [Fact]
-    public async Task A_killed_node_gets_what_it_missed_when_it_is_back()
+    public async Task A_killed_node_receives_missed_writes_by_hinted_handoff_after_its_restart()
     {
         using var folder = new TempFolder();
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 5, DataFolder = folder.Path });
@@ -72,7 +72,7 @@ public class EmbeddedClusterTests
             Assert.IsType<Stored>(await alive[i % 4].Put("b", $"key{i}", $"value{i}"));
 
         cluster.Restart("node2");
-        await cluster.WhenConnected(Soon);
+        await cluster.WhenConnected(Deadline);
         await Until(async () =>
         {
             foreach (var node in alive)
@@ -94,7 +94,7 @@ public class EmbeddedClusterTests
     }
 
     [Fact]
-    public async Task A_killed_node_says_that_it_is_down()
+    public async Task A_killed_node_reports_that_it_is_down()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         cluster.Kill("node3");
@@ -130,15 +130,15 @@ public class EmbeddedClusterTests
     [InlineData(0, 256, "nodes")]
     [InlineData(65, 256, "nodes")]
     [InlineData(3, 100, "power of two")]
-    public async Task Options_that_cannot_be_are_refused_in_a_sentence(int nodes, int partitions, string says)
+    public async Task Invalid_options_are_rejected_with_a_message(int nodes, int partitions, string message)
     {
         var options = new EmbeddedOptions { Nodes = nodes, Partitions = partitions };
         var fault = await Assert.ThrowsAsync<EmbeddedStartException>(() => EmbeddedCluster.StartAsync(options));
-        Assert.Contains(says, fault.Message);
+        Assert.Contains(message, fault.Message);
     }
 
     [Fact]
-    public async Task A_folder_of_another_cluster_and_a_port_in_use_are_refused_in_a_sentence()
+    public async Task The_directory_of_another_cluster_and_a_port_in_use_are_rejected_with_a_message()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedOptions { Nodes = 3, DataFolder = folder.Path, HttpPort = 0 };
@@ -156,7 +156,7 @@ public class EmbeddedClusterTests
     }
 
     [Fact]
-    public async Task A_folder_that_node_processes_have_filled_is_gone_on_with()
+    public async Task A_data_directory_written_by_node_processes_can_be_reused()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedOptions { Nodes = 1, DataFolder = folder.Path, Partitions = 8 };
@@ -170,23 +170,23 @@ public class EmbeddedClusterTests
     }
 
     [Fact]
-    public async Task Whoever_asks_a_node_that_is_being_killed_gets_an_answer()
+    public async Task Every_request_to_a_node_that_is_being_killed_completes()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 1);
         for (var round = 0; round < 30; round++)
         {
-            var asked = Task.Run(() => Enumerable.Range(0, 200).Select(i => cluster["node1"].Put("b", $"key{i}", "value")).ToList(), Soon);
+            var requests = Task.Run(() => Enumerable.Range(0, 200).Select(i => cluster["node1"].Put("b", $"key{i}", "value")).ToList(), Deadline);
             await cluster["node1"].Put("b", "first", "value");
             cluster.Kill("node1");
-            await Task.WhenAll(await asked).WaitAsync(Soon);
+            await Task.WhenAll(await requests).WaitAsync(Deadline);
             cluster.Restart("node1");
         }
     }
 
     internal static async Task Until(Func<Task<bool>> condition)
     {
-        var soon = Soon;
-        while (!await condition()) await Task.Delay(20, soon);
+        var deadline = Deadline;
+        while (!await condition()) await Task.Delay(20, deadline);
     }
 
     internal static string[] Texts(Outcome outcome) => outcome is Found found
@@ -196,7 +196,7 @@ public class EmbeddedClusterTests
     private static async Task<string[]> List(EmbeddedMember node, string? bucket)
     {
         var names = new List<string>();
-        await foreach (var page in node.Port.List(new ListRequest(bucket), Soon))
+        await foreach (var page in node.Port.List(new ListRequest(bucket), Deadline))
             names.AddRange(Assert.IsType<Listing>(page).Names.Select(n => Encoding.UTF8.GetString(n.Span)));
         names.Sort(StringComparer.Ordinal);
         return [.. names];

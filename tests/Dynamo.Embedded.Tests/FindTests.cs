@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>Keys found by index fields at the nodes of a cluster in this process.</summary>
+/// <summary>Secondary index queries on an embedded cluster.</summary>
 public sealed class FindTests
 {
     [Fact]
-    public async Task Every_node_finds_what_any_has_written_with_one_away_too()
+    public async Task Every_node_finds_all_writes_while_one_node_is_down()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 4);
         for (var i = 0; i < 40; i++)
@@ -33,7 +33,7 @@ public sealed class FindTests
     }
 
     [Fact]
-    public async Task A_bucket_of_a_type_has_fields_of_its_own()
+    public async Task A_typed_bucket_has_its_own_indexes()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         await cluster.CreateBucketType("shop", BucketProperties.Standard);

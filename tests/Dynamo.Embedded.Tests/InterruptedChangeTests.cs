@@ -6,8 +6,8 @@ using Xunit.Abstractions;
 namespace Dynamo.Embedded.Tests;
 
 /// <summary>
-/// Nodes die while others join, or for good: changes of the membership end all the same, as planned, and every key has its N
-/// copies without any get. Sections 4.8 and 4.9 of the paper.
+/// Membership changes complete as planned despite temporary and permanent node failures, and every key ends with N
+/// replicas without read repair. Sections 4.8 and 4.9 of the paper.
 /// </summary>
 public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     private readonly HttpMembership _admin = new();
     private readonly Stopwatch _watch = Stopwatch.StartNew();
 
-    private CancellationToken Soon => _limit.Token;
+    private CancellationToken Deadline => _limit.Token;
 
     public void Dispose()
     {
@@ -31,67 +31,67 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         var slow = NodeSettings.Standard with { SyncKeysPerSecond = 100, SyncWindow = 4 };
         await using var cluster = await EmbeddedCluster.StartAsync(Options(3) with { Settings = slow });
         string[] alive = [cluster["node1"].Url, cluster["node3"].Url];
-        // What nobody writes any more comes by transfer alone; what is written comes under both rings as well.
-        await using var still = new HttpLoad("still", 400, alive, "r=2&w=2");
-        await Fill(still);
+        // Keys that are no longer written move only by transfer. Keys under load are also written under both rings.
+        await using var idle = new HttpLoad("still", 400, alive, "r=2&w=2");
+        await Fill(idle);
         await using var load = new HttpLoad("load", 100, alive, "r=2&w=2");
         load.Start(workers: 3);
         await Until(() => load.KeysWritten >= 90);
-        Clean(load.Switch("the joiner is killed twice"));
+        AssertClean(load.Switch("the joiner is killed twice"));
 
         var join = await _admin.Change(alive[0], ("join", """{"node":"node4"}"""));
         var held = 0L;
         for (var kill = 0; kill < 2; kill++)
         {
-            await InTheMiddle(cluster["node4"].Url);
+            await WaitUntilMidTransfer(cluster["node4"].Url);
             Assert.InRange(held, 0, held = await _admin.Keys(cluster["node4"].Url));
             cluster.Kill("node4");
             await Requests(load, 200);
             Assert.True((await _admin.Seen(alive[0]))!.IsChanging, "The transfer had ended before the joiner was killed.");
             cluster.Restart("node4");
-            // It goes on with what it has.
+            // The transfer resumes with the keys already received.
             Assert.InRange(await _admin.Keys(cluster["node4"].Url), Math.Max(held, 1), 500);
         }
 
-        await InTheMiddle(cluster["node4"].Url);
-        Clean(load.Switch("a source is killed"));
+        await WaitUntilMidTransfer(cluster["node4"].Url);
+        AssertClean(load.Switch("a source is killed"));
         cluster.Kill("node2");
         await Requests(load, 500);
         Assert.True((await _admin.Seen(alive[0]))!.IsChanging, "The transfer had ended before its source was killed.");
         cluster.Restart("node2");
-        await cluster.WhenSettled(Soon);
-        Clean(load.Switch("on four", [.. cluster.Nodes.Select(static n => n.Url)]));
+        await cluster.WhenSettled(Deadline);
+        AssertClean(load.Switch("on four", [.. cluster.Nodes.Select(static n => n.Url)]));
         await Requests(load, 300);
-        Clean(await load.Stop());
-        await StoresAreRight(cluster, join, still, load);
+        AssertClean(await load.Stop());
+        await AssertStoresMatch(cluster, join, idle, load);
     }
 
     [Fact]
-    public async Task Three_become_five_become_four_as_the_plans_said()
+    public async Task Three_nodes_grow_to_five_and_shrink_to_four_as_planned()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(Options(3));
         await using var load = new HttpLoad("load", 200, [.. cluster.Nodes.Select(static n => n.Url)], "r=2&w=2");
         load.Start(workers: 4);
         await Until(() => load.KeysWritten >= 180);
 
-        // Asked for and planned, but not committed: nobody has joined.
+        // The join is staged but not committed, so the membership is unchanged.
         Assert.Equal(System.Net.HttpStatusCode.Accepted, (await _admin.Stage(cluster["node1"].Url, "join", """{"node":"node4"}""")).Status);
         await Requests(load, 200);
         Assert.DoesNotContain("node4", await _admin.Owners(cluster["node2"].Url));
         Assert.Equal(3, cluster.Nodes.Count);
 
-        Clean(load.Switch("three become five"));
+        AssertClean(load.Switch("three become five"));
         var joins = await _admin.Change(cluster["node1"].Url, ("join", """{"node":"node5"}"""));
-        await cluster.WhenSettled(Soon);
-        await Kept(cluster, joins);
-        Clean(load.Switch("five become four", [.. cluster.Nodes.Skip(1).Select(static n => n.Url)]));
+        await cluster.WhenSettled(Deadline);
+        await AssertPlanKept(cluster, joins);
+        AssertClean(load.Switch("five become four", [.. cluster.Nodes.Skip(1).Select(static n => n.Url)]));
         var leave = await _admin.Change(cluster["node4"].Url, ("leave", """{"node":"node1"}"""));
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         cluster.Kill("node1");
-        Clean(load.Switch("on four"));
+        AssertClean(load.Switch("on four"));
         await Requests(load, 500);
-        Clean(await load.Stop());
-        await StoresAreRight(cluster, leave, load);
+        AssertClean(await load.Stop());
+        await AssertStoresMatch(cluster, leave, load);
     }
 
     [Fact]
@@ -103,21 +103,21 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         cluster.Kill("node4");
         EmbeddedMember[] living = [.. cluster.Nodes.Where(static n => n.IsUp)];
         await Until(() => living.All(static n => !n.CanReach(new NodeId("node4"))));
-        // What is written now leaves hints for a node that never comes back.
+        // These writes leave hints for a node that never returns.
         await using var meanwhile = new HttpLoad("meanwhile", 200, [.. living.Select(static n => n.Url)], "r=2&w=2");
         await Fill(meanwhile);
 
         var owners = await _admin.Owners(living[0].Url);
         var replace = await _admin.Change(living[0].Url, ("replace", """{"old":"node4","new":"node5"}"""));
-        await cluster.WhenSettled(Soon);
-        await Kept(cluster, replace);
+        await cluster.WhenSettled(Deadline);
+        await AssertPlanKept(cluster, replace);
         Assert.Equal(owners.Select(static o => o == "node4" ? "node5" : o), await _admin.Owners(cluster["node5"].Url));
 
         cluster.Kill("node3");
         await Until(() => cluster.Nodes.Where(static n => n.IsUp).All(static n => !n.CanReach(new NodeId("node3"))));
         var remove = await _admin.Change(cluster["node5"].Url, ("remove", """{"node":"node3"}"""));
-        await cluster.WhenSettled(Soon);
-        await StoresAreRight(cluster, remove, before, meanwhile);
+        await cluster.WhenSettled(Deadline);
+        await AssertStoresMatch(cluster, remove, before, meanwhile);
     }
 
     [Fact]
@@ -127,23 +127,23 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await using var load = new HttpLoad("load", 100, [.. cluster.Nodes.Select(static n => n.Url)], "r=2&w=2");
         await Fill(load);
         await _admin.Change(cluster["node1"].Url, ("join", """{"node":"node4"}"""), ("join", """{"node":"node5"}"""));
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenSettled(Deadline);
         foreach (var node in (string[])["node1", "node2", "node3", "node4", "node5"]) cluster.Kill(node);
         cluster.Restart("node5");
         cluster.Restart("node4");
-        await cluster.WhenConnected(Soon);
+        await cluster.WhenConnected(Deadline);
         var known = 0;
         foreach (var key in load.Keys.Where(k => load.Acknowledged(k) > 0))
         {
             var (_, numbers, _) = await load.Read(cluster["node5"].Url, key, "?r=1");
-            // Both may be no owners: three of five are.
+            // It is possible that neither running node is among the key's three owners.
             if (numbers.Length > 0) known++;
             Assert.True(numbers.Length == 0 || numbers.Max() >= load.Acknowledged(key), key);
         }
 
         Assert.InRange(known, 50, 100);
         foreach (var node in (string[])["node3", "node1", "node2"]) cluster.Restart(node);
-        await cluster.WhenConnected(Soon);
+        await cluster.WhenConnected(Deadline);
         foreach (var key in load.Keys.Where(k => load.Acknowledged(k) > 0))
             Assert.True((await load.Read(cluster["node4"].Url, key, "?r=3")).Numbers.DefaultIfEmpty().Max() >= load.Acknowledged(key), key);
     }
@@ -155,18 +155,18 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     {
         load.Start(workers: 4);
         await Until(() => load.KeysWritten >= load.Keys.Count() * 9 / 10);
-        Clean(await load.Stop());
+        AssertClean(await load.Stop());
     }
 
-    // Some of what this run of the joiner began with is compared, and some is not.
-    private async Task InTheMiddle(string url)
+    // Waits until the joining node has completed some, but not all, of the transfers it started with.
+    private async Task WaitUntilMidTransfer(string url)
     {
-        var most = 0;
+        var max = 0;
         await Until(async () =>
         {
             if (await _admin.Seen(url) is not { IsChanging: true, TransfersLeft: var left }) return false;
-            most = Math.Max(most, left);
-            return left > 0 && left < most * 3 / 4;
+            max = Math.Max(max, left);
+            return left > 0 && left < max * 3 / 4;
         });
     }
 
@@ -176,23 +176,24 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         return Until(() => phase.Done >= before + more);
     }
 
-    private void Clean(LoadPhase phase)
+    private void AssertClean(LoadPhase phase)
     {
-        Say(phase.ToString());
+        Log(phase.ToString());
         Assert.True(phase.IsClean, phase.ToString());
         Assert.True(phase.Puts > 0 && phase.Found > 0, phase.ToString());
     }
 
-    private async Task Kept(EmbeddedCluster cluster, PlanPromise promise)
+    private async Task AssertPlanKept(EmbeddedCluster cluster, PlanPromise promise)
     {
         foreach (var node in cluster.Nodes.Where(static n => n.IsUp)) Assert.Equal("", string.Join('\n', promise.Broken(await _admin.Owners(node.Url))));
-        Say($"as planned: {promise.PartitionsMoved} partitions, {promise.ReplicasMoved} replicas moved");
+        Log($"as planned: {promise.PartitionsMoved} partitions, {promise.ReplicasMoved} replicas moved");
     }
 
-    // The ring is the one that was planned; then all stop, and their stores are looked into: no get has repaired anything.
-    private async Task StoresAreRight(EmbeddedCluster cluster, PlanPromise promise, params HttpLoad[] loads)
+    // Checks that the ring matches the plan, then stops all nodes and inspects their stores, so that read repair cannot
+    // hide a missing replica.
+    private async Task AssertStoresMatch(EmbeddedCluster cluster, PlanPromise promise, params HttpLoad[] loads)
     {
-        await Kept(cluster, promise);
+        await AssertPlanKept(cluster, promise);
         EmbeddedMember[] members = [.. cluster.Nodes.Where(static n => n.IsUp)];
         await Until(async () =>
         {
@@ -206,19 +207,19 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         using var stores = new StoppedStores(names.Select(n => KeyValuePair.Create(n, Path.Combine(_folder.Path, n))));
         foreach (var load in loads)
         {
-            var wrong = stores.Wrong(load, owners, out var compared);
-            Assert.True(wrong.Count == 0, $"{wrong.Count} copies are wrong: {string.Join('\n', wrong.Take(10))}");
+            var errors = stores.Wrong(load, owners, out var compared);
+            Assert.True(errors.Count == 0, $"{errors.Count} copies are wrong: {string.Join('\n', errors.Take(10))}");
             Assert.Equal(3 * load.KeysWritten, compared);
-            Say($"{load.Bucket}: {compared} copies of {load.KeysWritten} keys, each where it belongs");
+            Log($"{load.Bucket}: {compared} copies of {load.KeysWritten} keys, each where it belongs");
         }
     }
 
-    private void Say(string what) => output.WriteLine($"{_watch.Elapsed.TotalSeconds,5:0.0}  {what}");
+    private void Log(string what) => output.WriteLine($"{_watch.Elapsed.TotalSeconds,5:0.0}  {what}");
 
     private Task Until(Func<bool> condition) => Until(() => Task.FromResult(condition()));
 
     private async Task Until(Func<Task<bool>> condition)
     {
-        while (!await condition()) await Task.Delay(20, Soon);
+        while (!await condition()) await Task.Delay(20, Deadline);
     }
 }

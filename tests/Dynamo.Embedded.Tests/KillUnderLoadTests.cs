@@ -36,7 +36,7 @@ public class KillUnderLoadTests(ITestOutputHelper output)
         var returning = load.Switch("back", all);
         output.WriteLine(returning.ToString());
         Assert.Empty(returning.Failures);
-        // What is acknowledged now was acknowledged by a node that is back, and its hints are drained.
+        // From here on the restarted node takes part in writes, and its hints have been delivered.
         await Requests(alive, 1500);
         Report(await load.Stop(), expectClean: true);
         await EmbeddedClusterTests.Until(async () => await Hints([.. cluster.Nodes]) == 0);
@@ -52,7 +52,7 @@ public class KillUnderLoadTests(ITestOutputHelper output)
             var ring = node.Port.Ring;
             if (!ring.PreferenceList(ring.PartitionOf(Key.Of("load", key)), 3).Contains(node.Name)) continue;
             owned++;
-            // An owner whose acknowledgement W did not need may still be writing.
+            // An owner outside the write quorum may still be writing.
             await EmbeddedClusterTests.Until(async () =>
                 (await load.ReadLocal(node.Url, key)).DefaultIfEmpty().Max() >= load.Acknowledged(key));
         }

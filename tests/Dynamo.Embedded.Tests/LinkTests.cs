@@ -5,7 +5,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>Two clusters in one process, linked.</summary>
+/// <summary>Cross-cluster replication between two embedded clusters.</summary>
 public sealed class LinkTests
 {
     private static readonly NodeSettings Fast = NodeSettings.Standard with
@@ -18,57 +18,57 @@ public sealed class LinkTests
     };
 
     [Fact]
-    public async Task Both_clusters_come_to_know_the_same_through_a_cut_and_deletes_leave_nothing()
+    public async Task Linked_clusters_converge_after_a_partition_and_tombstones_are_reaped()
     {
-        await using var here = Start("here", 3);
-        await using var there = Start("there", 2);
-        Assert.IsType<Stored>(await there["node1"].Put("notes", "early", "tea"));
-        await here.Link(there);
-        await Shows(here, "early", "tea");
-        Assert.IsType<Stored>(await here["node1"].Put("notes", "alice", "milk"));
-        await Shows(there, "alice", "milk");
+        await using var local = Start("here", 3);
+        await using var remote = Start("there", 2);
+        Assert.IsType<Stored>(await remote["node1"].Put("notes", "early", "tea"));
+        await local.Link(remote);
+        await WaitForValue(local, "early", "tea");
+        Assert.IsType<Stored>(await local["node1"].Put("notes", "alice", "milk"));
+        await WaitForValue(remote, "alice", "milk");
 
-        here.CutLink();
-        Assert.IsType<Stored>(await here["node2"].Put("notes", "bob", "bread"));
-        Assert.IsType<Stored>(await there["node2"].Put("notes", "bob", "cheese"));
-        Assert.Equal("bread", await TextOf(here, "bob"));
-        here.Heal();
-        await Shows(here, "bob", "bread, cheese");
-        await Shows(there, "bob", "bread, cheese");
+        local.CutLink();
+        Assert.IsType<Stored>(await local["node2"].Put("notes", "bob", "bread"));
+        Assert.IsType<Stored>(await remote["node2"].Put("notes", "bob", "cheese"));
+        Assert.Equal("bread", await TextOf(local, "bob"));
+        local.Heal();
+        await WaitForValue(local, "bob", "bread, cheese");
+        await WaitForValue(remote, "bob", "bread, cheese");
 
-        // The context of one cluster replaces in the other one what it has seen.
-        var seen = Assert.IsType<Found>(await here["node1"].Get("notes", "bob"));
-        Assert.IsType<Stored>(await there["node1"].Put("notes", "bob", "eggs", seen.Context));
-        await Shows(here, "bob", "eggs");
+        // A context from one cluster supersedes the same versions in the other.
+        var seen = Assert.IsType<Found>(await local["node1"].Get("notes", "bob"));
+        Assert.IsType<Stored>(await remote["node1"].Put("notes", "bob", "eggs", seen.Context));
+        await WaitForValue(local, "bob", "eggs");
 
-        foreach (var key in (string[])["early", "alice", "bob"]) Assert.IsType<Stored>(await here["node3"].Delete("notes", key));
-        foreach (var member in here.Nodes.Concat(there.Nodes))
+        foreach (var key in (string[])["early", "alice", "bob"]) Assert.IsType<Stored>(await local["node3"].Delete("notes", key));
+        foreach (var member in local.Nodes.Concat(remote.Nodes))
             await Until(async () => (await member.Port.Status()).Keys == 0);
     }
 
     [Fact]
-    public async Task Clusters_that_cannot_be_linked_say_why()
+    public async Task Clusters_that_cannot_be_linked_report_the_reason()
     {
-        await using var here = Start("here", 1);
+        await using var local = Start("here", 1);
         await using var twin = Start("here", 1);
-        await using var there = Start("there", 1);
-        Assert.Contains("founded with the same configuration", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => here.Link(twin))).Message);
-        await here.Link(there);
-        await here.Unlink();
-        Assert.Contains("linked with there before", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => here.Link(there))).Message);
-        await here.Link(there, force: true);
+        await using var remote = Start("there", 1);
+        Assert.Contains("founded with the same configuration", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => local.Link(twin))).Message);
+        await local.Link(remote);
+        await local.Unlink();
+        Assert.Contains("linked with there before", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => local.Link(remote))).Message);
+        await local.Link(remote, force: true);
     }
 
     [Fact]
-    public async Task A_linked_cluster_is_not_restored_as_a_whole()
+    public async Task Restoring_a_whole_linked_cluster_requires_force()
     {
         using var folder = new TempFolder();
         string backup = Path.Combine(folder.Path, "backup"), data = Path.Combine(folder.Path, "data");
-        await using var there = Start("there", 1);
-        await using (var here = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 1, Partitions = 16, ClusterName = "here", Settings = Fast, DataFolder = data }))
+        await using var remote = Start("there", 1);
+        await using (var local = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 1, Partitions = 16, ClusterName = "here", Settings = Fast, DataFolder = data }))
         {
-            await here.Link(there);
-            var port = here["node1"].Port;
+            await local.Link(remote);
+            var port = local["node1"].Port;
             Assert.Equal("", await port.Backup(backup, null));
             await Until(() => Task.FromResult(port.LastBackup is { IsRunning: false, Error: "" }));
         }
@@ -81,7 +81,7 @@ public sealed class LinkTests
     private static EmbeddedCluster Start(string name, int nodes) =>
         EmbeddedCluster.Start(new EmbeddedOptions { Nodes = nodes, Partitions = 16, ClusterName = name, Settings = Fast });
 
-    private static Task Shows(EmbeddedCluster cluster, string key, string text) => Until(async () => await TextOf(cluster, key) == text);
+    private static Task WaitForValue(EmbeddedCluster cluster, string key, string text) => Until(async () => await TextOf(cluster, key) == text);
 
     private static async Task Until(Func<Task<bool>> condition)
     {

@@ -10,10 +10,10 @@ namespace Dynamo.Embedded.Tests;
 public class RepairTests
 {
     private const int Keys = 2_500;
-    private static readonly CancellationToken Soon = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
 
     [Fact]
-    public async Task A_node_whose_disk_was_replaced_holds_all_it_owns_again_before_anybody_reads_it()
+    public async Task Anti_entropy_restores_a_replaced_disk_without_read_repair()
     {
         using var folder = new TempFolder();
         var options = new EmbeddedOptions
@@ -27,33 +27,33 @@ public class RepairTests
         Assert.InRange(before.Count, Keys / 2, Keys);
 
         cluster.Kill("node2");
-        // As soon as it hears the others it begins to fill its disk.
+        // Isolate the node, because it starts to refill its disk as soon as it reaches the others.
         cluster.Partition(["node2"], ["node1", "node3", "node4", "node5"]);
         cluster.Restart("node2", wipe: true);
         Assert.Empty(await Held(cluster, "node2"));
         cluster.Heal();
-        await cluster.WhenConnected(Soon);
+        await cluster.WhenConnected(Deadline);
 
-        var done = await cluster.Repair(Soon);
-        // What was under way when the links came back may have failed.
-        while (done.Failed > 0) done = await cluster.Repair(Soon);
+        var done = await cluster.Repair(Deadline);
+        // Exchanges that were in flight when the partition healed may have failed.
+        while (done.Failed > 0) done = await cluster.Repair(Deadline);
 
         Assert.Equal(0, done.PairsLeft);
-        // Two nodes may find the same key missing before it is there.
+        // Two nodes may both repair the same missing key.
         var repaired = 0L;
         foreach (var node in cluster.Nodes) repaired += (await node.Port.RepairProgress())!.KeysRepaired;
         Assert.InRange(repaired, before.Count, 4L * before.Count);
         Assert.Equal(before, await Held(cluster, "node2"));
         await AllOwnersAgree(cluster);
 
-        var again = await cluster.Repair(Soon);
+        var again = await cluster.Repair(Deadline);
         Assert.Equal((done.PairsOfRepair, 0L), (again.PairsOfRepair, again.KeysRepaired));
     }
 
     [Fact]
-    public async Task What_one_side_of_a_partition_wrote_reaches_the_other_owners()
+    public async Task Writes_from_one_side_of_a_partition_reach_the_other_owners()
     {
-        // Hints are refused here, so that nothing but anti-entropy can bring the owners together.
+        // Hints are disabled, so only anti-entropy can make the owners converge.
         var settings = NodeSettings.Standard with { SyncPause = TimeSpan.Zero, MaxHintsPerOwner = 0 };
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 3, Partitions = 16, Settings = settings });
         cluster.Partition(["node1"], ["node2", "node3"]);
@@ -61,9 +61,9 @@ public class RepairTests
         for (var i = 0; i < 100; i++)
             Assert.IsType<Stored>(await cluster[i % 2 == 0 ? "node1" : "node3"].Put("b", $"key{i}", $"value{i}", options: one));
         cluster.Heal();
-        await cluster.WhenConnected(Soon);
+        await cluster.WhenConnected(Deadline);
 
-        var done = await cluster.Repair(Soon);
+        var done = await cluster.Repair(Deadline);
 
         Assert.Equal(0, done.Failed);
         await AllOwnersAgree(cluster, 100);
@@ -74,14 +74,14 @@ public class RepairTests
     {
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 3, Partitions = 8 });
         cluster.Kill("node3");
-        var done = await cluster.Repair(Soon);
+        var done = await cluster.Repair(Deadline);
         Assert.Equal((2 * 16, 0), (done.PairsOfRepair, done.PairsLeft));
         Assert.Null(await cluster["node3"].Port.Repair());
         Assert.Null(await cluster["node3"].Port.RepairProgress());
     }
 
     [Fact]
-    public async Task Who_is_away_for_a_moment_during_a_repair_is_compared_at_once()
+    public async Task A_node_that_is_briefly_unreachable_during_a_repair_is_synchronized_as_soon_as_it_returns()
     {
         var noticed = new TaskCompletionSource();
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions
@@ -91,12 +91,12 @@ public class RepairTests
             {
                 PingEvery = TimeSpan.FromMilliseconds(20), SyncPause = TimeSpan.FromSeconds(1), SyncAfterReturn = TimeSpan.FromHours(1),
             },
-            Log = said =>
+            Log = entry =>
             {
-                if (said.Name == "node_unreachable") noticed.TrySetResult();
+                if (entry.Name == "node_unreachable") noticed.TrySetResult();
             },
         });
-        var repair = cluster.Repair(Soon);
+        var repair = cluster.Repair(Deadline);
         cluster.Partition(["node1"], ["node2", "node3"]);
         await noticed.Task;
         cluster.Heal();
@@ -122,16 +122,16 @@ public class RepairTests
             Assert.All(await Task.WhenAll(puts), static outcome => Assert.IsType<Stored>(outcome));
         }
 
-        // Some keys have siblings, some are tombstones: these are knowledge as well.
+        // Add siblings and tombstones, which must be repaired too.
         for (var i = 0; i < Keys; i += 50)
         {
             Assert.IsType<Stored>(await cluster.Nodes[i % 5].Put("b", $"key{i}", "another", options: w3));
             Assert.IsType<Stored>(await cluster.Nodes[i % 5].Delete("b", $"key{i + 1}", options: w3));
         }
 
-        // On a busy machine others hold some of it for an owner that was late, and would bring it to a new disk.
+        // On a busy machine, fallbacks may hold hints for a slow owner and would deliver them to the new disk.
         foreach (var node in cluster.Nodes)
-            while ((await node.Port.Status()).Hints.Values.Sum() > 0) await Task.Delay(10, Soon);
+            while ((await node.Port.Status()).Hints.Values.Sum() > 0) await Task.Delay(10, Deadline);
     }
 
     private static async Task<SortedDictionary<string, Record>> Held(EmbeddedCluster cluster, string node, int keys = Keys)

@@ -2,16 +2,16 @@ using Dynamo.Core;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>A node comes back under its old name and over its old folder, and brings nothing of what is in there back.</summary>
+/// <summary>A node that rejoins with its old name and data directory does not resurrect old data.</summary>
 public class ReturningNodeTests
 {
     private const int Keys = 30;
-    private static readonly CancellationToken Soon = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_was_deleted_and_reaped_meanwhile_stays_deleted(bool leaves)
+    public async Task Keys_deleted_and_reaped_while_the_node_was_not_a_member_stay_deleted(bool leaves)
     {
         using var folder = new TempFolder();
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions
@@ -24,24 +24,24 @@ public class ReturningNodeTests
         if (leaves)
         {
             await cluster.Leave("node4");
-            await cluster.WhenSettled(Soon);
+            await cluster.WhenSettled(Deadline);
         }
 
-        // With its folder as it is, in the middle of everything.
+        // Kill it abruptly, leaving its data directory as it is.
         cluster.Kill("node4");
         if (!leaves)
         {
             await Until(() => Task.FromResult(cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4")))));
             await cluster.Remove("node4");
-            await cluster.WhenSettled(Soon);
+            await cluster.WhenSettled(Deadline);
         }
 
         for (var i = 0; i < Keys; i++) Assert.IsType<Stored>(await cluster["node1"].Delete("b", $"key{i}"));
         foreach (var node in (string[])["node1", "node2", "node3"]) await Until(async () => await Held(cluster, node) == 0);
 
         await cluster.Join("node4");
-        await cluster.WhenSettled(Soon);
-        await cluster.Repair(Soon);
+        await cluster.WhenSettled(Deadline);
+        await cluster.Repair(Deadline);
         foreach (var node in cluster.Nodes)
         {
             Assert.Equal(0, await Held(cluster, node.Name.Name));
@@ -50,12 +50,12 @@ public class ReturningNodeTests
         }
 
         Assert.IsType<Stored>(await cluster["node4"].Put("b", "key0", "new", options: new PutOptions { W = QuorumSize.All }));
-        // What it holds now is of this stay, and a restart keeps it.
+        // Its data now belongs to the current membership epoch, so a restart keeps it.
         var held = await Held(cluster, "node4");
         cluster.Kill("node4");
         cluster.Restart("node4");
-        await cluster.WhenConnected(Soon);
-        await cluster.WhenSettled(Soon);
+        await cluster.WhenConnected(Deadline);
+        await cluster.WhenSettled(Deadline);
         Assert.Equal(held, await Held(cluster, "node4"));
         Assert.Equal(["new"], EmbeddedClusterTests.Texts(await cluster["node4"].Get("b", "key0")));
     }
@@ -64,6 +64,6 @@ public class ReturningNodeTests
 
     private static async Task Until(Func<Task<bool>> condition)
     {
-        while (!await condition()) await Task.Delay(5, Soon);
+        while (!await condition()) await Task.Delay(5, Deadline);
     }
 }

@@ -2,19 +2,19 @@ using Dynamo.Platform;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>The clock of nodes shows the wall's time, however busy the machine is.</summary>
+/// <summary>The node clock tracks the wall clock, however busy the machine is.</summary>
 public class SteadyClockTests
 {
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(9)]
-    public void A_pause_between_two_readings_shifts_nothing(int pauses)
+    public void A_pause_between_two_readings_causes_no_offset(int pauses)
     {
         var machine = new BusyMachine { Pauses = pauses };
         var clock = new SteadyClock(machine);
         Assert.InRange(clock.Now - machine.Wall, -10, 10);
-        // It looks at the wall again now and then.
+        // The clock resynchronizes with the wall clock periodically.
         for (var second = 0; second < 100; second++)
         {
             machine.Pass(TimeSpan.FromSeconds(1));
@@ -25,7 +25,7 @@ public class SteadyClockTests
     }
 
     [Fact]
-    public void A_wall_that_is_set_is_followed_slowly_and_never_backwards()
+    public void A_wall_clock_step_is_followed_gradually_and_monotonically()
     {
         var machine = new BusyMachine();
         var clock = new SteadyClock(machine);
@@ -45,7 +45,7 @@ public class SteadyClockTests
         }
     }
 
-    /// <summary>A machine that stops the thread for 300 ms before it lets it read the wall, as often as it is told.</summary>
+    /// <summary>A time source that simulates a 300 ms stall before each of the next few wall clock readings.</summary>
     private sealed class BusyMachine : TimeProvider
     {
         private long _ticks = TimeSpan.TicksPerDay;

@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>Sets, maps and counters as an application uses them, whole and cut off.</summary>
+/// <summary>The application API for sets, maps and counters, with and without partitions.</summary>
 public sealed class StoredDataTests
 {
     [Fact]
-    public async Task A_set_has_what_was_added_and_not_removed()
+    public async Task A_set_contains_the_elements_added_and_not_removed()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         var cart = cluster["node1"].Set("carts", "alice");
@@ -29,12 +29,12 @@ public sealed class StoredDataTests
     }
 
     [Fact]
-    public async Task A_node_that_is_cut_off_takes_adds_and_removes_and_what_it_had_not_seen_stays()
+    public async Task An_isolated_node_accepts_adds_and_removes_and_concurrent_adds_survive()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         var (here, there) = (cluster["node1"].Set("carts", "alice"), cluster["node2"].Set("carts", "alice"));
         await here.Add(["milk", "bread"]);
-        await CutOffNode1(cluster);
+        await IsolateNode1(cluster);
         await here.Remove(["milk", "bread"]);
         await here.Add("tea");
         Assert.Equal(["tea"], await here.Get());
@@ -45,7 +45,7 @@ public sealed class StoredDataTests
     }
 
     [Fact]
-    public async Task As_of_what_was_seen_nothing_newer_is_removed()
+    public async Task AsOf_removes_nothing_newer_than_the_observed_version()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         var cart = cluster["node1"].Set("carts", "alice");
@@ -64,7 +64,7 @@ public sealed class StoredDataTests
     }
 
     [Fact]
-    public async Task A_map_is_read_as_it_was_updated()
+    public async Task A_map_read_reflects_its_updates()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         var person = cluster["node1"].Map("people", "alice");
@@ -101,13 +101,13 @@ public sealed class StoredDataTests
     }
 
     [Fact]
-    public async Task Counters_and_counts_of_different_things_go_on_in_every_part()
+    public async Task Counters_and_distinct_counts_accept_updates_on_both_sides_of_a_partition()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         await cluster["node1"].Counter("visits", "home").Increment(2);
         await cluster["node1"].DistinctCount("visitors", "home")
             .Add(Enumerable.Range(0, 2500).Select(static i => $"{i}"));
-        await CutOffNode1(cluster);
+        await IsolateNode1(cluster);
         await cluster["node1"].Counter("visits", "home").Increment();
         await cluster["node1"].DistinctCount("visitors", "home").Add(["1", "one more"]);
         await cluster["node1"].GrowOnlySet("seen", "home").Add("left");
@@ -122,7 +122,7 @@ public sealed class StoredDataTests
     }
 
     [Fact]
-    public async Task Buckets_of_a_type_have_their_own_and_refuse_other_kinds()
+    public async Task Typed_buckets_are_separate_and_reject_other_data_types()
     {
         await using var cluster = EmbeddedCluster.Start(nodes: 3);
         await cluster.CreateBucketType("sets", new BucketProperties { DataType = DataKind.Set });
@@ -138,8 +138,8 @@ public sealed class StoredDataTests
         Assert.Throws<ArgumentException>(() => node.Set("carts", new string('x', 3000)));
     }
 
-    // A write that comes before the node has noticed waits for the others as long as it may.
-    private static Task CutOffNode1(EmbeddedCluster cluster)
+    // Waits for failure detection, because an earlier write would wait for the other nodes until its timeout.
+    private static Task IsolateNode1(EmbeddedCluster cluster)
     {
         cluster.Partition(["node1"], ["node2", "node3"]);
         return EmbeddedClusterTests.Until(() => Task.FromResult(

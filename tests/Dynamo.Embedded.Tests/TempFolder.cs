@@ -1,6 +1,6 @@
 namespace Dynamo.Embedded.Tests;
 
-/// <summary>A folder that goes when the test does.</summary>
+/// <summary>A temporary directory that is deleted on disposal.</summary>
 public sealed class TempFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("dynamo-embedded-").FullName;

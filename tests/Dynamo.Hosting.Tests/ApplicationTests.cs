@@ -15,7 +15,7 @@ using OpenTelemetry;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>The framework's own sessions and caches in two instances of an application, with a node killed in between.</summary>
+/// <summary>ASP.NET Core sessions and caches shared by two application instances while nodes are killed.</summary>
 public sealed class ApplicationTests : IAsyncLifetime
 {
     private readonly LoopbackCluster _nodes = LoopbackCluster.Of(3);
@@ -25,13 +25,13 @@ public sealed class ApplicationTests : IAsyncLifetime
     public async Task DisposeAsync() => await _nodes.DisposeAsync();
 
     [Fact]
-    public async Task Sessions_and_HybridCache_go_on_when_a_node_dies()
+    public async Task Sessions_and_HybridCache_survive_a_node_failure()
     {
         await using var first = await Start();
         await using var second = await Start();
         using var browser = new HttpClient(new SocketsHttpHandler { CookieContainer = new CookieContainer() });
         Assert.Equal("1", await browser.GetStringAsync(At(first, "/count")));
-        // Another instance reads the same cookie: the keys lie in the store as well.
+        // The other instance can read the cookie because the data protection keys are in the store too.
         Assert.Equal("2", await browser.GetStringAsync(At(second, "/count")));
         Assert.Equal("made", await browser.GetStringAsync(At(first, "/cached/made")));
         Assert.Equal("Healthy", await browser.GetStringAsync(At(first, "/health")));
@@ -42,7 +42,7 @@ public sealed class ApplicationTests : IAsyncLifetime
         Assert.Equal("made", await browser.GetStringAsync(At(second, "/cached/again")));
         Assert.Equal("Healthy", await browser.GetStringAsync(At(second, "/health")));
 
-        // One of three takes reads and writes, so a load balancer must leave the application in use.
+        // One node of three still serves reads and writes, so a load balancer must keep the application in rotation.
         await _nodes.Kill(2);
         Assert.Equal("5", await browser.GetStringAsync(At(first, "/count")));
         Assert.Equal("Degraded", await browser.GetStringAsync(At(first, "/health")));
@@ -53,12 +53,12 @@ public sealed class ApplicationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task While_no_owner_of_the_keys_for_cookies_answers_there_do_not_seem_to_be_none()
+    public async Task Reading_data_protection_keys_throws_instead_of_returning_none_when_their_owners_are_down()
     {
         var key = Key.Of("data-protection", "keys");
         Assert.Equal("", await _nodes[1].SetProperties(key.Bucket, new BucketProperties { NVal = 1 }));
         await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 3).All(node => _nodes[node].View.PropertiesOf(key.Bucket).NVal == 1), "everybody knows of the property");
+            () => Enumerable.Range(1, 3).All(node => _nodes[node].View.PropertiesOf(key.Bucket).NVal == 1), "all nodes have the property");
         await using var application = await Start();
         var keys = application.Services.GetRequiredService<IKeyManager>();
         keys.CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(90));
@@ -70,10 +70,10 @@ public sealed class ApplicationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_client_tells_OpenTelemetry_how_long_its_requests_take()
+    public async Task The_client_reports_request_durations_to_OpenTelemetry()
     {
         await using var application = await Start();
-        var told = new List<string>();
+        var measurements = new List<string>();
         using var listener = new MeterListener
         {
             InstrumentPublished = static (instrument, listener) =>
@@ -83,11 +83,11 @@ public sealed class ApplicationTests : IAsyncLifetime
         };
         listener.SetMeasurementEventCallback<double>((instrument, seconds, tags, _) =>
         {
-            lock (told) told.Add($"{instrument.Name} {tags[1].Value} {seconds > 0}");
+            lock (measurements) measurements.Add($"{instrument.Name} {tags[1].Value} {seconds > 0}");
         });
         listener.Start();
         await application.Services.GetRequiredService<DynamoClient>().Get("b", "k");
-        lock (told) Assert.Contains("db.client.operation.duration get True", told);
+        lock (measurements) Assert.Contains("db.client.operation.duration get True", measurements);
     }
 
     private async Task<WebApplication> Start()

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>The distributed cache: how long entries last, and that nothing old replaces something new.</summary>
+/// <summary>The distributed cache: expiration, and protection of newer entries from stale writes.</summary>
 public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
 {
     private static readonly byte[] Old = "old"u8.ToArray(), New = "new"u8.ToArray();
@@ -28,7 +28,7 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     public ValueTask DisposeAsync() => _services.DisposeAsync();
 
     [Fact]
-    public async Task An_entry_lasts_as_long_as_it_is_asked_for_and_never_beyond_its_absolute_end()
+    public async Task Sliding_expiration_extends_an_entry_but_not_beyond_its_absolute_expiration()
     {
         await Cache.SetAsync("life", Old, new DistributedCacheEntryOptions
         {
@@ -49,17 +49,17 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     }
 
     [Fact]
-    public async Task For_ever_may_be_said_in_any_way()
+    public async Task Unbounded_and_extreme_expirations_are_handled()
     {
-        DistributedCacheEntryOptions[] ways =
+        DistributedCacheEntryOptions[] variants =
         [
             new(), new() { SlidingExpiration = TimeSpan.MaxValue }, new() { AbsoluteExpirationRelativeToNow = TimeSpan.MaxValue },
             new() { AbsoluteExpiration = DateTimeOffset.MaxValue }, new() { SlidingExpiration = TimeSpan.MaxValue / 2 },
             new() { SlidingExpiration = TimeSpan.MaxValue, AbsoluteExpiration = DateTimeOffset.MaxValue },
         ];
-        foreach (var way in ways)
+        foreach (var options in variants)
         {
-            await Cache.SetAsync("ever", New, way);
+            await Cache.SetAsync("ever", New, options);
             _clock.Now += TimeSpan.FromDays(1000);
             Assert.Equal(New, await Cache.GetAsync("ever"));
             await Cache.RefreshAsync("ever");
@@ -81,7 +81,7 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_extension_that_comes_late_replaces_neither_a_newer_value_nor_a_removal()
+    public async Task A_late_extension_replaces_neither_a_newer_value_nor_a_removal()
     {
         foreach (var (key, expected) in new[] { ("set", New), ("removed", null) })
         {
@@ -89,7 +89,7 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
             var seen = await Client.Get("cache", key);
             if (expected is null) await Cache.RemoveAsync(key);
             else await Cache.SetAsync(key, expected, TwentyMinutes);
-            // What somebody writes who has read before that, and was held up.
+            // Simulate a delayed sliding extension by a client that read the entry earlier.
             _clock.Now += TimeSpan.FromMinutes(1);
             await Client.Put(seen.Key, CacheEntry.Read(seen.Value!).Touched(_clock.Now).ToValue(), seen.Context);
             Assert.Equal(2, (await Client.Get("cache", key)).Siblings.Length);
@@ -98,12 +98,12 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_entry_that_was_out_of_reach_when_it_was_removed_does_not_return()
+    public async Task An_entry_that_was_unreachable_during_its_removal_does_not_reappear()
     {
         var set = CacheEntry.Of(Old, TwentyMinutes, _clock.Now);
         _clock.Now += TimeSpan.FromMinutes(1);
         await Cache.RemoveAsync("away");
-        // Its owners are back, and bring it along.
+        // Simulate the owners returning with the old entry.
         await Client.Put(Key.Of("cache", "away"), set.ToValue());
         Assert.Null(await Cache.GetAsync("away"));
     }
@@ -118,7 +118,7 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Reading_all_the_time_writes_seldom()
+    public async Task Frequent_reads_rarely_write_an_extension()
     {
         await Cache.SetAsync("often", Old, TwentyMinutes);
         var first = (await Client.Get("cache", "often")).Siblings[0].Dot;
@@ -130,21 +130,21 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_store_is_told_when_an_entry_ends()
+    public async Task Expiring_entries_are_stored_with_a_TTL()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         do
         {
-            // Not before every node has said that it knows how.
-            Assert.False(patience.IsCancellationRequested, "The nodes do not agree that values may end.");
+            // TTLs are used only after every node has reported support for them.
+            Assert.False(timeout.IsCancellationRequested, "The cluster did not enable TTLs in time.");
             await Cache.SetAsync("ends", Old, TwentyMinutes);
         }
-        while (Ends("ends") == 0);
+        while (ExpiryOf("ends") == 0);
         await Cache.SetAsync("stays", Old, new DistributedCacheEntryOptions());
-        Assert.Equal(0, Ends("stays"));
+        Assert.Equal(0, ExpiryOf("stays"));
 
-        // The latest moment that any node has for a key.
-        long Ends(string key)
+        // Returns the latest expiry time that any node stores for a key.
+        long ExpiryOf(string key)
         {
             var id = Key.Of("cache", key);
             var records = Enumerable.Range(1, 3).Select(i => _nodes.Cluster.StoreOf(i).Read(_nodes.Cluster[i].Ring.PartitionOf(id), id).Stored?.Record);
@@ -153,7 +153,7 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_somebody_else_has_put_there_is_an_entry_too()
+    public async Task A_value_written_by_another_client_is_readable_as_an_entry()
     {
         await Client.Put("cache", "foreign", Old);
         Assert.Equal(Old, await Cache.GetAsync("foreign"));

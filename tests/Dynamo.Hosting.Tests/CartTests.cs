@@ -5,11 +5,11 @@ using ShoppingCart;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>The cart of the sample: what several shoppers do, and what the first version of the shop has stored.</summary>
+/// <summary>The shopping cart sample: concurrent shoppers, legacy carts and orders.</summary>
 public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
 {
     [Fact]
-    public async Task What_anybody_put_in_stays_and_what_was_taken_out_stays_out()
+    public async Task Concurrent_adds_are_kept_and_removed_items_stay_removed()
     {
         await using var services = Services();
         var dynamo = services.GetRequiredService<DynamoClient>();
@@ -24,7 +24,7 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
     }
 
     [Fact]
-    public async Task A_cart_of_the_shops_first_version_opens_and_is_emptied_like_any()
+    public async Task A_legacy_cart_can_be_read_and_emptied()
     {
         await using var services = Services();
         var dynamo = services.GetRequiredService<DynamoClient>();
@@ -44,7 +44,7 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
     }
 
     [Fact]
-    public async Task What_is_bought_leaves_the_cart_and_is_found_by_who_bought_it()
+    public async Task An_order_empties_the_cart_and_is_found_by_shopper()
     {
         await using var services = Services();
         var dynamo = services.GetRequiredService<DynamoClient>();
@@ -67,10 +67,10 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
         static _ => { },
         static options => options.Merge<FormerCart.Content>("carts", FormerCart.Content.Merge).Index<Order>("orders", "shopper", order => order.Shopper));
 
-    // Until every node has said that it knows of index fields.
+    // Waits until every node has reported support for secondary indexes.
     private static async Task Ready(DynamoClient dynamo)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while (true)
         {
             try
@@ -80,7 +80,7 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
             }
             catch (DynamoException fault) when (fault.Outcome is NotReady)
             {
-                await Task.Delay(100, patience.Token);
+                await Task.Delay(100, timeout.Token);
             }
         }
     }

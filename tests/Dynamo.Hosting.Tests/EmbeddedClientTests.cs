@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>The client of applications over a cluster in the process of their tests.</summary>
+/// <summary>The application client connected to an embedded cluster, as in an application's tests.</summary>
 public sealed class EmbeddedClientTests : IAsyncLifetime
 {
     private readonly EmbeddedCluster _cluster = EmbeddedCluster.Start(new EmbeddedOptions { Partitions = 16 });
@@ -24,7 +24,7 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task Two_sides_of_a_partition_are_merged_as_the_application_says()
+    public async Task Writes_on_both_sides_of_a_partition_are_merged_by_the_merge_function()
     {
         await using var left = _cluster.Connect("node1", Merging);
         await using var right = _cluster.Connect("node2", Merging);
@@ -39,7 +39,7 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_has_all_calls_of_the_client_and_outlives_a_node()
+    public async Task The_embedded_client_supports_all_calls_and_survives_a_node_failure()
     {
         await using var client = _cluster.Connect();
         var large = new byte[900_000];
@@ -58,7 +58,7 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_application_runs_as_it_is_without_contacts_that_lead_anywhere()
+    public async Task An_application_runs_unchanged_without_reachable_contacts()
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
@@ -81,7 +81,7 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task So_does_one_whose_client_lives_in_its_own_actor_system()
+    public async Task An_application_with_a_client_in_its_own_actor_system_runs_unchanged()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddLogging();
@@ -95,7 +95,7 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_keys_in_one_call_have_an_outcome_each()
+    public async Task Multi_key_calls_return_one_outcome_per_key()
     {
         await using var client = _cluster.Connect();
         var carts = Enumerable.Range(0, 2000).ToDictionary(static i => $"k{i}", static i => i);
@@ -116,9 +116,9 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_writes_in_one_call_are_as_many_at_a_time_as_are_taken()
+    public async Task WriteMany_adapts_its_concurrency_to_the_in_flight_limit()
     {
-        var refused = 0;
+        var rejected = 0;
         using var listener = new ActivityListener
         {
             ShouldListenTo = static source => source.Name == "Dynamo.Client",
@@ -126,25 +126,25 @@ public sealed class EmbeddedClientTests : IAsyncLifetime
             ActivityStopped = activity =>
             {
                 if (activity.DisplayName.EndsWith(" narrow", StringComparison.Ordinal) && activity.GetTagItem("error.type") is nameof(Overloaded))
-                    Interlocked.Increment(ref refused);
+                    Interlocked.Increment(ref rejected);
             },
         };
         ActivitySource.AddActivityListener(listener);
         await using var client = _cluster.Connect(static o => o with { MaxInFlight = 20 });
         var written = await client.WriteMany("narrow", Enumerable.Range(0, 2000).Select(static i => KeyValuePair.Create($"k{i}", i)));
         Assert.All(written, static w => Assert.True(w.IsSuccess, w.Outcome.Sentence));
-        Assert.InRange(refused, 1, 500);
+        Assert.InRange(rejected, 1, 500);
     }
 
     [Fact]
-    public async Task What_two_sides_of_a_partition_wrote_is_found_by_what_the_application_made_of_it()
+    public async Task Writes_from_both_sides_of_a_partition_are_indexed_by_their_merged_value()
     {
         await using var left = _cluster.Connect("node1", Indexed);
         await using var right = _cluster.Connect("node2", Indexed);
         _cluster.Partition(["node1"], ["node2", "node3"]);
         await left.Update<string[]>("carts", "alice", static _ => ["milk"]);
         await right.Update<string[]>("carts", "alice", static _ => ["bread"]);
-        // Gets go on with what can be reached, and a search would not be whole.
+        // Gets use the reachable replicas, but an index query fails because its result would be incomplete.
         await Assert.ThrowsAsync<DynamoException>(async () => await left.Find<string[]>("carts", "item", "milk").CountAsync());
         _cluster.Heal();
         await _cluster.WhenConnected();

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>A node in the process of an application, by itself and beside an actor system of the application's own.</summary>
+/// <summary>A node hosted in an application's process, with and without the application's own actor system.</summary>
 public sealed class NodeTests
 {
     private readonly string _contact = LoopbackCluster.FreePorts(new NodeId("node1"))[new NodeId("node1")] is var at ? $"{at.Host}:{at.Port}" : "";
@@ -37,9 +37,9 @@ public sealed class NodeTests
     [Fact]
     public async Task A_host_has_a_node_a_console_and_a_client()
     {
-        var said = new List<string>();
+        var messages = new List<string>();
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddLogging(logging => logging.AddProvider(new Listener(said)));
+        builder.Services.AddLogging(logging => logging.AddProvider(new Listener(messages)));
         builder.Services.AddDynamoNode(Settings.GetSection("Node")).AddDynamoClient(Settings.GetSection("Dynamo"));
         using var host = builder.Build();
         await host.StartAsync();
@@ -52,12 +52,12 @@ public sealed class NodeTests
         Assert.Equal((3, "cellar"), (member.GetProperty("weight").GetInt32(), member.GetProperty("zone").GetString()));
         Assert.Contains("<html", await http.GetStringAsync("/"), StringComparison.OrdinalIgnoreCase);
         await host.StopAsync();
-        lock (said) Assert.Contains("dynamo.node Information: node1 has started.", said);
+        lock (messages) Assert.Contains("dynamo.node Information: node1 has started.", messages);
         await Assert.ThrowsAsync<HttpRequestException>(() => http.GetStringAsync("/ping"));
     }
 
     [Fact]
-    public async Task An_actor_system_of_Akka_Hosting_has_both_and_keeps_its_own_settings()
+    public async Task An_Akka_Hosting_system_runs_a_node_and_a_client_and_keeps_its_own_settings()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddLogging();
@@ -65,7 +65,7 @@ public sealed class NodeTests
             akka.WithDynamoNode(Settings.GetSection("Node")).WithDynamoClient(Settings.GetSection("Dynamo")));
         builder.Services.AddDynamoClientFromAkka().AddDynamoDistributedCache().AddHealthChecks().AddDynamo();
         using var host = builder.Build();
-        // Whoever asks before the host has started has it as well.
+        // The client can be resolved before the host has started.
         var client = host.Services.GetRequiredService<DynamoClient>();
         await host.StartAsync();
         var system = host.Services.GetRequiredService<ActorSystem>();
@@ -75,23 +75,23 @@ public sealed class NodeTests
         foreach (var text in (string[])["old", "new"]) await cache.SetStringAsync("k", text);
         Assert.Equal("new", await cache.GetStringAsync("k"));
         await system.GetDynamoClient().Write("carts", "alice", "milk");
-        var told = await host.Services.GetRequiredService<ActorRegistry>().Get<DynamoClient>().Ask<DynamoReply>(new Get("carts", "alice"));
-        Assert.IsType<Found>(told.Outcome);
-        // The node answers what is under way, and writes what it has in memory; the process must not end before.
-        var patience = CoordinatedShutdown.Get(system).Timeout(CoordinatedShutdown.PhaseBeforeActorSystemTerminate);
-        Assert.True(patience > NodeConfig.Load(null, ["dynamo.node.name=node1", $"dynamo.cluster.members=[\"node1@{_contact}\"]"]).HttpDrainTimeout);
+        var reply = await host.Services.GetRequiredService<ActorRegistry>().Get<DynamoClient>().Ask<DynamoReply>(new Get("carts", "alice"));
+        Assert.IsType<Found>(reply.Outcome);
+        // The process must not exit before the node has drained its requests and flushed its writes.
+        var timeout = CoordinatedShutdown.Get(system).Timeout(CoordinatedShutdown.PhaseBeforeActorSystemTerminate);
+        Assert.True(timeout > NodeConfig.Load(null, ["dynamo.node.name=node1", $"dynamo.cluster.members=[\"node1@{_contact}\"]"]).HttpDrainTimeout);
         await host.StopAsync();
     }
 
-    private sealed class Listener(List<string> said) : ILoggerProvider, ILogger
+    private sealed class Listener(List<string> messages) : ILoggerProvider, ILogger
     {
         private string _category = "";
 
-        public ILogger CreateLogger(string categoryName) => new Listener(said) { _category = categoryName };
+        public ILogger CreateLogger(string categoryName) => new Listener(messages) { _category = categoryName };
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            lock (said) said.Add($"{_category} {logLevel}: {formatter(state, exception)}");
+            lock (messages) messages.Add($"{_category} {logLevel}: {formatter(state, exception)}");
         }
 
         public bool IsEnabled(LogLevel logLevel) => true;

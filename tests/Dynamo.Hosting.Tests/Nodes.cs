@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>Three nodes in this process, for tests that leave them alone.</summary>
+/// <summary>Three in-process nodes, shared by tests that do not stop them.</summary>
 public sealed class Nodes : IAsyncLifetime
 {
     internal LoopbackCluster Cluster { get; } = LoopbackCluster.Of(3);

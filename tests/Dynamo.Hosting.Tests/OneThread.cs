@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>A <see cref="SynchronizationContext"/> with one thread, as a Blazor circuit or a window has: who blocks it waits for what can only run there.</summary>
+/// <summary>
+/// A single-threaded <see cref="SynchronizationContext"/>, like that of a Blazor circuit or a UI. Blocking on a
+/// continuation that is posted to it deadlocks.
+/// </summary>
 internal sealed class OneThread : SynchronizationContext
 {
     private readonly BlockingCollection<Action> _work = [];
@@ -11,7 +14,7 @@ internal sealed class OneThread : SynchronizationContext
     {
     }
 
-    /// <summary>What wanted to run there, while somebody waited for it.</summary>
+    /// <summary>A description of the first continuation posted to the context, if any.</summary>
     private string? Posted { get; set; }
 
     public override void Post(SendOrPostCallback d, object? state)
@@ -20,8 +23,8 @@ internal sealed class OneThread : SynchronizationContext
         _work.Add(() => d(state));
     }
 
-    /// <summary>Carries something out on such a thread, to its end; fails when it would hang there.</summary>
-    public static async Task Run(Action what)
+    /// <summary>Runs an action on such a thread. Fails the test if it would deadlock.</summary>
+    public static async Task Run(Action action)
     {
         var context = new OneThread();
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -30,7 +33,7 @@ internal sealed class OneThread : SynchronizationContext
             SetSynchronizationContext(context);
             try
             {
-                what();
+                action();
                 done.SetResult();
             }
             catch (Exception fault)
@@ -42,9 +45,9 @@ internal sealed class OneThread : SynchronizationContext
             IsBackground = true,
         };
         thread.Start();
-        // Nobody takes what is posted while the thread is busy, so one continuation is enough to hang it.
+        // Posted work never runs while the thread is busy, so a single continuation is enough to deadlock.
         while (!done.Task.IsCompleted && context.Posted is null) await Task.WhenAny(done.Task, Task.Delay(20));
-        Assert.True(context.Posted is null, $"{context.Posted} wants to run on the thread that waits for it.");
+        Assert.True(context.Posted is null, $"{context.Posted} was posted to the thread that is blocked on it.");
         await done.Task;
     }
 }

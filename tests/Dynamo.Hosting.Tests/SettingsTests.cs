@@ -8,11 +8,11 @@ using Microsoft.Extensions.Options;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>The client's section of appsettings.json as people write it.</summary>
+/// <summary>Client settings from appsettings.json and connection strings.</summary>
 public sealed class SettingsTests
 {
     [Fact]
-    public void Settings_are_read_in_any_case_and_durations_with_their_units()
+    public void Settings_are_case_insensitive_and_durations_have_units()
     {
         var options = Read("""
             { "contacts": ["a:1", "b:2"], "TIMEOUT": "5s", "NodeTimeout": "1500 ms", "RingRefresh": "00:00:07", "Routing": "anynode",
@@ -26,7 +26,7 @@ public sealed class SettingsTests
     [Theory]
     [InlineData("\"a:1, b:2\"")]
     [InlineData("\"a:1;b:2\"")]
-    public void Contacts_may_stand_in_one_text_as_in_an_environment_variable(string contacts) =>
+    public void Contacts_may_be_one_string_as_in_an_environment_variable(string contacts) =>
         Assert.Equal(["a:1", "b:2"], Read($$"""{ "Contacts": {{contacts}} }""").Contacts);
 
     [Theory]
@@ -34,8 +34,8 @@ public sealed class SettingsTests
     [InlineData("""{ "Contact": ["a:1"] }""", "Shop:Dynamo:Contact:0 is no setting of the client")]
     [InlineData("""{ "Contacts": ["a:1"], "Timeout": 10 }""", "Shop:Dynamo:Timeout is \"10\", and must be a duration, such as 500ms")]
     [InlineData("""{ "Contacts": ["a:1"], "MaxInFlight": "many" }""", "'many' at 'Shop:Dynamo:MaxInFlight'")]
-    public void What_is_wrong_is_named_with_its_path(string json, string sentence) =>
-        Assert.Contains(sentence, Assert.Throws<OptionsValidationException>(() => Read(json)).Message, StringComparison.Ordinal);
+    public void An_invalid_setting_is_reported_with_its_path(string json, string message) =>
+        Assert.Contains(message, Assert.Throws<OptionsValidationException>(() => Read(json)).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("10.0.0.1:9001", "10.0.0.1:9001")]
@@ -49,7 +49,7 @@ public sealed class SettingsTests
     [InlineData("Server=db1; Timeout = 5s; TLS=True", "db1 5s TLS")]
     [InlineData("Host=db1;Tls:Authority=ca.crt;Tls:Password='a;b'", "db1 TLS ca.crt a;b")]
     [InlineData("Host=db1;Tls=false", "db1")]
-    public void A_connection_string_is_read_as_people_write_it(string text, string meant)
+    public void Common_connection_string_forms_are_parsed(string text, string expected)
     {
         var options = ClientSettings.Read(ConnectionString.Read(Connection(text), "store"));
         string[] read =
@@ -57,7 +57,7 @@ public sealed class SettingsTests
             .. options.Contacts, options.Timeout == TimeSpan.FromSeconds(5) ? "5s" : "", options.Tls is null ? "" : "TLS",
             options.Tls?.Authority ?? "", options.Tls?.Password ?? "",
         ];
-        Assert.Equal(meant, string.Join(' ', read.Where(static r => r.Length > 0)));
+        Assert.Equal(expected, string.Join(' ', read.Where(static r => r.Length > 0)));
     }
 
     [Theory]
@@ -67,10 +67,10 @@ public sealed class SettingsTests
     [InlineData("Host=db1;Token=secret", "ConnectionStrings:store:token is no setting of the client")]
     [InlineData("Host=db1;Timeout=5", "ConnectionStrings:store:timeout is \"5\", and must be a duration")]
     [InlineData("Host=db1;5s", "ConnectionStrings:store is neither a list of contacts")]
-    public void A_wrong_connection_string_is_named(string? text, string sentence)
+    public void An_invalid_connection_string_is_reported_without_its_secrets(string? text, string message)
     {
         var fault = Assert.Throws<OptionsValidationException>(() => ClientSettings.Read(ConnectionString.Read(Connection(text), "store")));
-        Assert.Contains(sentence, fault.Message, StringComparison.Ordinal);
+        Assert.Contains(message, fault.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", fault.Message, StringComparison.Ordinal);
     }
 
@@ -80,14 +80,14 @@ public sealed class SettingsTests
     [Theory]
     [InlineData("""{ "Contacts": ["127.0.0.1:1"], "Timeout": "2h" }""", "Timeout is 02:00:00")]
     [InlineData("""{ "Contacts": ["127.0.0.1:1"], "Timeout": "soon" }""", "Shop:Dynamo:Timeout is \"soon\"")]
-    public async Task An_application_with_a_wrong_setting_does_not_start(string json, string sentence)
+    public async Task An_application_with_an_invalid_setting_does_not_start(string json, string message)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddDynamoClient(Section(json));
         await using var application = builder.Build();
         var fault = await Assert.ThrowsAsync<OptionsValidationException>(() => application.StartAsync());
-        Assert.Contains(sentence, fault.Message, StringComparison.Ordinal);
+        Assert.Contains(message, fault.Message, StringComparison.Ordinal);
     }
 
     private static DynamoClientOptions Read(string json) => ClientSettings.Read(Section(json));

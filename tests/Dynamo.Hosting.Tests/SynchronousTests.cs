@@ -9,7 +9,9 @@ using Microsoft.Extensions.Options;
 
 namespace Dynamo.Hosting.Tests;
 
-/// <summary>The framework's synchronous calls, on a thread that nothing else may need meanwhile, with a client that knows no node yet.</summary>
+/// <summary>
+/// Synchronous framework calls do not deadlock on a single-threaded context, even before the client has connected.
+/// </summary>
 public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
 {
     private static readonly DistributedCacheEntryOptions Lasting = new() { SlidingExpiration = TimeSpan.FromMinutes(20) };
@@ -18,7 +20,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
 
     [Theory]
     [MemberData(nameof(CacheCalls))]
-    public async Task The_cache_answers(string call)
+    public async Task Synchronous_cache_calls_complete(string call)
     {
         await using var services = nodes.Services(static services => services.AddDynamoDistributedCache());
         await OneThread.Run(() =>
@@ -54,7 +56,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
     }
 
     [Fact]
-    public async Task A_key_ring_that_nobody_has_read_yet_protects()
+    public async Task Data_protection_works_before_the_key_ring_has_been_loaded()
     {
         await using var services = nodes.Services(static services => services.AddDataProtection().SetApplicationName("shop").PersistKeysToDynamo("ring", "one"));
         await OneThread.Run(() =>
@@ -67,7 +69,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
     }
 
     [Fact]
-    public async Task Whoever_blocks_on_a_call_of_the_client_gets_its_answer()
+    public async Task Blocking_on_a_client_call_does_not_deadlock()
     {
         await using var services = nodes.Services(static _ => { }, static options => options.Merge<int>("numbers", Math.Max));
         await OneThread.Run(() =>
@@ -83,7 +85,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
             client.DisposeAsync().AsTask().GetAwaiter().GetResult();
         });
 
-        // Its own awaits are the application's, which leaves the thread as well.
+        // This await is application code, so it needs its own ConfigureAwait(false).
         static async Task First(DynamoClient client)
         {
             await foreach (var key in client.Keys("nothing-there").ConfigureAwait(false)) Assert.Fail($"{key}");
