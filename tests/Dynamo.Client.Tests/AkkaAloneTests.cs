@@ -40,7 +40,7 @@ public sealed class AkkaAloneTests
             var expiring = new PutOptions { Ttl = TimeSpan.FromMinutes(1) };
             var rejected = await client.Put("b", "k", "milk"u8.ToArray(), options: expiring);
             var reason = Assert.IsType<NotReady>(rejected.Outcome).Reason;
-            Assert.Contains("over Akka.Remote alone", reason, StringComparison.Ordinal);
+            Assert.Contains("reached only over Akka.Remote", reason, StringComparison.Ordinal);
         }
 
         await Task.WhenAll(shop.Terminate(), node.Terminate());

@@ -71,7 +71,7 @@ public sealed class ContactTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         var message = Assert.IsType<NotReady>((await client.Get("b", "k")).Outcome).Sentence;
         Assert.Contains($"{contact}: It is an HTTP port", message, StringComparison.Ordinal);
         Assert.Contains("127.0.0.1:1: Connection refused", message, StringComparison.Ordinal);
-        Assert.Contains("no-such-host.invalid:9001: The name cannot be resolved", message, StringComparison.Ordinal);
+        Assert.Contains("no-such-host.invalid:9001: The host name cannot be resolved", message, StringComparison.Ordinal);
         await system.Terminate();
     }
 

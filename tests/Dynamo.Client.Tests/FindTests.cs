@@ -34,8 +34,8 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     public async Task Invalid_and_cancelled_queries_throw()
     {
         await using var client = await Client();
-        await AssertRejected("people", "age", "7", "names no index field");
-        await AssertRejected("people", "age_int", "old", "'old' is no whole number");
+        await AssertRejected("people", "age", "7", "is not a valid index field");
+        await AssertRejected("people", "age_int", "old", "'old' is not an integer");
         await AssertRejected("", "age_int", "7", "bucket");
         using var cancelled = new CancellationTokenSource();
         await cancelled.CancelAsync();
@@ -85,7 +85,7 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.Contains(".Index<Order>(\"orders\", \"colour\", x => …)", fault.Message, StringComparison.Ordinal);
         Assert.Throws<InvalidOperationException>(() => client.Find<Order>("others", "customer", "ann"));
         var mismatch = Assert.Throws<ArgumentException>(() => client.Find<Order>("orders", "placed", 10, 50));
-        Assert.Equal("The field 'placed' has times, and 10 is of the type Int32.", mismatch.Message);
+        Assert.Equal("The field 'placed' has timestamps, but 10 is of type Int32.", mismatch.Message);
     }
 
     [Fact]

@@ -81,13 +81,13 @@ public sealed class IndexingTests
     public void Unsupported_field_types_are_rejected_at_registration()
     {
         AssertRejected("Price * 100", () => Options.Index<Thing>("things", "price", x => x.Price));
-        AssertRejected("gives Double", () => Options.Index<Thing>("things", "weight", x => x.Weight));
-        AssertRejected("gives Object", () => Options.Index<Thing>("things", "any", x => x.Any));
-        AssertRejected("gives Thing", () => Options.Index<Thing>("things", "self", x => x));
-        AssertRejected("gives Byte[]", () => Options.Index<Thing>("things", "bytes", x => x.Bytes));
-        AssertRejected("names no index field", () => Options.Index<Thing>("things", "a b", x => x.Text));
+        AssertRejected("has type Double", () => Options.Index<Thing>("things", "weight", x => x.Weight));
+        AssertRejected("has type Object", () => Options.Index<Thing>("things", "any", x => x.Any));
+        AssertRejected("has type Thing", () => Options.Index<Thing>("things", "self", x => x));
+        AssertRejected("has type Byte[]", () => Options.Index<Thing>("things", "bytes", x => x.Bytes));
+        AssertRejected("is not a valid index field name", () => Options.Index<Thing>("things", "a b", x => x.Text));
         var things = Options.Index<Thing>("things", "text", x => x.Text);
-        AssertRejected("index fields of Thing", () => things.Index<string>("things", "length", x => x.Length));
+        AssertRejected("already has indexes on Thing", () => things.Index<string>("things", "length", x => x.Length));
         var typed = Options.Index<Thing>("shop", "things", "cents", x => (long)(x.Price * 100));
         Assert.NotNull(typed.Indexes[TypedBucket.Name("shop", "things")].Find("CENTS"));
 

@@ -46,8 +46,8 @@ public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await LoopbackCluster.Until(
             () => (message = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k")).Result.Message).Contains("second", StringComparison.Ordinal),
             "the other cluster is named");
-        Assert.Contains("No node of the cluster first", message, StringComparison.Ordinal);
-        Assert.Contains("start the application anew", message, StringComparison.Ordinal);
+        Assert.Contains("No node of cluster first", message, StringComparison.Ordinal);
+        Assert.Contains("restart the application", message, StringComparison.Ordinal);
     }
 
     private sealed class Collector : ReceiveActor

@@ -47,7 +47,7 @@ public sealed class RingSnapshotTests
         var good = Snapshot(3, 8, 1, static () => 2);
         foreach (var (bad, message) in (((RingSnapshot, string)[])
             [
-                (good with { Owners = [.. good.Owners.Select(static _ => (ushort)3)] }, "none of its nodes"),
+                (good with { Owners = [.. good.Owners.Select(static _ => (ushort)3)] }, "not one of its nodes"),
                 (good with { Owners = [.. good.Owners, .. good.Owners] }, "one owner for each partition"),
                 (good with { Nodes = [.. good.Nodes.Reverse()] }, "not in order"),
                 (good with { Nodes = [] }, "one owner for each partition"),

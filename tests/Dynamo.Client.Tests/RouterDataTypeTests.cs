@@ -30,7 +30,7 @@ public sealed class RouterDataTypeTests
         driver.Request(Add(), "add");
         Assert.Equal(areSent ? 2 : 0, driver.Sent.Count);
         Assert.All(driver.Ended.Values, static o => Assert.Equal(
-            "There can be data types when every node of the cluster runs a version that knows of it.",
+            "Every node of the cluster must run a version that supports data types.",
                 Assert.IsType<NotReady>(o).Reason));
         Assert.Equal(areSent ? 0 : 2, driver.Ended.Count);
     }

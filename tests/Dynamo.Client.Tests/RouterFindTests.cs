@@ -73,7 +73,7 @@ public sealed class RouterFindTests
         ReportLevel(FindRequest.Level - 1);
         driver.Request(find, "early");
         var rejected = Assert.IsType<NotReady>(driver.Ended["early"]);
-        Assert.StartsWith("Keys can be found by index fields when", rejected.Reason, StringComparison.Ordinal);
+        Assert.Equal("Every node of the cluster must run a version that supports secondary indexes.", rejected.Reason);
         Assert.Empty(driver.Sent);
         ReportLevel(FindRequest.Level);
         driver.Request(find, "late");

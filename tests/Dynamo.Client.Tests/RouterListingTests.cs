@@ -39,7 +39,7 @@ public sealed class RouterListingTests
     }
 
     private void AssertEnded(string step) => Assert.Contains(
-        "from its beginning", Assert.IsType<NotReady>(_driver.Ended[step]).Reason, StringComparison.Ordinal);
+        "Start the listing again", Assert.IsType<NotReady>(_driver.Ended[step]).Reason, StringComparison.Ordinal);
 
     private static ReadListing Step(ListingStep step) => new(7, step, "carts");
 }

@@ -108,7 +108,7 @@ public sealed class SocketTransportTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("enable-ssl = true", "takes its certificate from the file")]
+    [InlineData("enable-ssl = true", "needs ssl.certificate.path")]
     [InlineData("enable-ssl = true\nssl.certificate.path = no-such-file", "no-such-file cannot be read")]
     [InlineData("byte-order = big-endian", "little-endian")]
     [InlineData("maximum-frame-size = 100b", "maximum-frame-size")]

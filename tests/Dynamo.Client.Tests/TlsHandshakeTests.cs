@@ -34,7 +34,7 @@ public sealed class TlsHandshakeTests : IDisposable
         AssertRejected(whole[..100], "cannot be read: ");
         AssertRejected([], "cannot be read: ");
         AssertRejected(CreateCertificate("dynamo-node", DateTimeOffset.UtcNow.AddDays(-1)), "has expired on ");
-        AssertRejected(CreateCertificate("another", DateTimeOffset.UtcNow.AddDays(1)), "bears \"another\" as its first DNS name and not \"dynamo-node\"");
+        AssertRejected(CreateCertificate("another", DateTimeOffset.UtcNow.AddDays(1)), "has \"another\" as its first DNS name, but peers expect \"dynamo-node\"");
         File.Delete(CertificateFile);
         Assert.Equal((null, true, null), (identity.Check(), identity.Check()!.Fault.StartsWith("cannot be read: ", StringComparison.Ordinal), identity.Check()));
         File.WriteAllBytes(CertificateFile, whole);
@@ -138,7 +138,7 @@ public sealed class TlsHandshakeTests : IDisposable
         for (var i = 0; i < 19; i++) await End();
         Assert.False(reported.Task.IsCompleted);
         await End();
-        Assert.Contains("ends each connection with TLS", await reported.Task.WaitAsync(TestTimeout), StringComparison.Ordinal);
+        Assert.Contains("closes every TLS connection", await reported.Task.WaitAsync(TestTimeout), StringComparison.Ordinal);
 
         async Task End()
         {

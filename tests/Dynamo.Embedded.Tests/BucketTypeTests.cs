@@ -20,7 +20,7 @@ public class BucketTypeTests
             Assert.IsType<Stored>(await cluster["node3"].Put("web", "4711", "another"));
             Assert.IsType<Stored>(await cluster["node1"].Increment(Key.Of("sessions", "visits", "home")));
             var twice = await Assert.ThrowsAsync<ArgumentException>(() => cluster.CreateBucketType("sessions"));
-            Assert.StartsWith("sessions is an active bucket type already.", twice.Message, StringComparison.Ordinal);
+            Assert.StartsWith("sessions is already an active bucket type.", twice.Message, StringComparison.Ordinal);
         }
 
         await using (var cluster = await EmbeddedCluster.StartAsync(options))

@@ -67,7 +67,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
             await cluster.Join("node4", weight: 2);
             await cluster.Leave("node1");
             await cluster.WhenSettled(Deadline);
-            Assert.Equal("node1 is no member of the cluster any more: it has left.", (await cluster["node1"].Get("b", "key0")).Sentence);
+            Assert.Equal("node1 is no longer a member of the cluster: it has left.", (await cluster["node1"].Get("b", "key0")).Sentence);
         }
 
         await using (var cluster = EmbeddedCluster.Start(options))
@@ -132,14 +132,14 @@ public class ChangingClusterTests(ITestOutputHelper output)
         (Func<Task> Change, string Message)[] rejected =
         [
             (() => cluster.Leave("node9"), "node9 is not a member, so it cannot leave."),
-            (() => cluster.Join("node2"), "node2 is a member already."),
+            (() => cluster.Join("node2"), "node2 is already a member."),
             (() => cluster.Join("no name"), "A node's name must have"),
             (() => cluster.Join("node4", weight: 0), "The weight of node4 is 0; it must be 1 to 1024."),
             (() => cluster.SetWeight("node1", 0), "The weight of node1 is 0"),
-            (() => cluster.SetWeight("node1", 1), "node1 has the weight 1 already."),
+            (() => cluster.SetWeight("node1", 1), "node1 already has weight 1."),
             (() => cluster.Remove("node2"), "node2 is reachable: let it leave"),
             (() => cluster.Replace("node7", "node8"), "node7 is not a member, so it cannot be replaced."),
-            (() => cluster.Replace("node1", "node2"), "node2 is a member already, so it cannot replace node1."),
+            (() => cluster.Replace("node1", "node2"), "node2 is already a member, so it cannot replace node1."),
         ];
         foreach (var (change, message) in rejected)
             Assert.StartsWith(message, (await Assert.ThrowsAsync<EmbeddedChangeException>(change)).Message);
@@ -171,7 +171,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await using var cluster = EmbeddedCluster.Start(Small with { Nodes = 4 });
         await cluster.Remove("node1", force: true);
         await cluster.WhenSettled(Deadline);
-        const string Gone = "node1 is no member of the cluster any more: it was removed.";
+        const string Gone = "node1 is no longer a member of the cluster: it was removed.";
         await Until(async () => (await cluster["node1"].Port.Status()).Absence == Gone);
         Assert.Equal(Gone, Assert.IsType<NotReady>(await cluster["node1"].Put("b", "k", "v")).Sentence);
         await cluster.Join("node5");
@@ -188,7 +188,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await one.Stage(Join("node4"), false);
         var plan = (await one.Plan()).Value!;
         await one.Stage(Join("node5"), false);
-        Assert.Contains("look at a new plan", (await one.Commit(PlanMark.Of(plan))).Sentence);
+        Assert.Contains("review a new plan", (await one.Commit(PlanMark.Of(plan))).Sentence);
 
         plan = (await one.Plan()).Value!;
         await two.Stage(Join("node6"), false);
@@ -196,7 +196,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await Until(async () => (await Status(cluster, "node1")).Commits == 1);
         var stale = await one.Commit(PlanMark.Of(plan));
         Assert.Equal((null, true), (stale.Value, stale.IsReady));
-        Assert.Contains("look at a new plan", stale.Sentence);
+        Assert.Contains("review a new plan", stale.Sentence);
 
         plan = (await one.Plan()).Value!;
         Assert.NotNull((await one.Commit(PlanMark.Of(plan))).Value);

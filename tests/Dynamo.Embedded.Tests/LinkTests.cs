@@ -52,7 +52,7 @@ public sealed class LinkTests
         await using var local = Start("here", 1);
         await using var twin = Start("here", 1);
         await using var remote = Start("there", 1);
-        Assert.Contains("founded with the same configuration", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => local.Link(twin))).Message);
+        Assert.Contains("has the same bootstrap configuration", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => local.Link(twin))).Message);
         await local.Link(remote);
         await local.Unlink();
         Assert.Contains("linked with there before", (await Assert.ThrowsAsync<EmbeddedChangeException>(() => local.Link(remote))).Message);

@@ -24,7 +24,7 @@ public class StuckChangeTests
         Assert.Equal(202, (int)staged.StatusCode);
         Assert.Contains("node3 is removed", await staged.Content.ReadAsStringAsync(Deadline));
         using var committed = await http.PostAsync(new Uri("/admin/cluster/commit", UriKind.Relative), Json("{}"), Deadline);
-        Assert.Contains("node3 is leaving already", await committed.Content.ReadAsStringAsync(Deadline));
+        Assert.Contains("node3 is already leaving", await committed.Content.ReadAsStringAsync(Deadline));
         await cluster.WhenSettled(Deadline);
         Assert.Equal(2, (await Status(cluster, "node1")).Settled.Number);
         for (var i = 0; i < 50; i++)

@@ -31,8 +31,8 @@ public sealed class SettingsTests
 
     [Theory]
     [InlineData("{ }", "Shop:Dynamo:Contacts is not set")]
-    [InlineData("""{ "Contact": ["a:1"] }""", "Shop:Dynamo:Contact:0 is no setting of the client")]
-    [InlineData("""{ "Contacts": ["a:1"], "Timeout": 10 }""", "Shop:Dynamo:Timeout is \"10\", and must be a duration, such as 500ms")]
+    [InlineData("""{ "Contact": ["a:1"] }""", "Shop:Dynamo:Contact:0 is not a client setting")]
+    [InlineData("""{ "Contacts": ["a:1"], "Timeout": 10 }""", "Shop:Dynamo:Timeout is \"10\", but must be a duration, such as 500ms")]
     [InlineData("""{ "Contacts": ["a:1"], "MaxInFlight": "many" }""", "'many' at 'Shop:Dynamo:MaxInFlight'")]
     public void An_invalid_setting_is_reported_with_its_path(string json, string message) =>
         Assert.Contains(message, Assert.Throws<OptionsValidationException>(() => Read(json)).Message, StringComparison.Ordinal);
@@ -64,8 +64,8 @@ public sealed class SettingsTests
     [InlineData(null, "ConnectionStrings:store is not set")]
     [InlineData(" ", "ConnectionStrings:store is not set")]
     [InlineData("Timeout=5s", "ConnectionStrings:store:Contacts is not set")]
-    [InlineData("Host=db1;Token=secret", "ConnectionStrings:store:token is no setting of the client")]
-    [InlineData("Host=db1;Timeout=5", "ConnectionStrings:store:timeout is \"5\", and must be a duration")]
+    [InlineData("Host=db1;Token=secret", "ConnectionStrings:store:token is not a client setting")]
+    [InlineData("Host=db1;Timeout=5", "ConnectionStrings:store:timeout is \"5\", but must be a duration")]
     [InlineData("Host=db1;5s", "ConnectionStrings:store is neither a list of contacts")]
     public void An_invalid_connection_string_is_reported_without_its_secrets(string? text, string message)
     {
