@@ -101,7 +101,7 @@ public sealed class RouterConnectionTests
 
         // The limit applies once a node has reported its maximum value size.
         driver.Request(Put(new Value { Body = new byte[2_000_000] }), "before");
-        driver.Ring(mostValueBytes: 1 << 20);
+        driver.Ring(maxValueBytes: 1 << 20);
         driver.Request(Put(new Value { Body = new byte[2_000_000] }), "after");
         Assert.IsType<TooLarge>(driver.Ended["after"]);
         Assert.Single(driver.Sent);
