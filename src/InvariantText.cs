@@ -3,45 +3,44 @@ using System.Text;
 
 namespace System.Runtime.CompilerServices;
 
-/// <summary>Makes the text of every <c>$"…"</c> in the project that compiles it, by the invariant culture.</summary>
+/// <summary>Formats every interpolated string in the including project with the invariant culture.</summary>
 /// <remarks>
-/// The compiler hands interpolated strings to a type of this name, and takes the project's own before that of the framework, which goes by the
-/// culture of the thread: under Swedish settings that writes a minus as U+2212, and no server reads such a number. Our texts are paths, queries,
-/// headers, settings and sentences in English, so they are the same on every machine.
+/// The compiler prefers a project's own type of this name to the framework's, which uses the thread's culture (Swedish
+/// writes a minus as U+2212). Our paths, queries, headers, settings and messages must be the same on every machine.
 /// Source: C# 10, "Improved interpolated strings"; every method is one that the compiler looks for.
 /// </remarks>
 [InterpolatedStringHandler]
 internal readonly ref struct DefaultInterpolatedStringHandler
 {
-    private const int UsualLength = 11;
+    private const int EstimatedValueLength = 11;
     private readonly StringBuilder _text;
-    private readonly StringBuilder.AppendInterpolatedStringHandler _to;
+    private readonly StringBuilder.AppendInterpolatedStringHandler _handler;
 
     public DefaultInterpolatedStringHandler(int literalLength, int formattedCount)
     {
-        _text = new StringBuilder(literalLength + (formattedCount * UsualLength));
-        _to = new StringBuilder.AppendInterpolatedStringHandler(literalLength, formattedCount, _text, CultureInfo.InvariantCulture);
+        _text = new StringBuilder(literalLength + (formattedCount * EstimatedValueLength));
+        _handler = new StringBuilder.AppendInterpolatedStringHandler(literalLength, formattedCount, _text, CultureInfo.InvariantCulture);
     }
 
     public void AppendLiteral(string value) => _text.Append(value);
 
-    public void AppendFormatted<T>(T value) => _to.AppendFormatted(value);
+    public void AppendFormatted<T>(T value) => _handler.AppendFormatted(value);
 
-    public void AppendFormatted<T>(T value, string? format) => _to.AppendFormatted(value, format);
+    public void AppendFormatted<T>(T value, string? format) => _handler.AppendFormatted(value, format);
 
-    public void AppendFormatted<T>(T value, int alignment) => _to.AppendFormatted(value, alignment);
+    public void AppendFormatted<T>(T value, int alignment) => _handler.AppendFormatted(value, alignment);
 
-    public void AppendFormatted<T>(T value, int alignment, string? format) => _to.AppendFormatted(value, alignment, format);
+    public void AppendFormatted<T>(T value, int alignment, string? format) => _handler.AppendFormatted(value, alignment, format);
 
     public void AppendFormatted(ReadOnlySpan<char> value) => _text.Append(value);
 
-    public void AppendFormatted(ReadOnlySpan<char> value, int alignment = 0, string? format = null) => _to.AppendFormatted(value, alignment, format);
+    public void AppendFormatted(ReadOnlySpan<char> value, int alignment = 0, string? format = null) => _handler.AppendFormatted(value, alignment, format);
 
     public void AppendFormatted(string? value) => _text.Append(value);
 
-    public void AppendFormatted(string? value, int alignment = 0, string? format = null) => _to.AppendFormatted(value, alignment, format);
+    public void AppendFormatted(string? value, int alignment = 0, string? format = null) => _handler.AppendFormatted(value, alignment, format);
 
-    public void AppendFormatted(object? value, int alignment = 0, string? format = null) => _to.AppendFormatted(value, alignment, format);
+    public void AppendFormatted(object? value, int alignment = 0, string? format = null) => _handler.AppendFormatted(value, alignment, format);
 
     public string ToStringAndClear() => _text.ToString();
 }

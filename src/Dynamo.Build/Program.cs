@@ -4,8 +4,8 @@ const string Usage = """
     Usage:
       ./build.sh test [--filter EXPRESSION]
           Builds everything and runs every test. EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring.
-          Tests of projects whose Akka.NET packages no package feed holds are named and counted as skipped, and so are
-          the console's where there is no Chromium (CHROMIUM names one that is not on the path).
+          Tests are reported as skipped if their Akka.NET packages are unavailable, as are the console's tests if
+          Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
       ./build.sh up [--nodes 3] [--http 8098] [--data ./data] [--embedded] [...]
           Builds, starts a cluster on this machine and prints a line that begins "ready:" once it can be used.
@@ -15,14 +15,14 @@ const string Usage = """
           Builds, starts five node processes in network namespaces of their own, breaks them under load, and checks that
           nothing acknowledged is lost. ./build.sh chaos --help lists the faults.
       ./build.sh bench [--quick] [--only memory,skeleton,...] [--rounds 5] [...]
-          Builds, measures Dynamo and what it is held against side by side on this machine, and prints medians and ratios.
+          Builds, benchmarks Dynamo and its baselines on this machine, and prints medians and ratios.
           ./build.sh bench --help lists what can be measured.
 
       ./build.sh tarball [--to ./artifacts]
           Builds, and writes dynamo-VERSION.tar.gz there: node, command, configuration files, systemd unit and docs. A machine that
-          runs it needs the ASP.NET Core runtime 10 and no SDK. INSTALL.md in it says the rest.
+          runs it needs the ASP.NET Core runtime 10 and no SDK. See INSTALL.md in the archive.
 
-    On Windows, or wherever PowerShell is at home: ./build.ps1 with the same words.
+    On Windows or in PowerShell, run ./build.ps1 with the same arguments.
     """;
 
 var verb = args.FirstOrDefault();
@@ -42,7 +42,7 @@ switch (verb)
     case "tarball":
         return TarballVerb.Run(args[1..]);
     default:
-        Console.Error.WriteLine($"There is no '{verb}'.");
+        Console.Error.WriteLine($"Unknown command '{verb}'.");
         Console.Error.WriteLine(Usage);
         return 2;
 }

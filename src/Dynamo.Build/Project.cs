@@ -34,7 +34,7 @@ internal sealed partial record Project(string Path, IReadOnlyList<string> Packag
     public static IEnumerable<string> InSolution(string text) =>
         ProjectInSolution().Matches(text).Select(static match => match.Groups[1].Value.Replace('\\', '/'));
 
-    /// <summary>How many test methods its source files declare: the number to report when it cannot be built.</summary>
+    /// <summary>Counts the test methods in the source, to report when the project cannot be built.</summary>
     public int CountTestMethods()
     {
         var folder = System.IO.Path.GetDirectoryName(Path)!;
@@ -50,7 +50,7 @@ internal sealed partial record Project(string Path, IReadOnlyList<string> Packag
     [GeneratedRegex(@"""([^""]+\.csproj)""")]
     private static partial Regex ProjectInSolution();
 
-    // Nothing but code may stand before it, so that an attribute in a comment or a text does not count.
+    // Only code may precede the attribute, so that one in a comment or string is not counted.
     [GeneratedRegex(@"^[^""/]*\[(?:[\w.]+(?:\([^\]]*\))?\s*,\s*)*(?:Fact|Theory|MultiNodeFact)\b")]
     private static partial Regex TestAttribute();
 }
@@ -60,17 +60,17 @@ internal static partial class ProjectBuild
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
-    private static readonly string[] Quietly = ["-c", Repository.Configuration, "-v:quiet", "-tl:off", "-nologo"];
+    private static readonly string[] QuietOptions = ["-c", Repository.Configuration, "-v:quiet", "-tl:off", "-nologo"];
 
     /// <summary>Restores and builds the whole solution.</summary>
     public static DotNetRun Solution(CompilerServer compiler) =>
-        DotNet.Run(Limit, ["build", Repository.Solution, .. Quietly, .. compiler.Options]);
+        DotNet.Run(Limit, ["build", Repository.Solution, .. QuietOptions, .. compiler.Options]);
 
     /// <summary>Restores and builds one project.</summary>
     public static DotNetRun One(Project project, CompilerServer compiler) =>
-        DotNet.Run(Limit, ["build", project.Path, .. Quietly, .. compiler.Options]);
+        DotNet.Run(Limit, ["build", project.Path, .. QuietOptions, .. compiler.Options]);
 
-    /// <summary>Restores and builds one program while somebody watches, who knows the path of its assembly afterwards.</summary>
+    /// <summary>Restores and builds one program, reporting progress and the path of its assembly.</summary>
     public static DotNetRun Program(string project, BuildProgress progress) =>
         DotNet.Run(Limit, progress.Hear, "build", Repository.At(project), "-c", Repository.Configuration, "-v:minimal", "-tl:off", "-nologo");
 
@@ -81,20 +81,20 @@ internal static partial class ProjectBuild
     {
         if (build.Succeeded) return [];
         var missing = build.Errors().Select(static line => MissingPackage().Match(line).Groups["package"].Value).ToList();
-        return missing.TrueForAll(IsOfTheKit) ? [.. missing.Distinct().Order(StringComparer.Ordinal)] : [];
+        return missing.TrueForAll(IsMultiNodePackage) ? [.. missing.Distinct().Order(StringComparer.Ordinal)] : [];
     }
 
-    private static bool IsOfTheKit(string package) => package is "Akka.MultiNode.TestAdapter" or "Akka.Remote.TestKit";
+    private static bool IsMultiNodePackage(string package) => package is "Akka.MultiNode.TestAdapter" or "Akka.Remote.TestKit";
 
     // Only NU1101: a version that does not exist (NU1102) is this repository's mistake, not a feed's.
     [GeneratedRegex(@" : error NU1101: Unable to find package (?<package>[\w.-]+?)\. ")]
     private static partial Regex MissingPackage();
 }
 
-/// <summary>Says every few seconds how far a build is, on standard error; a short one says nothing.</summary>
+/// <summary>Prints build progress to standard error every few seconds.</summary>
 internal sealed partial class BuildProgress : IDisposable
 {
-    private static readonly TimeSpan Every = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
     private readonly Dictionary<string, string> _built = [];
     private readonly Stopwatch _since = Stopwatch.StartNew();
     private readonly int _projects;
@@ -105,10 +105,10 @@ internal sealed partial class BuildProgress : IDisposable
     public BuildProgress(IEnumerable<string> programs)
     {
         _projects = CountWithReferences([.. programs.Select(Repository.At)]);
-        _timer = new Timer(_ => Tell(), null, Every, Every);
+        _timer = new Timer(_ => Report(), null, Interval, Interval);
     }
 
-    /// <summary>Takes a line that the SDK has printed.</summary>
+    /// <summary>Processes a line of SDK output.</summary>
     public void Hear(string line)
     {
         if (RestoredLine().IsMatch(line)) _hasPackages = true;
@@ -136,7 +136,7 @@ internal sealed partial class BuildProgress : IDisposable
         return projects.Count;
     }
 
-    private void Tell()
+    private void Report()
     {
         int built;
         lock (_built) built = _built.Count;
@@ -152,7 +152,7 @@ internal sealed partial class BuildProgress : IDisposable
     private static partial Regex BuiltLine();
 }
 
-/// <summary>What a run of the SDK left.</summary>
+/// <summary>The result of a <c>dotnet</c> command.</summary>
 /// <param name="ExitCode">The process's exit code; null when it was stopped because its time was up.</param>
 /// <param name="Lines">Everything it printed, standard error included.</param>
 internal sealed record DotNetRun(int? ExitCode, IReadOnlyList<string> Lines)
@@ -169,7 +169,7 @@ internal sealed record DotNetRun(int? ExitCode, IReadOnlyList<string> Lines)
     }
 }
 
-/// <summary>Starts the SDK and keeps what it says, so that only errors reach the terminal.</summary>
+/// <summary>Runs the SDK and captures its output, so that only errors reach the terminal.</summary>
 internal static class DotNet
 {
     /// <summary>The SDK's host that runs this program, so that no other one on the path is mixed in.</summary>
@@ -180,14 +180,14 @@ internal static class DotNet
     /// <summary>Runs <c>dotnet</c> in the checkout and waits for it.</summary>
     public static DotNetRun Run(TimeSpan limit, params IEnumerable<string> arguments) => Run(limit, static _ => { }, null, arguments);
 
-    /// <summary>The same, at a priority that the processes which it starts inherit.</summary>
+    /// <summary>Runs <c>dotnet</c> at a priority that its child processes inherit.</summary>
     public static DotNetRun Run(TimeSpan limit, ProcessPriorityClass? priority, IEnumerable<string> arguments) =>
         Run(limit, static _ => { }, priority, arguments);
 
-    /// <summary>The same; <paramref name="hear"/> is given each line when it is printed.</summary>
-    public static DotNetRun Run(TimeSpan limit, Action<string> hear, params IEnumerable<string> arguments) => Run(limit, hear, null, arguments);
+    /// <summary>Runs <c>dotnet</c> and passes each output line to a callback.</summary>
+    public static DotNetRun Run(TimeSpan limit, Action<string> onLine, params IEnumerable<string> arguments) => Run(limit, onLine, null, arguments);
 
-    private static DotNetRun Run(TimeSpan limit, Action<string> hear, ProcessPriorityClass? priority, IEnumerable<string> arguments)
+    private static DotNetRun Run(TimeSpan limit, Action<string> onLine, ProcessPriorityClass? priority, IEnumerable<string> arguments)
     {
         var start = new ProcessStartInfo(Host, arguments)
         {
@@ -202,16 +202,16 @@ internal static class DotNet
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
 
         var lines = new List<string>();
-        void Keep(object sender, DataReceivedEventArgs e)
+        void Capture(object sender, DataReceivedEventArgs e)
         {
             if (e.Data is null) return;
             lock (lines) lines.Add(e.Data);
-            hear(e.Data);
+            onLine(e.Data);
         }
 
         using var process = new Process { StartInfo = start };
-        process.OutputDataReceived += Keep;
-        process.ErrorDataReceived += Keep;
+        process.OutputDataReceived += Capture;
+        process.ErrorDataReceived += Capture;
         process.Start();
         if (priority is { } wanted) Lower(process, wanted);
         process.BeginOutputReadLine();
@@ -231,30 +231,29 @@ internal static class DotNet
         }
         catch (Exception e) when (e is Win32Exception or InvalidOperationException)
         {
-            // Under "nice" the process is lower already, and only root may raise it. Or it has ended.
+            // Under "nice" the priority is already lower, and only root may raise it. Or the process has exited.
         }
     }
 }
 
-/// <summary>One compiler for all projects that a run builds, which ends with it.</summary>
+/// <summary>A compiler server shared by the projects of one run, and shut down afterwards.</summary>
 /// <remarks>
-/// Without it each project starts a compiler of its own, and that one compiles itself first: more than half of a whole build's time. It has a name
-/// of its own, so that no other build's server is used, or ended.
+/// Starting a compiler per project takes over half of the build time. A unique pipe name isolates it from other builds.
 /// </remarks>
 internal sealed class CompilerServer : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
     private readonly string _pipe = $"dynamo-build-{Guid.NewGuid():N}";
 
-    /// <summary>What a build is told so that it uses this one: the first that compiles something starts it.</summary>
+    /// <summary>The build options that select this server. The first compilation starts it.</summary>
     public IReadOnlyList<string> Options => ["-p:UseSharedCompilation=true", $"-p:SharedCompilationId={_pipe}"];
 
-    /// <summary>Ends it; one that was never started, or cannot be found, ends by itself when nobody has asked it for ten minutes.</summary>
+    /// <summary>Shuts the server down. If that fails, it exits after ten idle minutes.</summary>
     public void Dispose()
     {
-        var asked = DotNet.Run(
+        var query = DotNet.Run(
             Limit, "msbuild", Repository.At("src/Dynamo.Build/Dynamo.Build.csproj"), "-nologo", "-getProperty:RoslynTargetsPath");
-        if (asked.Succeeded)
-            DotNet.Run(Limit, Path.Combine(asked.Lines[^1].Trim(), "bincore", "VBCSCompiler.dll"), "-shutdown", $"-pipename:{_pipe}");
+        if (query.Succeeded)
+            DotNet.Run(Limit, Path.Combine(query.Lines[^1].Trim(), "bincore", "VBCSCompiler.dll"), "-shutdown", $"-pipename:{_pipe}");
     }
 }

@@ -6,7 +6,7 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Build;
 
-/// <summary>Everything but .NET itself that a machine needs to run a node, in one file.</summary>
+/// <summary>Builds the release archive, which has everything a node needs except .NET itself.</summary>
 /// <remarks>
 /// <code>
 ///   dynamo-0.4.0/
@@ -22,13 +22,13 @@ internal static partial class Tarball
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const UnixFileMode Executable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>The folder that everything in it lies in, and the file's name without its endings.</summary>
+    /// <summary>The archive's top-level directory, and its file name without extensions.</summary>
     public static string Name { get; } =
         $"dynamo-{typeof(Tarball).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion}";
 
-    /// <summary>Writes it; its path.</summary>
-    /// <param name="programs">The folder that node and command were published to.</param>
-    /// <param name="to">The folder to write it to, which is there.</param>
+    /// <summary>Writes the archive and returns its path.</summary>
+    /// <param name="programs">The directory that the node and the CLI were published to.</param>
+    /// <param name="to">An existing output directory.</param>
     public static string Write(string programs, string to)
     {
         SortedDictionary<string, (byte[] Bytes, UnixFileMode Mode)> files = new(StringComparer.Ordinal)
@@ -45,8 +45,8 @@ internal static partial class Tarball
         var path = Path.Combine(to, Name + ".tar.gz");
         using var packed = new GZipStream(File.Create(path), CompressionLevel.Optimal);
         using var tar = new TarWriter(packed, TarEntryFormat.Pax);
-        // Folders too, or they would have the permissions that whoever unpacks gives to new ones.
-        foreach (var folder in files.Keys.SelectMany(Above).Distinct().Order(StringComparer.Ordinal))
+        // Without their own entries, directories would get their mode from the extracting user's umask.
+        foreach (var folder in files.Keys.SelectMany(ParentDirectories).Distinct().Order(StringComparer.Ordinal))
             tar.WriteEntry(new PaxTarEntry(TarEntryType.Directory, $"{Name}/{folder}") { Mode = Executable });
         foreach (var (name, (bytes, mode)) in files)
             tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, $"{Name}/{name}") { Mode = mode, DataStream = new MemoryStream(bytes) });
@@ -57,13 +57,13 @@ internal static partial class Tarball
             foreach (var file in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
             {
                 var inside = $"{name}/{Path.GetRelativePath(folder, file).Replace('\\', '/')}";
-                if (!LeftOut().IsMatch(inside)) files.Add(inside, (File.ReadAllBytes(file), Readable));
+                if (!Excluded().IsMatch(inside)) files.Add(inside, (File.ReadAllBytes(file), Readable));
             }
         }
     }
 
-    // "", "docs/" and "docs/design/" of "docs/design/http.md".
-    private static IEnumerable<string> Above(string file) =>
+    // Returns "", "docs/" and "docs/design/" for "docs/design/http.md".
+    private static IEnumerable<string> ParentDirectories(string file) =>
         Enumerable.Range(0, file.Length).Where(at => file[at] == '/').Select(at => file[..(at + 1)]).Prepend("");
 
     // INSTALL.md is at the root of the tarball, so its relative links need the page's original directory as a prefix.
@@ -73,16 +73,16 @@ internal static partial class Tarball
 
     private static string Launcher(string program) => $"""
         #!/bin/sh
-        # Starts {program} of this folder's lib with this machine's .NET: that of DOTNET_ROOT, that on the path, or that in a usual place.
+        # Runs lib/{program} with the .NET found in DOTNET_ROOT, on the PATH or in a standard location.
         lib=$(dirname "$(readlink -f "$0")")/../lib
         for dotnet in "$DOTNET_ROOT/dotnet" "$(command -v dotnet)" /usr/lib/dotnet/dotnet /usr/share/dotnet/dotnet /usr/lib64/dotnet/dotnet; do
           if [ -x "$dotnet" ]; then
-            # What this program starts in turn runs with the same.
+            # Child processes use the same runtime.
             export DOTNET_HOST_PATH="$dotnet"
             exec "$dotnet" "$lib/{program}" "$@"
           fi
         done
-        echo "There is no .NET here: install the ASP.NET Core runtime 10 (aspnetcore-runtime-10.0), or say in DOTNET_ROOT where it is." >&2
+        echo ".NET was not found: install the ASP.NET Core runtime 10 (aspnetcore-runtime-10.0), or set DOTNET_ROOT to its location." >&2
         exit 1
 
         """.ReplaceLineEndings("\n");
@@ -90,7 +90,7 @@ internal static partial class Tarball
     [GeneratedRegex(@"\]\((?![a-z]+:|#)")]
     private static partial Regex LocalLink();
 
-    // What is for whoever builds and not for whoever runs, and native libraries of other systems.
+    // Build-time files, and native libraries for other operating systems.
     [GeneratedRegex(@"^(config/(Dockerfile|healthcheck\.sh)|lib/.*\.xml|lib/runtimes/(?!linux|unix).*)$")]
-    private static partial Regex LeftOut();
+    private static partial Regex Excluded();
 }

@@ -9,10 +9,7 @@ internal static class TestProject
     // Far above what any project needs: it only keeps a test that hangs from holding the whole run.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(25);
 
-    /// <summary>Runs the tests; whatever goes wrong outside a test is one failure more.</summary>
-    /// <param name="project">The project.</param>
-    /// <param name="filter">An expression of <c>dotnet test --filter</c>, or null for every test.</param>
-    /// <param name="priority">That of the tests' processes, or null for this one's.</param>
+    /// <summary>Runs the tests, with an optional filter and priority. An error outside a test is one failure.</summary>
     public static TestCounts Run(Project project, string? filter, ProcessPriorityClass? priority)
     {
         var folder = Repository.Artifacts("test");
@@ -30,12 +27,12 @@ internal static class TestProject
         var run = DotNet.Run(Limit, priority, arguments);
         // With a filter that matches nothing in this project no file is written, and nothing is wrong.
         var counts = (File.Exists(file) ? Trx.Read(XDocument.Load(file)) : TestCounts.None) with { Took = clock.Elapsed };
-        return Complaint(run, counts, filter is not null) is { } complaint
-            ? counts with { Failures = [.. counts.Failures, new FailedTest(project.Name, complaint)] }
+        return RunError(run, counts, filter is not null) is { } error
+            ? counts with { Failures = [.. counts.Failures, new FailedTest(project.Name, error)] }
             : counts;
     }
 
-    private static string? Complaint(DotNetRun run, TestCounts counts, bool filtered)
+    private static string? RunError(DotNetRun run, TestCounts counts, bool filtered)
     {
         if (run.ExitCode is null)
             return $"The tests did not end within {Limit.TotalMinutes:0} minutes and were stopped.";
@@ -49,18 +46,18 @@ internal static class TestProject
 
 /// <summary>A test that did not pass.</summary>
 /// <param name="Name">The test, with the node that failed when it is a multi-node spec.</param>
-/// <param name="Text">What it said.</param>
+/// <param name="Text">The failure message and stack trace.</param>
 internal sealed record FailedTest(string Name, string Text);
 
 /// <summary>The outcome of one project's tests.</summary>
-/// <param name="Passed">How many passed.</param>
-/// <param name="Skipped">What each of the tests that cannot run here needs.</param>
-/// <param name="Failures">Those that did not pass.</param>
+/// <param name="Passed">The number of tests that passed.</param>
+/// <param name="Skipped">The missing prerequisite of each skipped test.</param>
+/// <param name="Failures">The failed tests.</param>
 internal sealed record TestCounts(int Passed, IReadOnlyList<string> Skipped, IReadOnlyList<FailedTest> Failures)
 {
     public static readonly TestCounts None = new(0, [], []);
 
-    /// <summary>How long they took together.</summary>
+    /// <summary>The duration of the run.</summary>
     public TimeSpan Took { get; init; }
 
     public int Failed => Failures.Count;
@@ -75,7 +72,7 @@ internal static class Trx
 {
     private static readonly XNamespace Ns = "http://microsoft.com/schemas/VisualStudio/TeamTest/2010";
 
-    /// <summary>Counts the results; a test that is skipped is a failure unless it says what it needs.</summary>
+    /// <summary>Counts the results. A skipped test fails unless its reason starts with "Needs ".</summary>
     public static TestCounts Read(XDocument trx)
     {
         var names = trx.Descendants(Ns + "UnitTest")
@@ -142,7 +139,7 @@ internal sealed class Tally
 
     public int Skipped { get; private set; }
 
-    /// <summary>One project's tests have run.</summary>
+    /// <summary>Adds and prints a project's results.</summary>
     public void Add(Project project, TestCounts counts)
     {
         using var _ = _lock.EnterScope();
@@ -159,9 +156,7 @@ internal sealed class Tally
         }
     }
 
-    /// <summary>A project's tests cannot run here: packages that they need cannot be had.</summary>
-    /// <param name="project">The project.</param>
-    /// <param name="why">The reason, the end of a sentence.</param>
+    /// <summary>Counts all of a project's tests as skipped, because its packages are unavailable.</summary>
     public void Skip(Project project, string why)
     {
         using var _ = _lock.EnterScope();
@@ -180,12 +175,12 @@ internal sealed class Tally
         Console.WriteLine($"The build failed{(lost.Count == 0 ? "" : $"; not run: {string.Join(", ", lost)}")}.");
     }
 
-    /// <summary>Something outside every project is wrong.</summary>
-    public void Fail(string sentence)
+    /// <summary>Records a failure that belongs to no project.</summary>
+    public void Fail(string message)
     {
         using var _ = _lock.EnterScope();
         Failed++;
-        Console.WriteLine(sentence);
+        Console.WriteLine(message);
     }
 
     /// <summary>Prints the last line.</summary>

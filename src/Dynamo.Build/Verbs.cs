@@ -4,7 +4,7 @@ using Dynamo.Platform;
 
 namespace Dynamo.Build;
 
-/// <summary><c>bench</c>: builds a node, the loads and peers over Akka.NET, the tool and the program that measures them, and starts that.</summary>
+/// <summary><c>bench</c>: builds and starts the benchmark runner, with the programs that it needs.</summary>
 internal static class BenchVerb
 {
     /// <summary>Runs the verb; every argument is passed on.</summary>
@@ -16,9 +16,7 @@ internal static class BenchVerb
         ("--tool-program", "src/Dynamo.Cli/Dynamo.Cli.csproj"));
 }
 
-/// <summary>
-/// <c>chaos</c>: builds a node, the load over the client library and the program that breaks them, and starts that.
-/// </summary>
+/// <summary><c>chaos</c>: builds and starts the fault injector, with the node and the client load.</summary>
 internal static class ChaosVerb
 {
     /// <summary>Runs the verb; every argument is passed on.</summary>
@@ -65,34 +63,34 @@ internal static class TarballVerb
         }
 
         Console.Error.WriteLine("Building ...");
-        if (!TryMake(to, out var told))
+        if (!TryMake(to, out var output))
         {
-            Console.Error.WriteLine(told);
+            Console.Error.WriteLine(output);
             return 1;
         }
 
-        Console.WriteLine(told);
+        Console.WriteLine(output);
         return 0;
     }
 
-    // Gives its path, or why there is none.
-    private static bool TryMake(string to, out string told)
+    // The output is the archive's path, or the error message.
+    private static bool TryMake(string to, out string output)
     {
         var programs = Directory.CreateTempSubdirectory("dynamo-tarball-").FullName;
         try
         {
             foreach (var project in (string[])["src/Dynamo.Node/Dynamo.Node.csproj", "src/Dynamo.Cli/Dynamo.Cli.csproj"])
             {
-                // One file for machines of every kind: programs of their own, beside the assemblies, are of one kind only.
+                // No app hosts: they are platform-specific, and one archive serves all architectures.
                 var published = DotNet.Run(
                     Limit,
                     ["publish", Repository.At(project), "-c", Repository.Configuration, "-o", programs, "-p:UseAppHost=false", "-v:quiet", "-tl:off", "-nologo"]);
                 if (published.Succeeded) continue;
-                told = string.Join(Environment.NewLine, published.Errors());
+                output = string.Join(Environment.NewLine, published.Errors());
                 return false;
             }
 
-            told = Tarball.Write(programs, Directory.CreateDirectory(to).FullName);
+            output = Tarball.Write(programs, Directory.CreateDirectory(to).FullName);
             return true;
         }
         finally
@@ -102,17 +100,16 @@ internal static class TarballVerb
     }
 }
 
-/// <summary><c>test</c>: what <c>dotnet test</c> does with the solution, in lanes, and the specs with a process per node besides.</summary>
+/// <summary><c>test</c>: runs the solution's tests in parallel lanes, and the multi-node specs.</summary>
 internal static class TestVerb
 {
     private const string Specs = "tests/Dynamo.MultiNode.Tests/Dynamo.MultiNode.Tests.csproj";
 
-    // Their time is virtual, so they can wait: they run beside all others at a low priority, on what those leave of the processors.
+    // These use virtual time, so they can run at low priority alongside all others.
     private static readonly string[] Background = ["Dynamo.Simulation.Tests", "Dynamo.Core.Tests"];
 
-    // What runs at the same time as what, in two lanes. Tests of processes wait for much of their time, so those run beside them that ask
-    // for little. Clusters within a test's own process take half of two processors, and so do those of multi-node specs. What is named
-    // nowhere runs last and alone.
+    // Stages of two parallel lanes. Process tests mostly wait, so they are paired with light projects. In-process
+    // clusters and multi-node specs each use half of two cores. Unlisted projects run last, one at a time.
     private static readonly (string[] One, string[] Other)[] Lanes =
     [
         (["Dynamo.Node.Tests", "Dynamo.Docs.Tests"],
@@ -186,13 +183,12 @@ internal static class TestVerb
     }
 }
 
-/// <summary>A program that takes this one's place until it ends.</summary>
+/// <summary>Runs a child program in the foreground until it exits.</summary>
 internal static class HandedOver
 {
-    /// <summary>Starts it and gives its exit code.</summary>
+    /// <summary>Starts the program and returns its exit code.</summary>
     /// <remarks>
-    /// It inherits the terminal and the user's folder. Signals are passed on and this process outlives them, so
-    /// that whoever started it waits for the program's own clean stop and sees its exit code.
+    /// It inherits the terminal and working directory. Signals are forwarded, and this process waits for its clean exit.
     /// </remarks>
     public static int To(IEnumerable<string> arguments)
     {
@@ -209,13 +205,13 @@ internal static class HandedOver
     }
 }
 
-/// <summary>A program that starts others and is told on its command line where they are.</summary>
+/// <summary>Builds and runs a program that takes the paths of other programs as options.</summary>
 internal static class ProgramOfNodes
 {
-    /// <summary>Builds it and them, and hands over to it.</summary>
+    /// <summary>Builds the program and those that it starts, then runs it.</summary>
     /// <param name="project">Its project.</param>
     /// <param name="args">Its arguments.</param>
-    /// <param name="programs">The options that name the others, and their projects; none is built where it is only asked for help.</param>
+    /// <param name="programs">The option and project of each other program; not built for --help.</param>
     /// <returns>The program's exit code; 1 when something could not be built.</returns>
     public static int Start(string project, string[] args, params (string Option, string Project)[] programs)
     {

@@ -1,7 +1,7 @@
 namespace Dynamo.Platform;
 
-/// <summary>How many files this process may have open, connections among them.</summary>
-/// <remarks>Linux tells it; elsewhere nothing is known, and nothing limited.</remarks>
+/// <summary>The process's file descriptor limit and usage, including sockets.</summary>
+/// <remarks>Available only on Linux; elsewhere no limit is applied.</remarks>
 internal static class OpenFiles
 {
     private const string Limits = "/proc/self/limits", Name = "Max open files", Folder = "/proc/self/fd";
@@ -13,33 +13,33 @@ internal static class OpenFiles
 
     private static long _refused;
 
-    /// <summary>The limit; null where there is none, or the system does not say.</summary>
+    /// <summary>The limit; null if it is unlimited or unknown.</summary>
     public static long? Limit => Read.Value;
 
-    /// <summary>How many are open; null where the system does not say. It looks at each.</summary>
+    /// <summary>The number of open descriptors, or null if unknown. Reading it enumerates them all.</summary>
     public static long? Count => Directory.Exists(Folder) ? Directory.EnumerateFileSystemEntries(Folder).LongCount() : null;
 
-    /// <summary>Connections that were refused, or ended, to leave files for what matters more.</summary>
+    /// <summary>The number of connections rejected or closed to conserve descriptors.</summary>
     public static long Refused => Volatile.Read(ref _refused);
 
-    /// <summary>Counts some of them.</summary>
+    /// <summary>Adds to the count of rejected connections.</summary>
     public static void CountRefused(int connections = 1) => Interlocked.Add(ref _refused, connections);
 }
 
-/// <summary>Files that whoever takes connections leaves to the rest of the process. Thread-safe.</summary>
-/// <remarks>.NET ends a process that needs a file, for a new thread for instance, and gets none.</remarks>
-/// <param name="share">Which part of all is left: 8 for an eighth.</param>
+/// <summary>Keeps listeners from using up the process's file descriptors. Thread-safe.</summary>
+/// <remarks>.NET aborts the process if it cannot get a descriptor, for a new thread for instance.</remarks>
+/// <param name="share">The divisor of the limit to reserve: 8 for an eighth.</param>
 internal sealed class FileReserve(long share)
 {
-    private long _unseen;
+    private long _acceptsUntilRecount;
 
-    /// <summary>Whether a connection that has just been taken is one too many.</summary>
+    /// <summary>Returns whether a newly accepted connection cuts into the reserve.</summary>
     public bool IsTouched()
     {
-        if (OpenFiles.Limit is not { } limit || Interlocked.Decrement(ref _unseen) > 0) return false;
+        if (OpenFiles.Limit is not { } limit || Interlocked.Decrement(ref _acceptsUntilRecount) > 0) return false;
         var free = limit - (limit / share) - (OpenFiles.Count ?? 0);
-        // Looking takes a while where many are open, so a part of those that are free may be taken unseen; other ports take some too.
-        Volatile.Write(ref _unseen, Math.Max(free / 4, 1));
+        // Counting is slow, so skip it for a quarter of the free descriptors; other listeners use them too.
+        Volatile.Write(ref _acceptsUntilRecount, Math.Max(free / 4, 1));
         return free < 0;
     }
 }

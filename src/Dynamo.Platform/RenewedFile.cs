@@ -2,67 +2,63 @@ using System.Text;
 
 namespace Dynamo.Platform;
 
-/// <summary>Makes something of a file's bytes; null, and a clause that says why, when they are no good.</summary>
+/// <summary>Parses a file's bytes; returns null and an error clause if they are invalid.</summary>
 internal delegate T? FileReader<out T>(byte[] bytes, out string error);
 
-/// <summary>What a file holds, read again when it changes; what it held before stays until it holds something good.</summary>
+/// <summary>A parsed file that is reloaded when it changes. Invalid content keeps the last valid value.</summary>
 /// <remarks>
-/// Files are compared by their bytes: where one is a link to a link, as Kubernetes mounts secrets, no time of it
-/// changes. What has changed is taken when two looks in a row find the same, so nobody takes half a file. One thread
-/// looks, once a second or so; any may ask for <see cref="Now"/>.
+/// Contents are compared, because timestamps do not change behind the symbolic links of a Kubernetes secret. A change
+/// is loaded once two consecutive polls agree, which avoids partly written files. One thread polls, about once a
+/// second; any thread may read <see cref="Now"/>.
 /// </remarks>
 internal sealed class RenewedFile<T>
     where T : class
 {
-    private const int MostBytes = 1 << 20;
+    private const int MaxBytes = 1 << 20;
     private readonly FileReader<T> _read;
-    private byte[] _taken;
-    private byte[]? _seen;
-    private bool _isJudged = true;
-    private volatile T _now;
+    private byte[] _loaded;
+    private byte[]? _lastPolled;
+    private bool _isHandled = true;
+    private volatile T _current;
 
-    private RenewedFile(string path, FileReader<T> read, byte[] bytes, T now)
+    private RenewedFile(string path, FileReader<T> read, byte[] bytes, T current)
     {
-        (Path, _read, _now) = (path, read, now);
-        _seen = _taken = bytes;
+        (Path, _read, _current) = (path, read, current);
+        _lastPolled = _loaded = bytes;
     }
 
-    /// <summary>The file.</summary>
     public string Path { get; }
 
-    /// <summary>What it held last that was good.</summary>
-    public T Now => _now;
+    /// <summary>The last valid value.</summary>
+    public T Now => _current;
 
-    /// <summary>Reads a file for the first time; null, and a clause that says why, when it is no good.</summary>
+    /// <summary>Loads a file; returns null and an error clause if it is invalid.</summary>
     public static RenewedFile<T>? Open(string path, FileReader<T> read, out string error) =>
-        Load(path, out error) is { } bytes && Try(read, bytes, out error) is { } now ? new(path, read, bytes, now) : null;
+        Load(path, out error) is { } bytes && Try(read, bytes, out error) is { } current ? new(path, read, bytes, current) : null;
 
-    /// <summary>Looks at the file.</summary>
-    /// <returns>
-    /// "" when what it holds has been taken; a clause that says why not, once for each content; null when there is nothing
-    /// to tell.
-    /// </returns>
+    /// <summary>Polls the file for changes.</summary>
+    /// <returns>"" after a reload; an error clause, once per invalid content; otherwise null.</returns>
     public string? Check()
     {
         var bytes = Load(Path, out var error);
-        if (!AreSame(bytes, _seen))
+        if (!AreSame(bytes, _lastPolled))
         {
-            (_seen, _isJudged) = (bytes, false);
+            (_lastPolled, _isHandled) = (bytes, false);
             return null;
         }
 
-        if (_isJudged) return null;
-        _isJudged = true;
+        if (_isHandled) return null;
+        _isHandled = true;
         if (bytes is null) return error;
-        if (AreSame(bytes, _taken)) return null;
-        if (Try(_read, bytes, out error) is not { } now) return error;
-        (_taken, _now) = (bytes, now);
+        if (AreSame(bytes, _loaded)) return null;
+        if (Try(_read, bytes, out error) is not { } current) return error;
+        (_loaded, _current) = (bytes, current);
         return "";
     }
 
     private static T? Try(FileReader<T> read, byte[] bytes, out string error)
     {
-#pragma warning disable CA1031 // Whatever is wrong with what somebody has put there, the one before is good.
+#pragma warning disable CA1031 // No parser failure may discard the last valid value.
         try
         {
             return read(bytes, out error);
@@ -80,7 +76,7 @@ internal sealed class RenewedFile<T>
         try
         {
             using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-            error = file.Length > MostBytes ? $"has more than {MostBytes} bytes" : "";
+            error = file.Length > MaxBytes ? $"has more than {MaxBytes} bytes" : "";
             if (error.Length > 0) return null;
             var bytes = new byte[file.Length];
             var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
@@ -126,7 +122,7 @@ internal static class SecretLines
 /// <summary>Text as editors, shells and other systems save it: UTF-8 or UTF-16, with a byte-order mark or without.</summary>
 internal static class SavedText
 {
-    /// <summary>The text, without a mark; what is not UTF-8, a legacy code page say, has U+FFFD in the place of it.</summary>
+    /// <summary>Decodes text and strips its byte-order mark. Invalid UTF-8 becomes U+FFFD.</summary>
     public static string Decode(ReadOnlySpan<byte> saved)
     {
         var (encoding, mark) = saved switch
@@ -135,7 +131,7 @@ internal static class SavedText
             [0xFF, 0xFE, 0, 0, ..] => (Encoding.UTF32, 4),
             [0xFF, 0xFE, ..] => (Encoding.Unicode, 2),
             [0xFE, 0xFF, ..] => (Encoding.BigEndianUnicode, 2),
-            // Without a mark: what people write here begins with a character of ASCII, and none holds a zero.
+            // Without a mark, detect UTF-16 by its zero byte: these files start with ASCII and contain no NUL.
             [not 0, 0, ..] => (Encoding.Unicode, 0),
             [0, not 0, ..] => (Encoding.BigEndianUnicode, 0),
             _ => (Encoding.UTF8, 0),

@@ -8,15 +8,12 @@ internal static class Signals
 {
     private const int Sigterm = 15;
 
-    /// <summary>Sends SIGTERM where there is one.</summary>
-    /// <remarks>
-    /// Windows has no such signal: there a console's Ctrl-C reaches every process started from it, so whoever stops has
-    /// nothing to send and only waits.
-    /// </remarks>
+    /// <summary>Sends SIGTERM, except on Windows.</summary>
+    /// <remarks>On Windows, Ctrl-C already reaches every process of the console, so the caller only waits.</remarks>
     public static void Terminate(Process process)
     {
         if (OperatingSystem.IsWindows() || process.HasExited) return;
-        // It may have ended in between; then there is nobody to tell and the result does not matter.
+        // The process may have exited meanwhile, so the result is ignored.
         _ = Kill(process.Id, Sigterm);
     }
 

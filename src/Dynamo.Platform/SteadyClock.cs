@@ -1,25 +1,22 @@
 namespace Dynamo.Platform;
 
-/// <summary>A clock that starts at the wall's time, never runs backwards, and follows the wall slowly.</summary>
+/// <summary>A monotonic clock that starts at wall-clock time and slews toward it.</summary>
 /// <remarks>
-/// Deadlines need a clock that no administrator can set back; timestamps of last-write-wins need one that does not
-/// drift away over months. So it runs with the machine's monotonic counter and is corrected by a millisecond a
-/// second at most. Thread-safe.
+/// Deadlines need a clock that never goes back, and last-write-wins timestamps need one that does not drift. This one
+/// follows the monotonic counter and is corrected by at most 1 ms per second. Thread-safe.
 /// </remarks>
 internal sealed class SteadyClock
 {
-    private const long CheckEvery = 1_000_000, LargestStep = 1_000;
-    private const int MostReadings = 10;
+    private const long CheckIntervalMicroseconds = 1_000_000, MaxStepMicroseconds = 1_000;
+    private const int MaxSamples = 10;
     private static readonly TimeSpan CloseEnough = TimeSpan.FromMicroseconds(20);
     private readonly Lock _lock = new();
     private readonly long _started;
     private long _offset;
-    private long _nextCheck = CheckEvery;
+    private long _nextCheck = CheckIntervalMicroseconds;
     private readonly TimeProvider _time;
     private long _last;
 
-    /// <summary>A clock.</summary>
-    /// <param name="time">Where the wall and the counter are read.</param>
     public SteadyClock(TimeProvider time)
     {
         _time = time;
@@ -33,19 +30,19 @@ internal sealed class SteadyClock
         get
         {
             var elapsed = Microseconds(_time.GetElapsedTime(_started));
-            if (elapsed >= Volatile.Read(ref _nextCheck)) Follow(elapsed);
+            if (elapsed >= Volatile.Read(ref _nextCheck)) Slew(elapsed);
             return Latest(Volatile.Read(ref _offset) + elapsed);
         }
     }
 
     private static long Microseconds(TimeSpan span) => span.Ticks / TimeSpan.TicksPerMicrosecond;
 
-    // What the wall showed when the counter stood at a timestamp. A thread may be stopped between two readings for as long as the
-    // machine likes, so the counter is read before and after the wall, and the closest pair of several counts.
+    // Returns the wall-clock time at a counter timestamp. A thread can be preempted between readings, so the counter
+    // is read before and after the wall clock, and the tightest of several samples is used.
     private static long WallAt(TimeProvider time, long timestamp)
     {
         var (closest, wall) = (TimeSpan.MaxValue, 0L);
-        for (var i = 0; i < MostReadings && closest > CloseEnough; i++)
+        for (var i = 0; i < MaxSamples && closest > CloseEnough; i++)
         {
             var before = time.GetTimestamp();
             var shown = time.GetUtcNow() - DateTimeOffset.UnixEpoch;
@@ -58,7 +55,7 @@ internal sealed class SteadyClock
         return wall;
     }
 
-    // After a step back the clock stands still until it has caught up with what it has already shown.
+    // After a backward correction, the clock holds still until it passes the last value returned.
     private long Latest(long now)
     {
         var last = Volatile.Read(ref _last);
@@ -72,14 +69,14 @@ internal sealed class SteadyClock
         return last;
     }
 
-    private void Follow(long elapsed)
+    private void Slew(long elapsed)
     {
         lock (_lock)
         {
             if (elapsed < _nextCheck) return;
             var error = WallAt(_time, _started) - _offset;
-            Volatile.Write(ref _offset, _offset + Math.Clamp(error, -LargestStep, LargestStep));
-            Volatile.Write(ref _nextCheck, elapsed + CheckEvery);
+            Volatile.Write(ref _offset, _offset + Math.Clamp(error, -MaxStepMicroseconds, MaxStepMicroseconds));
+            Volatile.Write(ref _nextCheck, elapsed + CheckIntervalMicroseconds);
         }
     }
 }

@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Dynamo.Platform;
 
-/// <summary>What one thread sleeps on until others have something for it. A wake-up that is given while it is awake ends its next sleep.</summary>
+/// <summary>An auto-reset event for a single waiting thread. A signal sent before the wait is not lost.</summary>
 /// <remarks>
-/// <c>Monitor.Pulse</c> wakes a thread that first wants the lock which its waker holds, and so sleeps again, up to four times where both run on one processor. Here the
-/// kernel counts (<c>eventfd</c>), and the thread wakes once; give it after the lock that guards its work has been left. Elsewhere than on Linux it is a monitor.
+/// A thread woken by <c>Monitor.Pulse</c> blocks again on the signaler's lock, up to four times on one core. With
+/// <c>eventfd</c> it wakes once; signal after releasing the lock that guards its work. Other systems use a monitor.
 /// </remarks>
 internal sealed class Wakeup : IDisposable
 {
@@ -14,9 +14,9 @@ internal sealed class Wakeup : IDisposable
     private const short PollIn = 1;
     private readonly int _file = OperatingSystem.IsLinux() ? eventfd(0, CloseOnExec) : -1;
     private readonly object _gate = new();
-    private bool _isGiven;
+    private bool _isSignaled;
 
-    /// <summary>Ends the sleep of the one thread that uses this, or its next one.</summary>
+    /// <summary>Ends the current or next wait.</summary>
     public void Give()
     {
         if (_file >= 0)
@@ -28,27 +28,26 @@ internal sealed class Wakeup : IDisposable
 
         lock (_gate)
         {
-            _isGiven = true;
+            _isSignaled = true;
             Monitor.Pulse(_gate);
         }
     }
 
-    /// <summary>Sleeps until a wake-up is given, or was since the last sleep.</summary>
-    /// <param name="limit">For how long at most; null for ever.</param>
-    /// <returns>Whether there was one; false when the time has passed.</returns>
+    /// <summary>Waits for a signal; returns false on timeout.</summary>
+    /// <param name="limit">The timeout; null to wait indefinitely.</param>
     public bool Wait(TimeSpan? limit = null)
     {
         if (_file >= 0) return (limit is not { } time || Poll(time)) && Read();
         lock (_gate)
         {
-            while (!_isGiven)
+            while (!_isSignaled)
                 if (!Monitor.Wait(_gate, limit ?? Timeout.InfiniteTimeSpan)) return false;
-            _isGiven = false;
+            _isSignaled = false;
             return true;
         }
     }
 
-    /// <summary>Nobody sleeps on it any more, or will.</summary>
+    /// <summary>Closes the descriptor. No thread may be waiting.</summary>
     public void Dispose()
     {
         if (_file >= 0) _ = close(_file);
@@ -61,11 +60,11 @@ internal sealed class Wakeup : IDisposable
         return true;
     }
 
-    // Upwards, so that it does not wake in vain. A signal ends it early, which whoever sleeps bears.
+    // Rounds up to avoid waking too early. Callers tolerate an early return caused by a POSIX signal.
     private bool Poll(TimeSpan time)
     {
-        var ask = new PollRequest { File = _file, Events = PollIn };
-        return poll(ref ask, 1, (int)Math.Ceiling(Math.Min(time.TotalMilliseconds, int.MaxValue))) > 0;
+        var request = new PollRequest { File = _file, Events = PollIn };
+        return poll(ref request, 1, (int)Math.Ceiling(Math.Min(time.TotalMilliseconds, int.MaxValue))) > 0;
     }
 
     [StructLayout(LayoutKind.Sequential)]
@@ -86,7 +85,7 @@ internal sealed class Wakeup : IDisposable
     private static extern nint write(int file, ref ulong count, nuint length);
 
     [DllImport("libc")]
-    private static extern int poll(ref PollRequest asks, nuint count, int milliseconds);
+    private static extern int poll(ref PollRequest requests, nuint count, int milliseconds);
 
     [DllImport("libc")]
     private static extern int close(int file);

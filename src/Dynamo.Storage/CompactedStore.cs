@@ -2,17 +2,17 @@ using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
-/// <summary>Gives the disk back what deletes have left free in the store of a node that is stopped.</summary>
+/// <summary>Reclaims the disk space that deletes have freed in the store of a stopped node.</summary>
 /// <remarks>
-/// A database uses free pages again and never gets shorter by itself. So it is copied without them, and the copy takes its place at once: whoever is killed
-/// meanwhile leaves the old one. Its format stays the same, so each version that could open the folder still can.
+/// SQLite reuses free pages but never shrinks the file. A compact copy atomically replaces the database, so an
+/// interruption leaves the original intact. The format version does not change.
 /// </remarks>
 public static class CompactedStore
 {
     /// <summary>Compacts the store of a folder that no process has open.</summary>
     /// <param name="folder">The node's data folder.</param>
     /// <returns>The bytes of the database before and after.</returns>
-    /// <exception cref="StorageOpenException">It cannot be done, one sentence says why; the store is as it was.</exception>
+    /// <exception cref="StorageOpenException">Compaction failed; the store is unchanged.</exception>
     public static (long Before, long After) Write(string folder)
     {
         var path = Path.Combine(folder, SqliteEngine.FileName);
@@ -48,12 +48,12 @@ public static class CompactedStore
         using (var store = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false))
         {
             Schema.CheckOwner(store, path);
-            // All that is in the log goes into the database, and the log goes: it would be taken for that of the copy. The next start makes another.
+            // Checkpoint and delete the log, which would otherwise be applied to the copy.
             store.Execute("PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");
             var needed = (store.Number("PRAGMA page_count") - store.Number("PRAGMA freelist_count")) * store.Number("PRAGMA page_size");
             if (DiskSpace.Free(Path.GetDirectoryName(path)!) is { } free && free < needed)
                 throw new StorageOpenException(
-                    $"There is no room to compact {path}: what it holds takes {needed >> 20} MiB beside it for a moment, and the disk has {free >> 20} MiB left.");
+                    $"There is no room to compact {path}: it needs {needed >> 20} MiB of temporary space, and the disk has {free >> 20} MiB left.");
             using var copy = new Statement(store.Handle, "VACUUM INTO ?1");
             copy.Bind(1, draft).Run();
         }

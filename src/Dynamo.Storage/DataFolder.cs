@@ -3,27 +3,27 @@ using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
-/// <summary>The folder that a node keeps everything in, and the file in it that says whose it is.</summary>
+/// <summary>A node's data directory and the marker file that identifies its owner.</summary>
 /// <remarks>
-/// A folder belongs to one node and one cluster for good. Both runtimes keep the same in it, so either may go on with what the other began; that one
-/// is named for older versions, which do not. The file is text, one <c>name=value</c> a line.
+/// A directory permanently belongs to one node and one cluster. Either runtime can open it; the runtime is recorded
+/// only for older versions, which check it. The marker has one <c>name=value</c> per line.
 /// </remarks>
 public static class DataFolder
 {
     /// <summary>The name of the file.</summary>
     public const string MarkerFile = "dynamo.node";
 
-    /// <summary>Makes the folder when there is none and takes it into possession, or checks that it is possessed already.</summary>
+    /// <summary>Creates and claims a directory, or checks that it already belongs to this node.</summary>
     /// <param name="path">The folder.</param>
     /// <param name="runtime">"akka" or "embedded".</param>
     /// <param name="node">The node.</param>
-    /// <param name="founding">The cluster.</param>
-    /// <exception cref="StorageOpenException">The folder cannot be used, or belongs to somebody else; one sentence says why.</exception>
+    /// <param name="founding">The cluster's bootstrap configuration.</param>
+    /// <exception cref="StorageOpenException">It is unusable or belongs to another node or cluster.</exception>
     public static void Claim(string path, string runtime, NodeId node, Founding founding) =>
         Claim(path, runtime, node, founding.ClusterId, founding);
 
-    /// <summary>The same, for a cluster that is known by its id.</summary>
-    /// <exception cref="StorageOpenException">The folder cannot be used, or belongs to somebody else; one sentence says why.</exception>
+    /// <summary>Creates and claims a directory, or checks its owner, given the cluster's id.</summary>
+    /// <exception cref="StorageOpenException">It is unusable or belongs to another node or cluster.</exception>
     public static void Claim(string path, string runtime, NodeId node, string clusterId) => Claim(path, runtime, node, clusterId, null);
 
     private static void Claim(string path, string runtime, NodeId node, string clusterId, Founding? founding)
@@ -42,9 +42,9 @@ public static class DataFolder
             var found = File.ReadLines(marker).Take(16).ToArray();
             var (owner, cluster) = (Found("node"), Found("cluster"));
             if (owner != node.Name)
-                throw new StorageOpenException($"The data folder {path} belongs to another node: {owner}, and this one is {node}. Each has a folder of its own, for life.");
+                throw new StorageOpenException($"The data folder {path} belongs to another node: {owner}, and this one is {node}. Give each node its own directory.");
             if (cluster != clusterId)
-                throw new StorageOpenException($"The data folder {path} belongs to another cluster: {Difference(founding, cluster)}. Set what it was made with, or another folder.");
+                throw new StorageOpenException($"The data folder {path} belongs to another cluster: {Difference(founding, cluster)}. Restore the original settings, or use another directory.");
 
             // Earlier versions created these files readable by everyone.
             foreach (var name in (string[])[SqliteEngine.FileName, SqliteEngine.FileName + LogShim.Suffix])
@@ -59,7 +59,7 @@ public static class DataFolder
         }
     }
 
-    // An id says nothing to anybody; the number of partitions is what people forget most, and can be tried.
+    // A cluster id means nothing to a user. The usual mistake is the partition count, so try each possible one.
     private static string Difference(Founding? here, string there)
     {
         for (var partitions = PartitionId.MinCount; here is not null && partitions <= PartitionId.MaxCount; partitions *= 2)
@@ -69,10 +69,10 @@ public static class DataFolder
     }
 }
 
-/// <summary>How much a store's files take, and how much room their disk has left.</summary>
+/// <summary>Measures a store's disk usage and free space.</summary>
 public static class DiskSpace
 {
-    /// <summary>Bytes that this process may still write where a folder lies; null where the system does not say.</summary>
+    /// <summary>Returns the bytes available to this process on a directory's disk, or null if unknown.</summary>
     public static long? Free(string folder)
     {
         try
@@ -92,7 +92,7 @@ public static class DiskSpace
     /// <summary>The bytes of a database with its write-ahead log and index.</summary>
     internal static long UsedBy(string database) => SizeOf(database) + SizeOf(database + "-wal") + SizeOf(database + "-shm");
 
-    // The log comes and goes with the connections.
+    // The log exists only while a connection is open.
     private static long SizeOf(string file)
     {
         try
@@ -106,5 +106,5 @@ public static class DiskSpace
     }
 }
 
-/// <summary>A store cannot be opened; the message is one sentence that names the path and the reason.</summary>
+/// <summary>Thrown when a store cannot be opened. The message gives the path and the reason.</summary>
 public sealed class StorageOpenException(string sentence, Exception? cause = null) : Exception(sentence, cause);

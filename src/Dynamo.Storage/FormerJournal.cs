@@ -2,25 +2,24 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// The journal in which nodes over Akka.NET kept membership and buckets' properties before these lay in the store.
-/// </summary>
+/// <summary>Imports the journal in which older Akka.NET nodes kept membership and bucket properties.</summary>
 /// <remarks>
 /// <code>
-///   snapshot       sequence_nr, payload: version, founding, properties, membership (each behind its length; version 1 has no membership)
-///   event_journal  sequence_nr, manifest, payload: "F" founding, "P" properties, "M" membership
+///   snapshot       sequence_nr, payload: version, then length-prefixed bootstrap configuration, properties and
+///                  membership (absent in version 1)
+///   event_journal  sequence_nr, manifest, payload: "F" bootstrap configuration, "P" properties, "M" membership
 /// </code>
-/// Each event holds all there is to say of its kind, so the last of a kind counts, and the bytes are those of the store's cells.
+/// Each event holds the full state of its kind, encoded like the store's metadata entry, so the last one wins.
 /// </remarks>
 public static class FormerJournal
 {
     /// <summary>The name of its file in a data folder.</summary>
     public const string FileName = "journal.db";
 
-    /// <summary>Moves what a folder's journal says into the store, and removes the journal when that is durable.</summary>
+    /// <summary>Imports a directory's journal into the store, and deletes it once the import is durable.</summary>
     /// <param name="folder">The data folder; nothing happens when it has no journal.</param>
-    /// <param name="store">The folder's store. What it says itself is newer and stays.</param>
-    /// <exception cref="StorageOpenException">The journal cannot be read or removed, or the store cannot be written; one sentence says why.</exception>
+    /// <param name="store">The directory's store. Its existing entries are newer and are kept.</param>
+    /// <exception cref="StorageOpenException">The journal cannot be read, imported or removed.</exception>
     public static async Task MoveInto(string folder, IStorageEngine store)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -46,7 +45,7 @@ public static class FormerJournal
 
     private static IEnumerable<StoreChange.PutCell> Read(string path)
     {
-        // Whatever a process that was killed left half done is finished by whoever may write.
+        // Opened for writing so that SQLite can recover from an interrupted transaction.
         using var journal = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false);
         var (until, properties, membership) = (0L, Array.Empty<byte>(), Array.Empty<byte>());
         if (journal.Number("SELECT COUNT(*) FROM sqlite_master WHERE name = 'snapshot'") > 0)

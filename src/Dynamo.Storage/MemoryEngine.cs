@@ -9,15 +9,14 @@ namespace Dynamo.Storage;
 /// A store in this process's memory: what is applied counts as durable, and nothing outlives <see cref="Dispose"/>.
 /// </summary>
 /// <remarks>
-/// One lock guards everything: an operation takes a fraction of a microsecond, so finer locks would cost more than
-/// they save. Records are kept as bytes, and a short one is written over the one that it replaces: what the garbage collector
-/// finds alive it moves twice before it rests, which holds everybody up, so a write should leave nothing new behind.
+/// One lock guards everything, because operations take under a microsecond. Records are kept as bytes, and small ones
+/// are overwritten in place: the garbage collector would move each new long-lived object twice, pausing all threads.
 /// </remarks>
 public sealed partial class MemoryEngine : IStorageEngine
 {
     private readonly Lock _lock = new();
 
-    // By the partition's index; null where there are no records. It grows with the highest one that was written to.
+    // Indexed by partition and grown on demand; null for a partition without records.
     private Partition?[] _records = [];
     private readonly SortedDictionary<NodeId, SortedShelf<Hint>> _hints = [];
     private readonly Dictionary<PartitionId, GenerationLease> _leases = [];
@@ -30,8 +29,8 @@ public sealed partial class MemoryEngine : IStorageEngine
     private int _hintOwners;
     private bool _disposed;
 
-    // An earlier engine's stamps are forgotten with it, but a late message may still name one. The clock in 100 ns is
-    // above all that an earlier run gave out, unless it gave out ten million a second.
+    // A late message may carry a stamp from an earlier run. The time in 100 ns ticks is above all such stamps unless
+    // that run issued ten million per second.
     private ulong _lastHintStamp = (ulong)DateTime.UtcNow.Ticks;
 
     /// <inheritdoc/>
@@ -43,7 +42,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     /// <inheritdoc/>
     public bool IsImmediate => true;
 
-    /// <summary>0: nothing fails here.</summary>
+    /// <summary>Always 0, because in-memory transactions cannot fail.</summary>
     public long FailedTransactions => 0;
 
     /// <inheritdoc/>
@@ -59,7 +58,7 @@ public sealed partial class MemoryEngine : IStorageEngine
                 foreach (var change in changes) Apply(change);
         }
 
-        // Outside the lock, so that a callback that waits for somebody who reads this store cannot hang both.
+        // Outside the lock, so that a callback that waits for a reader of this store cannot deadlock.
         done(disposed ? new WriteResult("The store is closed.") : WriteResult.Durable);
     }
 
@@ -69,7 +68,7 @@ public sealed partial class MemoryEngine : IStorageEngine
         lock (_lock)
         {
             if (_disposed) return new StoreRead(StoreReadStatus.Failed, Error: "The store is closed.");
-            return Rows(partition) is { } rows && rows.Shelf.TryGet(key, out var row)
+            return Rows(partition) is { } rows && rows.Table.TryGet(key, out var row)
                 ? new StoreRead(StoreReadStatus.Found, row.Stored())
                 : new StoreRead(StoreReadStatus.Missing);
         }
@@ -81,7 +80,7 @@ public sealed partial class MemoryEngine : IStorageEngine
         lock (_lock)
         {
             return Rows(partition) is { } rows
-                ? rows.Shelf.Page(new KeyRange(null, after), limit).ConvertAll(static item => (item.Key, item.Item.Stored()))
+                ? rows.Table.Page(new KeyRange(null, after), limit).ConvertAll(static item => (item.Key, item.Item.Stored()))
                 : [];
         }
     }
@@ -93,7 +92,7 @@ public sealed partial class MemoryEngine : IStorageEngine
         lock (_lock)
         {
             if (Rows(partition) is not { } rows) return false;
-            var page = rows.Shelf.Page(KeyRange.OfRows(whole, after), limit);
+            var page = rows.Table.Page(KeyRange.OfRows(whole, after), limit);
             foreach (var (key, row) in page) take(key.Name, row.Body);
             return page.Count == limit;
         }
@@ -107,7 +106,7 @@ public sealed partial class MemoryEngine : IStorageEngine
         lock (_lock)
         {
             return Rows(partition) is { } rows
-                ? rows.Shelf.Page(range, limit).ConvertAll(item => (item.Key, item.Item.IsDeleted))
+                ? rows.Table.Page(range, limit).ConvertAll(item => (item.Key, item.Item.IsDeleted))
                 : [];
         }
     }
@@ -120,7 +119,7 @@ public sealed partial class MemoryEngine : IStorageEngine
 
         IndexRow RowOf(MemoryIndex.Entry entry)
         {
-            var record = Rows(entry.Partition)!.Shelf.TryGet(entry.Key, out var row) ? row.Body : default;
+            var record = Rows(entry.Partition)!.Table.TryGet(entry.Key, out var row) ? row.Body : default;
             return IndexRows.At(record, range.Field, entry.Place, entry.Partition)!.Value;
         }
     }
@@ -128,13 +127,13 @@ public sealed partial class MemoryEngine : IStorageEngine
     /// <inheritdoc/>
     public IReadOnlyList<PartitionId> Partitions()
     {
-        lock (_lock) return [.. Kept().Select(static p => p.Id)];
+        lock (_lock) return [.. NonEmptyPartitions().Select(static p => p.Id)];
     }
 
     /// <inheritdoc/>
     public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes()
     {
-        lock (_lock) return Kept().ToImmutableSortedDictionary(static p => p.Id, static p => p.Rows.Size);
+        lock (_lock) return NonEmptyPartitions().ToImmutableSortedDictionary(static p => p.Id, static p => p.Rows.Size);
     }
 
     /// <inheritdoc/>
@@ -146,19 +145,19 @@ public sealed partial class MemoryEngine : IStorageEngine
     /// <inheritdoc/>
     public Hint? ReadHint(NodeId owner, Key key)
     {
-        lock (_lock) return _hints.TryGetValue(owner, out var shelf) && shelf.TryGet(key, out var hint) ? hint : null;
+        lock (_lock) return _hints.TryGetValue(owner, out var table) && table.TryGet(key, out var hint) ? hint : null;
     }
 
     /// <inheritdoc/>
     public IReadOnlyList<Hint> HintsFor(Key key)
     {
-        // Every get asks, and mostly there is none for anybody.
+        // Every get calls this and there are usually no hints, so avoid the lock.
         if (Volatile.Read(ref _hintOwners) == 0) return [];
         lock (_lock)
         {
             var found = new List<Hint>();
-            foreach (var shelf in _hints.Values)
-                if (shelf.TryGet(key, out var hint)) found.Add(hint);
+            foreach (var table in _hints.Values)
+                if (table.TryGet(key, out var hint)) found.Add(hint);
             return found;
         }
     }
@@ -168,8 +167,8 @@ public sealed partial class MemoryEngine : IStorageEngine
     {
         lock (_lock)
         {
-            return _hints.TryGetValue(owner, out var shelf)
-                ? shelf.Page(new KeyRange(null, after), limit).ConvertAll(item => item.Item)
+            return _hints.TryGetValue(owner, out var table)
+                ? table.Page(new KeyRange(null, after), limit).ConvertAll(item => item.Item)
                 : [];
         }
     }
@@ -179,8 +178,8 @@ public sealed partial class MemoryEngine : IStorageEngine
     {
         lock (_lock)
         {
-            return _hints.TryGetValue(owner, out var shelf)
-                ? shelf.Page(KeyRange.OfRows(whole, after), limit).ConvertAll(item => item.Item)
+            return _hints.TryGetValue(owner, out var table)
+                ? table.Page(KeyRange.OfRows(whole, after), limit).ConvertAll(item => item.Item)
                 : [];
         }
     }
@@ -188,7 +187,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     /// <inheritdoc/>
     public long HintCount(NodeId owner)
     {
-        lock (_lock) return _hints.TryGetValue(owner, out var shelf) ? shelf.Count : 0;
+        lock (_lock) return _hints.TryGetValue(owner, out var table) ? table.Count : 0;
     }
 
     /// <inheritdoc/>
@@ -211,7 +210,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     /// <inheritdoc/>
     public StoreCounts Counts()
     {
-        lock (_lock) return new StoreCounts(_recordCount, _tombstones, Kept().Count());
+        lock (_lock) return new StoreCounts(_recordCount, _tombstones, NonEmptyPartitions().Count());
     }
 
     /// <inheritdoc/>
@@ -237,19 +236,19 @@ public sealed partial class MemoryEngine : IStorageEngine
             case StoreChange.PutRecord put:
                 if (put.Partition.Index >= _records.Length) Array.Resize(ref _records, Math.Max(put.Partition.Index + 1, _records.Length * 2));
                 var rows = _records[put.Partition.Index] ??= new Partition();
-                if (rows.Shelf.TryGet(put.Key, out var row)) Count(rows, put.Key, row, -1);
-                else rows.Shelf.Put(put.Key, row = new Row());
+                if (rows.Table.TryGet(put.Key, out var row)) Count(rows, put.Key, row, -1);
+                else rows.Table.Put(put.Key, row = new Row());
                 var (before, body) = (row.Terms(), RecordCodec.ToBytes(put.Stored.Record, _scratch));
                 var after = IndexRows.TermsOf(body);
-                row.Keep(put.Stored, body, after.Count > 0);
+                row.Set(put.Stored, body, after.Count > 0);
                 _index.Change(put.Partition, put.Key, before, after);
                 Count(rows, put.Key, row, +1);
                 break;
             case StoreChange.RemoveRecord remove when Rows(remove.Partition) is { } held:
-                var removed = held.Shelf.Remove(remove.Key);
+                var removed = held.Table.Remove(remove.Key);
                 Count(held, remove.Key, removed, -1);
                 if (removed is not null) _index.Change(remove.Partition, remove.Key, removed.Terms(), []);
-                if (held.Shelf.Count == 0) _records[remove.Partition.Index] = null;
+                if (held.Table.Count == 0) _records[remove.Partition.Index] = null;
                 break;
             case StoreChange.RemoveRecord:
                 break;
@@ -277,7 +276,7 @@ public sealed partial class MemoryEngine : IStorageEngine
 
     private Partition? Rows(PartitionId partition) => partition.Index < _records.Length ? _records[partition.Index] : null;
 
-    private IEnumerable<(PartitionId Id, Partition Rows)> Kept() =>
+    private IEnumerable<(PartitionId Id, Partition Rows)> NonEmptyPartitions() =>
         _records.Index().Where(static p => p.Item is not null).Select(static p => (new PartitionId(p.Index), p.Item!));
 
     private void Count(Partition rows, Key key, Row? row, int sign)
@@ -290,7 +289,7 @@ public sealed partial class MemoryEngine : IStorageEngine
 
     private sealed class Partition
     {
-        public SortedShelf<Row> Shelf { get; } = new();
+        public SortedShelf<Row> Table { get; } = new();
 
         public PartitionSize Size { get; set; }
     }
@@ -298,8 +297,8 @@ public sealed partial class MemoryEngine : IStorageEngine
     // Changed and read under the lock.
     private sealed class Row
     {
-        // Longer ones are shared with the records that come in and go out: to copy them would cost more than it saves.
-        private const int LongestCopied = 1024;
+        // Larger bodies are shared with callers' records, because copying them costs more than it saves.
+        private const int MaxCopiedBytes = 1024;
 
         private byte[] _body = [];
         private ulong _generation, _floor;
@@ -311,27 +310,27 @@ public sealed partial class MemoryEngine : IStorageEngine
 
         public ReadOnlySpan<byte> Body => _body.AsSpan(0, Length);
 
-        /// <summary>What it has in the index.</summary>
+        /// <summary>Returns the record's index terms.</summary>
         public IReadOnlyList<IndexedTerm> Terms() => _isIndexed ? IndexRows.TermsOf(Body) : [];
 
-        public void Keep(StoredRecord stored, byte[] body, bool isIndexed)
+        public void Set(StoredRecord stored, byte[] body, bool isIndexed)
         {
             _isIndexed = isIndexed;
             (_generation, _floor) = (stored.Generation, stored.Floor);
             (Length, IsDeleted) = (body.Length, stored.Record.IsDeleted);
-            if (body.Length > LongestCopied)
+            if (body.Length > MaxCopiedBytes)
             {
                 _body = body;
                 return;
             }
 
-            // A little longer than need be: the next one has a longer number or another node in its clock.
-            if (_body.Length < body.Length || _body.Length > LongestCopied) _body = new byte[(body.Length + 63) & ~31];
+            // Leave slack, since the next version may have a larger counter or another node in its vector clock.
+            if (_body.Length < body.Length || _body.Length > MaxCopiedBytes) _body = new byte[(body.Length + 63) & ~31];
             body.CopyTo(_body, 0);
         }
 
         public StoredRecord Stored() => new(
-            RecordCodec.OfBytes(Length > LongestCopied ? _body : _body.AsSpan(0, Length).ToArray()), _generation, _floor);
+            RecordCodec.OfBytes(Length > MaxCopiedBytes ? _body : _body.AsSpan(0, Length).ToArray()), _generation, _floor);
     }
 }
 
@@ -349,15 +348,15 @@ internal sealed class SortedShelf<T>
 
     public bool TryGet(Key key, [MaybeNullWhen(false)] out T item) => _items.TryGetValue(key, out item);
 
-    /// <summary>Stores an item, in the place of the one there is.</summary>
+    /// <summary>Adds or replaces an item.</summary>
     public void Put(Key key, T item)
     {
-        ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out var isThere);
+        ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out var exists);
         place = item;
-        if (!isThere) _order.Add(key);
+        if (!exists) _order.Add(key);
     }
 
-    /// <summary>Removes an item and gives it; null when there was none.</summary>
+    /// <summary>Removes and returns an item, or returns null if it is absent.</summary>
     public T? Remove(Key key)
     {
         if (!_items.Remove(key, out var removed)) return null;
@@ -380,17 +379,15 @@ internal sealed class SortedShelf<T>
     }
 }
 
-/// <summary>The keys that a scan asks for: of one bucket, of one data type or of all, and above a key.</summary>
+/// <summary>The keys of a scan: one bucket, one CRDT's rows or all keys, optionally after a given key.</summary>
 internal readonly struct KeyRange
 {
-    // Of a plain key, and of a data type's row, which begins with the length of its key.
+    // The lowest names of a plain key and of a CRDT row, which starts with the length of its key.
     private static readonly byte[] LowestName = [0], LowestRow = [0, 1, 0];
 
-    private readonly Key? _whole;
+    private readonly Key? _crdtKey;
 
-    /// <summary>A range.</summary>
-    /// <param name="bucket">The bucket; null for all.</param>
-    /// <param name="after">The key below the first; null for no bound. It may lie in another bucket.</param>
+    /// <summary>Creates the range of a bucket (null for all) after a key, which may be in another bucket.</summary>
     public KeyRange(string? bucket, Key? after)
     {
         After = after;
@@ -411,9 +408,9 @@ internal readonly struct KeyRange
     }
 
     private KeyRange(Key whole, Key? after)
-        : this((string?)null, after) => (_whole, Start) = (whole, after ?? whole);
+        : this((string?)null, after) => (_crdtKey, Start) = (whole, after ?? whole);
 
-    /// <summary>The rows of a data type, and its own, above a key.</summary>
+    /// <summary>Returns the range of a CRDT's rows, including its own, after a key.</summary>
     public static KeyRange OfRows(Key whole, Key? after) => new(whole, after);
 
     /// <summary>The bucket's UTF-8 bytes; null for all buckets.</summary>
@@ -422,7 +419,7 @@ internal readonly struct KeyRange
     /// <summary>Whether no key can be in the range.</summary>
     public bool IsEmpty { get; }
 
-    /// <summary>The key just below the range; null when the bucket, or nothing, bounds it there.</summary>
+    /// <summary>The exclusive lower bound; null if the range starts at the bucket's first key or is unbounded.</summary>
     public Key? After { get; }
 
     /// <summary>A key at or below the first of the range; null for no bound.</summary>
@@ -431,10 +428,10 @@ internal readonly struct KeyRange
     /// <summary>Whether a key is in the range.</summary>
     public bool Contains(Key key) =>
         !IsEmpty && (After is null || key.CompareTo(After) > 0)
-        && (BucketUtf8 is null || key.BucketUtf8.SequenceEqual(BucketUtf8)) && (_whole is null || key.IsRowOf(_whole));
+        && (BucketUtf8 is null || key.BucketUtf8.SequenceEqual(BucketUtf8)) && (_crdtKey is null || key.IsRowOf(_crdtKey));
 
-    /// <summary>Whether a key, and so all above it, lies above the range.</summary>
-    public bool IsBelow(Key key) => _whole is null
+    /// <summary>Returns whether the whole range sorts before the key.</summary>
+    public bool IsBelow(Key key) => _crdtKey is null
         ? BucketUtf8 is not null && key.BucketUtf8.SequenceCompareTo(BucketUtf8) > 0
-        : !key.IsRowOf(_whole) && key.CompareTo(_whole) > 0;
+        : !key.IsRowOf(_crdtKey) && key.CompareTo(_crdtKey) > 0;
 }

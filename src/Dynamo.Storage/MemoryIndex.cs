@@ -13,11 +13,7 @@ internal sealed class MemoryIndex
 
     private readonly Dictionary<(string Bucket, string Field), SortedSet<Entry>> _fields = [];
 
-    /// <summary>A key's record has changed.</summary>
-    /// <param name="partition">Its partition.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="before">The terms that it had.</param>
-    /// <param name="after">Those that it has.</param>
+    /// <summary>Updates the index for a key whose terms change.</summary>
     public void Change(PartitionId partition, Key key, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
     {
         foreach (var (term, isNew) in TermChanges.Between(before, after))
@@ -36,7 +32,7 @@ internal sealed class MemoryIndex
         }
     }
 
-    /// <summary>What lies in a range, in order.</summary>
+    /// <summary>Returns the entries of a range in order.</summary>
     public IEnumerable<Entry> Scan(IndexRange range)
     {
         if (!_fields.TryGetValue((range.Bucket, range.Field), out var entries)) yield break;
@@ -51,7 +47,6 @@ internal sealed class MemoryIndex
         }
     }
 
-    /// <summary>Forgets everything.</summary>
     public void Clear() => _fields.Clear();
 
     /// <summary>A term of a key.</summary>

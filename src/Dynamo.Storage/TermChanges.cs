@@ -2,16 +2,13 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>What a write changes in an index.</summary>
+/// <summary>Computes the index changes caused by a write.</summary>
 /// <remarks>
-/// An index says which record has which term, and nothing else of the record. So a write that changes no term leaves it alone, and whoever scans it
-/// looks into the records that it finds.
+/// The index stores only which record has which term, so a write that changes no term does not touch it.
 /// </remarks>
 internal static class TermChanges
 {
-    /// <summary>The terms that only one of two records of a key has, and whether that is the later one.</summary>
-    /// <param name="before">The terms of the earlier record, in order.</param>
-    /// <param name="after">Those of the later one.</param>
+    /// <summary>Compares two sorted term lists and returns the added (<c>IsNew</c>) and removed terms.</summary>
     public static IEnumerable<(IndexedTerm Term, bool IsNew)> Between(IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
     {
         var (i, j) = (0, 0);

@@ -5,11 +5,11 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Dynamo.Platform;
 
-/// <summary>A certificate authority in a folder, and certificates of nodes that it signs.</summary>
+/// <summary>Creates a development certificate authority and the node certificates that it signs.</summary>
 /// <remarks>
 /// <code>
-///   ca.pfx    the authority with its private key, without a password: who has it can make certificates that all trust
-///   ca.crt    the authority for those who trust it, as PEM
+///   ca.pfx    the authority and its private key, without a password; anyone who has it can issue trusted certificates
+///   ca.crt    the authority's public certificate, as PEM
 ///   NAME.pfx  a node's certificate with its private key, and the authority
 /// </code>
 /// </remarks>
@@ -18,20 +18,20 @@ internal static class DevelopmentCertificates
     private const string ServerAuth = "1.3.6.1.5.5.7.3.1", ClientAuth = "1.3.6.1.5.5.7.3.2";
     private const int AuthorityDays = 3650;
 
-    // Clocks of machines differ.
-    private static readonly TimeSpan Slack = TimeSpan.FromHours(1);
+    // Certificates are backdated to allow for clock skew.
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
 
-    /// <summary>The file of the authority for those who trust it.</summary>
+    /// <summary>Returns the path of the authority's public certificate.</summary>
     public static string AuthorityFile(string folder) => Path.Combine(folder, "ca.crt");
 
     /// <summary>The file of a node's certificate.</summary>
     public static string NodeFile(string folder, string name) => Path.Combine(folder, name + ".pfx");
 
-    /// <summary>Makes a node's certificate, and the authority first where there is none.</summary>
-    /// <param name="options">Checked options.</param>
-    /// <param name="from">When it begins to be good; it is good an hour earlier, since clocks differ.</param>
-    /// <returns>Whether the authority was made too.</returns>
-    /// <exception cref="IOException">A file is there already, or cannot be written; the message says which.</exception>
+    /// <summary>Creates a node's certificate, and the authority if it does not exist.</summary>
+    /// <param name="options">Validated options.</param>
+    /// <param name="from">The start of validity, which is backdated by an hour for clock skew.</param>
+    /// <returns>Whether the authority was also created.</returns>
+    /// <exception cref="IOException">A file already exists or cannot be written.</exception>
     public static bool Create(CertificateOptions options, DateTimeOffset from)
     {
         var file = NodeFile(options.Folder, options.Name);
@@ -49,7 +49,7 @@ internal static class DevelopmentCertificates
         return isNew;
     }
 
-    /// <summary>The hosts that a node's certificate is good for; none when there is none that can be read.</summary>
+    /// <summary>Returns the hosts that a node's certificate is valid for; empty if it cannot be read.</summary>
     public static IReadOnlyList<string> HostsOf(string folder, string name, string password)
     {
         if (CertificateFile.Read(NodeFile(folder, name), password, now: null, out _) is not { } known) return [];
@@ -68,7 +68,7 @@ internal static class DevelopmentCertificates
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        return request.CreateSelfSigned(from - Slack, from.AddDays(AuthorityDays));
+        return request.CreateSelfSigned(from - ClockSkew, from.AddDays(AuthorityDays));
     }
 
     private static X509Certificate2 Sign(X509Certificate2 authority, CertificateOptions options, DateTimeOffset from)
@@ -83,7 +83,7 @@ internal static class DevelopmentCertificates
         request.CertificateExtensions.Add(Names(options.Hosts));
         var until = from.AddDays(options.Days);
         if (until > authority.NotAfter) until = authority.NotAfter;
-        using var signed = request.Create(authority, from - Slack, until, RandomNumberGenerator.GetBytes(16));
+        using var signed = request.Create(authority, from - ClockSkew, until, RandomNumberGenerator.GetBytes(16));
         return signed.CopyWithPrivateKey(key);
     }
 
@@ -104,15 +104,15 @@ internal static class DevelopmentCertificates
         else Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    // Made with these permissions, not given them later: nobody reads it in between. A node that starts meanwhile finds the one before.
+    // The mode is set at creation so the key is never exposed. The rename is atomic, for nodes starting meanwhile.
     private static void Write(string file, byte[] bytes)
     {
-        var made = file + ".new";
-        File.Delete(made);
+        var temporary = file + ".new";
+        File.Delete(temporary);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using (var stream = new FileStream(made, options)) stream.Write(bytes);
-        File.Move(made, file, overwrite: true);
+        using (var stream = new FileStream(temporary, options)) stream.Write(bytes);
+        File.Move(temporary, file, overwrite: true);
     }
 }
 
@@ -127,13 +127,13 @@ internal sealed class CertificateFile : IDisposable
         Certificate = own;
     }
 
-    /// <summary>The one with the private key.</summary>
+    /// <summary>The certificate that has the private key.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>The others, which a server sends along.</summary>
+    /// <summary>The issuer certificates, which a server sends as its chain.</summary>
     public X509Certificate2Collection Signers => [.. _all.Where(c => c != Certificate)];
 
-    /// <summary>Reads a file; null, and a clause that says why, when it cannot be used now.</summary>
+    /// <summary>Reads a file; returns null and an error clause if it cannot be used.</summary>
     /// <param name="file">The file.</param>
     /// <param name="password">Its password; "" for none.</param>
     /// <param name="now">The time that the certificate must be valid at; null for any.</param>
@@ -141,7 +141,7 @@ internal sealed class CertificateFile : IDisposable
     public static CertificateFile? Read(string file, string password, DateTimeOffset? now, out string error) =>
         RenewedFile<CertificateFile>.Open(file, (byte[] saved, out string why) => Read(saved, password, now, out why), out error)?.Now;
 
-    /// <summary>Reads what a file holds.</summary>
+    /// <summary>Parses the content of a file.</summary>
     /// <inheritdoc cref="Read(string, string, DateTimeOffset?, out string)"/>
     public static CertificateFile? Read(byte[] saved, string password, DateTimeOffset? now, out string error)
     {
@@ -159,19 +159,19 @@ internal sealed class CertificateFile : IDisposable
         var own = all.FirstOrDefault(static c => c.HasPrivateKey);
         var read = own is null ? null : new CertificateFile(all, own);
         error = own is null ? "holds no private key"
-            : now > own.NotAfter ? $"has expired on {Day(own.NotAfter)}"
-            : now < own.NotBefore ? $"is not valid before {Day(own.NotBefore)}"
+            : now > own.NotAfter ? $"has expired on {FormatUtc(own.NotAfter)}"
+            : now < own.NotBefore ? $"is not valid before {FormatUtc(own.NotBefore)}"
             : "";
         if (error.Length == 0) return read;
         foreach (var certificate in all) certificate.Dispose();
         return null;
     }
 
-    /// <summary>All that a PKCS #12 file holds.</summary>
-    /// <exception cref="CryptographicException">It holds something else, or has another password.</exception>
-    /// <exception cref="IOException">It is missing, or cannot be read; so it is with <see cref="UnauthorizedAccessException"/>.</exception>
+    /// <summary>Loads all certificates in a PKCS #12 file.</summary>
+    /// <exception cref="CryptographicException">The format or the password is wrong.</exception>
+    /// <exception cref="IOException">The file is missing or cannot be read.</exception>
     public static X509Certificate2Collection Load(string file, string password) =>
-        // Not by the loader, which says of a missing file that a cryptographic operation has failed.
+        // X509CertificateLoader would report a missing file as a cryptographic error.
         Load(File.ReadAllBytes(file), password);
 
     private static X509Certificate2Collection Load(byte[] saved, string password)
@@ -187,29 +187,29 @@ internal sealed class CertificateFile : IDisposable
         foreach (var certificate in _all) certificate.Dispose();
     }
 
-    private static string Day(DateTime local) =>
+    private static string FormatUtc(DateTime local) =>
         local.ToUniversalTime().ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 }
 
-/// <summary>What a certificate is made for.</summary>
+/// <summary>Options for creating a node certificate.</summary>
 internal sealed record CertificateOptions
 {
-    /// <summary>The name that all nodes' certificates have in common, and the first of each: what a node checks a peer for.</summary>
+    /// <summary>The first DNS name of every node certificate, which nodes check in their peers.</summary>
     public const string CommonName = "dynamo-node";
 
-    /// <summary>The longest validity: about what browsers and systems still take.</summary>
+    /// <summary>The maximum validity in days, about the longest that browsers and systems accept.</summary>
     public const int MostDays = 825;
 
-    /// <summary>The folder that the files lie in.</summary>
+    /// <summary>The output directory.</summary>
     public required string Folder { get; init; }
 
     /// <summary>The certificate's name and its file's: letters, digits, '-', '_' or '.', 1 to 64 of them.</summary>
     public string Name { get; init; } = "node";
 
-    /// <summary>Hosts and IP addresses that it is good for.</summary>
+    /// <summary>The host names and IP addresses that the certificate is valid for.</summary>
     public required IReadOnlyList<string> Hosts { get; init; }
 
-    /// <summary>How long it is good, in days, 1 to 825.</summary>
+    /// <summary>The validity in days, 1 to 825.</summary>
     public int Days { get; init; } = 365;
 
     /// <summary>The password of the PKCS #12 file; "" for none.</summary>
@@ -218,16 +218,16 @@ internal sealed record CertificateOptions
     /// <summary>Whether a certificate that is there already is replaced.</summary>
     public bool Force { get; init; }
 
-    /// <summary>Everything that is wrong, in one line; "" when the options can be used.</summary>
+    /// <summary>Returns all validation errors on one line, or "" if the options are valid.</summary>
     public string Check()
     {
-        List<string> wrong = [];
+        List<string> errors = [];
         if (Name.Length is 0 or > 64 || Name.StartsWith('.') || Name == "ca" || Name.Any(static c => !(char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')))
-            wrong.Add($"--name is '{Name}'; it must be 1 to 64 letters, digits, '-', '_' or '.', and not 'ca'.");
-        if (Days is < 1 or > MostDays) wrong.Add($"--days is {Days}; it must be 1 to {MostDays}.");
+            errors.Add($"--name is '{Name}'; it must be 1 to 64 letters, digits, '-', '_' or '.', and not 'ca'.");
+        if (Days is < 1 or > MostDays) errors.Add($"--days is {Days}; it must be 1 to {MostDays}.");
         foreach (var host in Hosts)
             if (!IPAddress.TryParse(host, out _) && Uri.CheckHostName(host) != UriHostNameType.Dns)
-                wrong.Add($"'{host}' is no host name and no IP address.");
-        return string.Join(' ', wrong);
+                errors.Add($"'{host}' is not a host name or an IP address.");
+        return string.Join(' ', errors);
     }
 }

@@ -8,7 +8,7 @@ namespace Dynamo.Storage;
 /// <summary>Takes backups of a node's folder while the node runs, one at a time. Thread-safe.</summary>
 public sealed class BackupJob : IDisposable
 {
-    /// <summary>What is copied in a second when nobody says otherwise: 64 MiB.</summary>
+    /// <summary>The default copy rate in bytes per second: 64 MiB.</summary>
     public const long StandardRate = 64 << 20;
 
     private readonly string? _folder;
@@ -18,7 +18,7 @@ public sealed class BackupJob : IDisposable
     private BackupProgress? _progress;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>For a node.</summary>
+    /// <summary>Creates the backup job of a node.</summary>
     /// <param name="folder">Its data folder; null for a node that keeps everything in memory.</param>
     /// <param name="runtime">"akka" or "embedded".</param>
     public BackupJob(string? folder, string runtime)
@@ -27,7 +27,7 @@ public sealed class BackupJob : IDisposable
         _runtime = runtime;
     }
 
-    /// <summary>How the last backup stands; null when none was asked for since the process started.</summary>
+    /// <summary>The status of the latest backup; null if none was requested since the process started.</summary>
     public BackupProgress? Progress
     {
         get
@@ -39,7 +39,7 @@ public sealed class BackupJob : IDisposable
     /// <summary>Writes the SQLite copy to back up, for an engine that has no such file; null for the SQLite engine.</summary>
     internal Func<CancellationToken, IStoreExport>? Export { get; init; }
 
-    /// <summary>Ends when the backup that runs, if any, has ended.</summary>
+    /// <summary>A task that completes when the running backup, if any, has finished.</summary>
     public Task WhenOver => _running;
 
     /// <summary>Waits until a store has committed or failed the writes handed to it so far.</summary>
@@ -51,14 +51,14 @@ public sealed class BackupJob : IDisposable
         return flushed.Task;
     }
 
-    /// <summary>Begins a backup: "" or a sentence that says why not.</summary>
-    /// <param name="target">A folder that does not exist or is empty, on this machine; an absolute path.</param>
-    /// <param name="bytesPerSecond">The most that is copied in a second, 1 or more.</param>
-    /// <param name="mark">Whose backup it is.</param>
+    /// <summary>Starts a backup. Returns "" on success, or an error message.</summary>
+    /// <param name="target">The absolute path of a missing or empty directory on this machine.</param>
+    /// <param name="bytesPerSecond">The maximum copy rate, 1 or more.</param>
+    /// <param name="mark">The node and cluster that the backup belongs to.</param>
     public string Begin(string target, long bytesPerSecond, BackupMark mark)
     {
         if (_folder is null) return "This node keeps everything in memory; there is nothing to back up.";
-        if (!Path.IsPathFullyQualified(target)) return $"The folder must be an absolute path on the node's machine; {target} is none.";
+        if (!Path.IsPathFullyQualified(target)) return $"The folder must be an absolute path on the node's machine; {target} is not.";
         if (bytesPerSecond < 1) return "The rate must be 1 byte a second or more.";
         try
         {
@@ -80,9 +80,9 @@ public sealed class BackupJob : IDisposable
         return "";
     }
 
-    /// <summary>Opens the node's database, to be read for a backup elsewhere; null, and one sentence, when there is none.</summary>
-    /// <param name="mark">Whose backup it is.</param>
-    /// <param name="refusal">Why it cannot be read; else "".</param>
+    /// <summary>Opens a snapshot of the node's database for a remote backup; returns null on failure.</summary>
+    /// <param name="mark">The node and cluster that the backup belongs to.</param>
+    /// <param name="refusal">The error message, or "" on success.</param>
     public IStoreImage? OpenImage(BackupMark mark, out string refusal)
     {
         refusal = _folder is null ? "This node keeps everything in memory; there is nothing to back up." : "";
@@ -98,7 +98,7 @@ public sealed class BackupJob : IDisposable
         }
     }
 
-    /// <summary>Ends a backup that runs; what it has written is removed.</summary>
+    /// <summary>Cancels a running backup and removes its partial files.</summary>
     public void Dispose()
     {
         _stop.Cancel();
@@ -116,69 +116,66 @@ public sealed class BackupJob : IDisposable
             using (var export = Export?.Invoke(_stop.Token))
             {
                 var source = Path.Combine(export?.Folder ?? folder, SqliteEngine.FileName);
-                DatabaseCopy.Run(source, store, rate, (done, all) => Note(done, all, true, ""), _stop.Token);
+                DatabaseCopy.Run(source, store, rate, (done, all) => ReportProgress(done, all, true, ""), _stop.Token);
             }
 
             var contents = BackupStore.Finish(store, mark);
             BackupManifest.Of(draft.Folder, mark, _runtime, contents).Save(draft.Folder);
             draft.Finish();
             var bytes = new FileInfo(Path.Combine(target, SqliteEngine.FileName)).Length;
-            Note(bytes, bytes, false, "");
+            ReportProgress(bytes, bytes, false, "");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or StoreFailedException or OperationCanceledException)
         {
-            var why = fault is SqliteFailure failure ? failure.Sentence(draft.Folder)
+            var reason = fault is SqliteFailure failure ? failure.Sentence(draft.Folder)
                 : fault is OperationCanceledException ? "The node was stopped."
                 : fault.Message;
             draft.Discard();
-            Note(0, 0, false, $"The backup to {target} failed: {why}");
+            ReportProgress(0, 0, false, $"The backup to {target} failed: {reason}");
         }
     }
 
-    private void Note(long done, long all, bool isRunning, string error)
+    private void ReportProgress(long done, long all, bool isRunning, string error)
     {
         lock (_lock) _progress = new BackupProgress(_progress!.Folder, isRunning, done, all, error);
     }
 }
 
-/// <summary>A backup that is being written, inside the folder that it is to fill.</summary>
+/// <summary>An incomplete backup, staged inside its target directory.</summary>
 /// <remarks>
 /// <code>
 ///   dynamo-backup.part/..      written here
-///   store.db, manifest.json    moved up when whole, the manifest last; then the other goes
+///   store.db, manifest.json    moved up when complete, the manifest last
 /// </code>
-/// Nothing is done beside the folder: it may be where a disk is mounted, and the folder above somebody else's. What
-/// lies in a folder that has such a part is what a backup left that was killed, and the next one removes it.
+/// Nothing outside the target is touched, because it may be a mount point whose parent belongs to another user. Files
+/// next to a staging directory were left by a killed backup, and the next backup removes them.
 /// </remarks>
-/// <param name="target">The folder.</param>
 internal sealed class BackupDraft(string target)
 {
-    private const string Unfinished = "dynamo-backup.part";
+    private const string StagingName = "dynamo-backup.part";
 
-    // What file systems put into the root of an empty disk.
-    private static readonly string[] OfTheDisk =
+    // Entries that file systems create in the root of an empty volume.
+    private static readonly string[] FileSystemEntries =
         ["lost+found", "System Volume Information", "$RECYCLE.BIN", ".Trashes", ".fseventsd", ".Spotlight-V100"];
 
-    // The manifest last: with it a backup is whole.
+    // The manifest comes last, because its presence marks a backup as complete.
     private static readonly string[] Files = [SqliteEngine.FileName, BackupManifest.FileName];
 
     private readonly bool _isNew = !Directory.Exists(target);
 
-    /// <summary>Where its files are written.</summary>
-    public string Folder { get; } = Path.Combine(target, Unfinished);
+    /// <summary>The staging directory.</summary>
+    public string Folder { get; } = Path.Combine(target, StagingName);
 
-    /// <summary>
-    /// The name of something in a folder that is not a backup's to replace; null when a backup may be written there.
-    /// </summary>
+    /// <summary>Returns the name of an entry that prevents a backup to the directory, or null.</summary>
     /// <exception cref="IOException">The folder cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">This process may not read it.</exception>
     public static string? Obstacle(string target)
     {
         if (File.Exists(target)) return "the form of a file";
         if (!Directory.Exists(target)) return null;
-        var ours = Directory.Exists(Path.Combine(target, Unfinished)) ? (string[])[Unfinished, .. Files] : [];
+        var ours = Directory.Exists(Path.Combine(target, StagingName)) ? (string[])[StagingName, .. Files] : [];
         return Directory.EnumerateFileSystemEntries(target).Select(static path => Path.GetFileName(path))
-            .FirstOrDefault(name => !ours.Contains(name) && !OfTheDisk.Contains(name));
+            .FirstOrDefault(name => !ours.Contains(name) && !FileSystemEntries.Contains(name));
     }
 
     /// <summary>Makes the folder, and removes what an earlier draft has left in it.</summary>
@@ -189,14 +186,14 @@ internal sealed class BackupDraft(string target)
         PrivateFiles.CreateDirectory(Folder);
     }
 
-    /// <summary>Puts the files in their place.</summary>
+    /// <summary>Moves the staged files into the target directory.</summary>
     public void Finish()
     {
         foreach (var name in Files) File.Move(Path.Combine(Folder, name), Path.Combine(target, name));
         Directory.Delete(Folder);
     }
 
-    /// <summary>Leaves the folder as it was found; what cannot be removed the next backup removes.</summary>
+    /// <summary>Removes the staged files. The next backup removes any that cannot be deleted now.</summary>
     public void Discard()
     {
         try
@@ -206,7 +203,7 @@ internal sealed class BackupDraft(string target)
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            // Said already is what matters: that there is no backup.
+            // The failure of the backup itself is the error worth reporting.
         }
     }
 
@@ -218,11 +215,10 @@ internal sealed class BackupDraft(string target)
     }
 }
 
-/// <summary>Copies a database that is being written, as it stands at one moment.</summary>
+/// <summary>Copies a consistent snapshot of a database that is being written.</summary>
 /// <remarks>
-/// A read transaction is held on the source from the first page to the last: SQLite begins a copy anew when another connection has written,
-/// unless the copy's own connection goes on seeing what it saw. Nobody waits for it; the write-ahead log grows meanwhile, since
-/// what a reader may still need is not moved out of it.
+/// A read transaction is held throughout, because SQLite otherwise restarts the copy after each write. Writers are not
+/// blocked, but the write-ahead log grows, since it cannot be checkpointed past an open reader.
 /// </remarks>
 internal static class DatabaseCopy
 {
@@ -230,9 +226,9 @@ internal static class DatabaseCopy
 
     /// <param name="source">The database.</param>
     /// <param name="target">The file to be written; it must not exist.</param>
-    /// <param name="bytesPerSecond">The most that is copied in a second, 1 or more.</param>
-    /// <param name="progress">Told the bytes copied and the bytes in all.</param>
-    /// <param name="cancel">Ends it; what was written is of no use then.</param>
+    /// <param name="bytesPerSecond">The maximum copy rate, 1 or more.</param>
+    /// <param name="progress">Receives the bytes copied and the total bytes.</param>
+    /// <param name="cancel">Cancels the copy, leaving an unusable target.</param>
     /// <exception cref="SqliteFailure">It cannot be read or written.</exception>
     public static void Run(string source, string target, long bytesPerSecond, Action<long, long> progress, CancellationToken cancel)
     {
@@ -240,7 +236,7 @@ internal static class DatabaseCopy
         using var from = new Connection(source, options, readOnly: true);
         var pageBytes = from.Number("PRAGMA page_size");
         from.Execute("BEGIN");
-        // The transaction sees nothing before it has read something.
+        // The snapshot starts with the transaction's first read.
         from.Number("SELECT COUNT(*) FROM sqlite_master");
         using var to = new Connection(target, options, readOnly: false);
         using var copy = raw.sqlite3_backup_init(to.Handle, "main", from.Handle, "main");

@@ -8,16 +8,16 @@ namespace Dynamo.Storage;
 /// <summary>One file of a backup.</summary>
 /// <param name="Name">Its name within the folder.</param>
 /// <param name="Bytes">Its length.</param>
-/// <param name="Sha256">Of its content, hexadecimal.</param>
+/// <param name="Sha256">The SHA-256 hash of its content, in hexadecimal.</param>
 public sealed record BackupFile(string Name, long Bytes, string Sha256);
 
-/// <summary>What is in a backup and whose it is: the file <c>manifest.json</c> beside it, written last.</summary>
+/// <summary>The file <c>manifest.json</c>, which describes a backup and is written last.</summary>
 public sealed record BackupManifest
 {
     /// <summary>The name of the file.</summary>
     public const string FileName = "manifest.json";
 
-    /// <summary>The format this code writes, that of the store in it; a higher one is refused, and a lower one read.</summary>
+    /// <summary>The store format that this version writes. It reads lower formats and rejects higher ones.</summary>
     public const int PresentFormat = Schema.Version;
 
     private static readonly JsonSerializerOptions Json = new()
@@ -46,13 +46,13 @@ public sealed record BackupManifest
     /// <summary>When the store was last restored with its whole cluster, in UTC; null if it never was.</summary>
     public DateTime? RestoredAt { get; init; }
 
-    /// <summary>When the copy was begun, by the node's clock, UTC.</summary>
+    /// <summary>The UTC time at which the copy started, by the node's clock.</summary>
     public required DateTime TakenAt { get; init; }
 
     /// <summary>The digest of the ring that the node had settled on, hexadecimal.</summary>
     public required string Ring { get; init; }
 
-    /// <summary>The cluster that the node's own was linked with; "" for none.</summary>
+    /// <summary>The remote cluster linked for cross-cluster replication; "" for none.</summary>
     public string LinkedWith { get; init; } = "";
 
     /// <summary>Records, tombstones included.</summary>
@@ -64,7 +64,7 @@ public sealed record BackupManifest
     /// <summary>The files.</summary>
     public required IReadOnlyList<BackupFile> Files { get; init; }
 
-    /// <summary>The manifest of what lies in a folder.</summary>
+    /// <summary>Creates the manifest for the files in a directory.</summary>
     internal static BackupManifest Of(string folder, BackupMark mark, string runtime, BackupContents contents) => new()
     {
         Node = mark.Node.Name, Runtime = runtime, Cluster = mark.ClusterId, Ring = $"{mark.Ring:x16}",
@@ -74,14 +74,14 @@ public sealed record BackupManifest
         Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
     };
 
-    /// <summary>Describes a file as it lies there now.</summary>
+    /// <summary>Returns the name, length and checksum of a file.</summary>
     public static BackupFile Describe(string path)
     {
         using var file = File.OpenRead(path);
         return new BackupFile(Path.GetFileName(path), file.Length, Convert.ToHexStringLower(SHA256.HashData(file)));
     }
 
-    /// <summary>Writes it into a folder.</summary>
+    /// <summary>Writes the manifest to a directory.</summary>
     public void Save(string folder)
     {
         using var file = PrivateFiles.Open(Path.Combine(folder, FileName), FileMode.Create);
@@ -104,13 +104,13 @@ public sealed record BackupManifest
     }
 
     /// <summary>Reads the manifest of a folder and checks every file against it.</summary>
-    /// <exception cref="StorageOpenException">It is no whole backup; one sentence says what is wrong.</exception>
+    /// <exception cref="StorageOpenException">The backup is incomplete, corrupt or in a newer format.</exception>
     public static BackupManifest Verify(string folder)
     {
         try
         {
             var path = Path.Combine(folder, FileName);
-            if (!File.Exists(path)) throw new StorageOpenException($"{folder} is no backup: it has no {FileName}.");
+            if (!File.Exists(path)) throw new StorageOpenException($"{folder} is not a backup: it has no {FileName}.");
             var manifest = JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json)!;
             if (manifest.Format > PresentFormat)
                 throw new StorageOpenException(
@@ -138,21 +138,21 @@ public sealed record BackupManifest
 /// <summary>The record and hint counts of a backup, and the state of the store it was copied from.</summary>
 internal sealed record BackupContents(long Records, long Hints, StoreInfo Store, DateTime? RestoredAt);
 
-/// <summary>Makes a copied store into a backup, and a backup into a store again.</summary>
+/// <summary>Converts a copied store into a backup, and a backup back into a store.</summary>
 internal static class BackupStore
 {
-    // Far above what the node can have given out since: stamps name hints for good.
-    private const int OpeningsSkipped = 1000;
+    // Advances the open count beyond any that the node can reach after the backup, so hint stamps never repeat.
+    private const int OpenCountIncrement = 1000;
 
     // A restored store keeps its id but goes back in time, so its next backup must not overwrite a later one.
     private const string RestoredCell = "restored-at";
 
-    /// <summary>Marks a copy: it bears no lease, so no dot is ever drawn from it again; returns how many records and hints it holds.</summary>
+    /// <summary>Marks a copy as a backup and removes its leases, so that it never issues a dot again.</summary>
     public static BackupContents Finish(string path, BackupMark mark)
     {
         using var copy = Open(path);
         PutCell(copy, BackupMark.Cell, mark.ToBytes().ToArray());
-        copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpeningsSkipped}; PRAGMA journal_mode = DELETE");
+        copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpenCountIncrement}; PRAGMA journal_mode = DELETE");
         var restored = new WireReader(Cell(copy, RestoredCell).GetValueOrDefault().Span);
         var restoredAt = DateTime.UnixEpoch.AddTicks(restored.Signed());
         return new BackupContents(
@@ -177,16 +177,16 @@ internal static class BackupStore
         }
     }
 
-    /// <summary>What is wrong with a copy's pages; "" when nothing is.</summary>
+    /// <summary>Checks a copy's pages and returns the first problem, or "" if there is none.</summary>
     public static string DamageOf(string path)
     {
         using var copy = Open(path);
         using var check = new Statement(copy.Handle, "PRAGMA quick_check(1)");
-        // A line says in which database, the last one what.
+        // The first line names the database, and the last describes the problem.
         return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : "";
     }
 
-    /// <summary>Takes the mark off, so that the copy is the node's store from now on.</summary>
+    /// <summary>Removes the backup mark, making the copy the node's store.</summary>
     public static void MakeStore(string path)
     {
         using var copy = Open(path);

@@ -15,21 +15,21 @@ namespace Dynamo.Storage;
 internal sealed class GatheredBackup : IDisposable
 {
     private const string PartName = "dynamo-backup.part", OldName = "dynamo-backup.old";
-    private readonly string _whole, _part, _old;
+    private readonly string _current, _part, _old;
     private readonly FileStream _store;
 
     /// <summary>Opens the staged backup of a node, creating it if necessary.</summary>
     /// <exception cref="IOException">The directory cannot be used.</exception>
     public GatheredBackup(string folder, NodeId node)
     {
-        _whole = Recover(folder, node.Name);
+        _current = Recover(folder, node.Name);
         _part = Path.Combine(PrivateFiles.CreateDirectory(Path.Combine(folder, PartName)), node.Name);
         _old = Path.Combine(folder, OldName, node.Name);
         // An earlier version may have left the directory, or the file that is copied, readable by everyone.
         PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_part));
         var store = Path.Combine(_part, SqliteEngine.FileName);
-        var last = Path.Combine(_whole, SqliteEngine.FileName);
-        if (!File.Exists(store) && File.Exists(last)) BeginWith(last, store);
+        var last = Path.Combine(_current, SqliteEngine.FileName);
+        if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store);
         PrivateFiles.TryRestrict(store);
 
         // Left by an attempt that was interrupted after its download.
@@ -44,11 +44,11 @@ internal sealed class GatheredBackup : IDisposable
     /// <summary>Completes or undoes an interrupted swap, and returns the path of the node's backup.</summary>
     public static string Recover(string folder, string node)
     {
-        var (whole, old) = (Path.Combine(folder, node), Path.Combine(folder, OldName, node));
-        if (!Directory.Exists(old)) return whole;
-        if (Directory.Exists(whole)) Directory.Delete(old, recursive: true);
-        else Directory.Move(old, whole);
-        return whole;
+        var (current, old) = (Path.Combine(folder, node), Path.Combine(folder, OldName, node));
+        if (!Directory.Exists(old)) return current;
+        if (Directory.Exists(current)) Directory.Delete(old, recursive: true);
+        else Directory.Move(old, current);
+        return current;
     }
 
     /// <summary>Reads a chunk and returns its length, which is shorter at the end of the file.</summary>
@@ -83,8 +83,8 @@ internal sealed class GatheredBackup : IDisposable
     public void Commit()
     {
         PrivateFiles.CreateDirectory(Path.GetDirectoryName(_old)!);
-        if (Directory.Exists(_whole)) Directory.Move(_whole, _old);
-        Directory.Move(_part, _whole);
+        if (Directory.Exists(_current)) Directory.Move(_current, _old);
+        Directory.Move(_part, _current);
         if (Directory.Exists(_old)) Directory.Delete(_old, recursive: true);
         RemoveParentIfEmpty(_old);
         RemoveParentIfEmpty(_part);
@@ -105,7 +105,7 @@ internal sealed class GatheredBackup : IDisposable
         if (!Directory.EnumerateFileSystemEntries(parent).Any()) Directory.Delete(parent);
     }
 
-    private static void BeginWith(string last, string store)
+    private static void SeedFromPrevious(string last, string store)
     {
         var copy = store + ".copy";
         try

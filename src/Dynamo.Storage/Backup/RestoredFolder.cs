@@ -3,12 +3,11 @@ using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
-/// <summary>A data folder that a backup was put into, and what the node then does with it.</summary>
+/// <summary>Restores a backup into a data directory, and opens it for the node to read.</summary>
 /// <remarks>
 /// <code>
-///   dynamo.node           whose folder it is
-///   restored/store.db     the backup, which the node reads beside its own, empty store (Restoration) and removes when it has taken in
-///                         what may come back
+///   dynamo.node           identifies the node and cluster
+///   restored/store.db     the backup, which the node merges into its empty store (Restoration) and then removes
 ///   store.db, ...         instead, when a whole cluster is restored: the backup is the store
 /// </code>
 /// </remarks>
@@ -21,27 +20,27 @@ public static class RestoredFolder
 
     /// <summary>Puts a backup into a data folder that holds no store.</summary>
     /// <param name="from">The backup.</param>
-    /// <param name="data">The node's data folder; made when missing.</param>
-    /// <param name="wholeCluster">Whether all nodes of the cluster are restored, so that nobody knows better than the backups.</param>
-    /// <returns>What the backup says of itself.</returns>
-    /// <exception cref="StorageOpenException">It cannot be done, one sentence says why; nothing the node would start from was written.</exception>
+    /// <param name="data">The node's data directory; created if missing.</param>
+    /// <param name="wholeCluster">Whether all nodes are being restored, so that no node has newer data.</param>
+    /// <returns>The backup's manifest.</returns>
+    /// <exception cref="StorageOpenException">The restore failed; the node will not start from partial data.</exception>
     public static BackupManifest Write(string from, string data, bool wholeCluster) => Write(from, data, wholeCluster, force: false);
 
     /// <inheritdoc cref="Write(string,string,bool)"/>
     /// <param name="from">The backup.</param>
-    /// <param name="data">The node's data folder; made when missing.</param>
-    /// <param name="wholeCluster">Whether all nodes of the cluster are restored, so that nobody knows better than the backups.</param>
-    /// <param name="force">Whether a whole cluster is restored although it was linked with another one, to which it brings back what was deleted since.</param>
+    /// <param name="data">The node's data directory; created if missing.</param>
+    /// <param name="wholeCluster">Whether all nodes are being restored, so that no node has newer data.</param>
+    /// <param name="force">Whether to restore a linked cluster, which can resurrect deleted keys in its peer.</param>
     public static BackupManifest Write(string from, string data, bool wholeCluster, bool force)
     {
         var manifest = BackupManifest.Verify(from);
         if (wholeCluster && !force && manifest.LinkedWith is { Length: > 0 } linked)
             throw new StorageOpenException(
-                $"The cluster was linked with {linked}, where everything is that went over, and where deleted keys would return. "
-                + "Start the nodes over empty folders and link the two again, or restore with --force if both are gone.");
+                $"The cluster was linked with {linked}, which has the replicated data; a restore would resurrect deleted keys there. "
+                + "Start the nodes with empty directories and link the clusters again, or restore with --force if both are lost.");
         var target = Path.Combine(data, Name);
         if (File.Exists(Path.Combine(data, SqliteEngine.FileName)))
-            throw new StorageOpenException($"The data folder {data} holds a store already; remove the folder first if its content is to go.");
+            throw new StorageOpenException($"The data folder {data} holds a store already; remove the folder first to replace its data.");
         if (Directory.Exists(target)) throw new StorageOpenException($"The data folder {data} holds a backup that its node has not read yet.");
         try
         {
@@ -88,7 +87,7 @@ public static class RestoredFolder
             : null;
     }
 
-    /// <summary>Closes and removes a backup that was read; one that cannot be removed is read once more, which does no harm.</summary>
+    /// <summary>Closes and removes a merged backup. If removal fails, it is harmlessly merged again.</summary>
     public static void Discard(string data, IStorageEngine backup)
     {
         backup.Dispose();

@@ -5,22 +5,19 @@ using SQLitePCL;
 
 namespace Dynamo.Storage;
 
-/// <summary>Reads a database's files as they lie on the disk while others write it: its pages, and over them those of the log.</summary>
+/// <summary>Reads a snapshot of a live database from its raw file, overlaid with pages from the log.</summary>
 /// <remarks>
-/// A read transaction is held all the while, and so is what SQLite leaves alone for its sake:
-/// <code>
-///   the log had news when it began     the log is not begun anew, and nothing later is moved out of it. A page that is being moved into the
-///                                      database is read from the log
-///   all of the log had been moved      the database is not written. When the log is begun anew, it has another head and is needed no more
-/// </code>
-/// The bytes are read through SQLite's own handles: to close another one of the same file would give its locks away.
+/// An open read transaction keeps the snapshot stable. If the log had uncheckpointed frames when it began, SQLite
+/// neither restarts the log nor checkpoints later frames, and pages being checkpointed are read from the log.
+/// Otherwise SQLite does not write to the database, and a restarted log, recognized by its header, is ignored.
+/// Reads use SQLite's own file handles, because closing another handle would release its POSIX locks.
 /// </remarks>
 internal sealed class StoreImage : IStoreImage
 {
     private const string Library = "e_sqlite3";
-    private const int FilePointer = 7, JournalPointer = 28, LongestRead = 1 << 20;
+    private const int FilePointer = 7, JournalPointer = 28, MaxReadBytes = 1 << 20;
 
-    // The places of xRead and xFileSize in the table of a file's functions, see LogShim.
+    // The offsets of xRead and xFileSize in sqlite3_io_methods; see LogShim.
     private static readonly int ReadOffset = 2 * nint.Size, SizeOffset = 6 * nint.Size;
 
     private readonly string _path;
@@ -28,7 +25,7 @@ internal sealed class StoreImage : IStoreImage
     private readonly nint _file, _log;
     private readonly long _fileBytes;
     private readonly byte[] _head;
-    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(LongestRead, pinned: true);
+    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(MaxReadBytes, pinned: true);
     private readonly byte[] _logBuffer = GC.AllocateUninitializedArray<byte>(LogPages.FrameBytes + (64 << 10), pinned: true);
 
     // Null when the log is needed no more.
@@ -42,7 +39,7 @@ internal sealed class StoreImage : IStoreImage
         {
             _connection = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: true);
             _connection.Execute("BEGIN");
-            // The transaction sees nothing before it has read something.
+            // The snapshot starts with the transaction's first read.
             _connection.Number("SELECT COUNT(*) FROM sqlite_master");
             (_file, _log) = (FileOf(FilePointer), FileOf(JournalPointer));
             _head = Head();
@@ -77,7 +74,7 @@ internal sealed class StoreImage : IStoreImage
     {
         var inFile = (int)Math.Clamp(_fileBytes - at, 0, count);
         if (inFile > 0) Read(_file, _buffer, at, inFile);
-        // Pages that the database has not yet are in the log.
+        // Pages beyond the end of the database file are in the log.
         _buffer.AsSpan(inFile, count - inFile).Clear();
         if (_pages is not { PageBytes: > 0 and var page } pages) return _buffer.AsMemory(0, count);
         for (var within = 0; within < count; within += page)
@@ -92,7 +89,7 @@ internal sealed class StoreImage : IStoreImage
 
     private byte[] Head() => Size(_log) < LogPages.HeadBytes ? [] : ReadLog(0, LogPages.HeadBytes).ToArray();
 
-    // Its head is written before all else of a new one.
+    // A restarted log gets a new header before anything else is written.
     private bool IsSameLog() => Head().AsSpan().SequenceEqual(_head);
 
     private ReadOnlyMemory<byte> ReadLog(long at, int count) => Read(_log, _logBuffer, at, count);
@@ -102,7 +99,7 @@ internal sealed class StoreImage : IStoreImage
 
     private long Size(nint file)
     {
-        // One that was never opened has no functions.
+        // A file that was never opened has no function table.
         if (file == 0 || Marshal.ReadIntPtr(file) == 0) return 0;
         Check(Function<SizeFunction>(file, SizeOffset)(file, out var size));
         return size;
@@ -125,21 +122,21 @@ internal sealed class StoreImage : IStoreImage
     private static extern int Control(nint connection, [MarshalAs(UnmanagedType.LPUTF8Str)] string database, int operation, out nint file);
 }
 
-/// <summary>Where a write-ahead log has the pages of its last commit.</summary>
+/// <summary>The offsets of the pages in a write-ahead log, as of its last commit.</summary>
 /// <remarks>
 /// <code>
 ///   head    magic, version, page size, number, salt (8), checksum (8)
 ///   frame   page, pages after the commit or 0, salt (8), checksum (8), the page
 /// </code>
-/// Checksums go on from frame to frame, so what does not fit any more is no part of it: an older log's, or half written.
+/// Checksums are cumulative, so the log ends at the first mismatch: a stale or partly written frame.
 /// Source: sqlite.org, Database File Format, section 4.
 /// </remarks>
 internal sealed class LogPages
 {
-    /// <summary>The length of the head and of what stands before each page.</summary>
+    /// <summary>The sizes of the log header and of a frame header, in bytes.</summary>
     public const int HeadBytes = 32, FrameBytes = 24;
 
-    // The last bit tells in which order the checksums take the bytes.
+    // The lowest bit gives the byte order of the checksums.
     private const uint Magic = 0x377F0682;
     private const int SaltAt = 16, SaltBytes = 8, ChecksumAt = 24;
 
@@ -150,46 +147,46 @@ internal sealed class LogPages
     /// <summary>The length of a page; 0 in a log that has none.</summary>
     public int PageBytes { get; }
 
-    /// <summary>How many pages the database has by this log; 0 when it says nothing.</summary>
+    /// <summary>The database's page count as of the last commit; 0 if the log has no commit.</summary>
     public long Count { get; private set; }
 
     /// <summary>Reads a log.</summary>
     /// <param name="length">Its length.</param>
-    /// <param name="read">Reads some of its bytes, which are good until the next call.</param>
+    /// <param name="read">Reads a range of the log. The result is valid until the next call.</param>
     public static LogPages Read(long length, Func<long, int, ReadOnlyMemory<byte>> read)
     {
         if (length < HeadBytes) return new LogPages(0);
         var head = read(0, HeadBytes).ToArray();
         var magic = BinaryPrimitives.ReadUInt32BigEndian(head);
-        var isBig = magic == (Magic | 1);
-        var sum = Sum(head.AsSpan(0, ChecksumAt), isBig, default);
+        var isBigEndian = magic == (Magic | 1);
+        var sum = Sum(head.AsSpan(0, ChecksumAt), isBigEndian, default);
         if ((magic & ~1U) != Magic || !IsSum(head.AsSpan(ChecksumAt), sum)) return new LogPages(0);
         var log = new LogPages((int)BinaryPrimitives.ReadUInt32BigEndian(head.AsSpan(8)));
         var frameBytes = FrameBytes + log.PageBytes;
-        var ofCommit = new Dictionary<long, long>();
+        var uncommitted = new Dictionary<long, long>();
         for (long at = HeadBytes; at + frameBytes <= length; at += frameBytes)
         {
             var frame = read(at, frameBytes).Span;
             if (!frame.Slice(8, SaltBytes).SequenceEqual(head.AsSpan(SaltAt, SaltBytes))) break;
-            sum = Sum(frame[FrameBytes..], isBig, Sum(frame[..8], isBig, sum));
+            sum = Sum(frame[FrameBytes..], isBigEndian, Sum(frame[..8], isBigEndian, sum));
             if (!IsSum(frame[16..], sum)) break;
-            ofCommit[BinaryPrimitives.ReadUInt32BigEndian(frame)] = at + FrameBytes;
+            uncommitted[BinaryPrimitives.ReadUInt32BigEndian(frame)] = at + FrameBytes;
             if (BinaryPrimitives.ReadUInt32BigEndian(frame[4..]) is not (> 0 and var pages)) continue;
-            foreach (var (page, place) in ofCommit) log._pages[page] = place;
-            ofCommit.Clear();
+            foreach (var (page, place) in uncommitted) log._pages[page] = place;
+            uncommitted.Clear();
             log.Count = pages;
         }
 
         return log;
     }
 
-    /// <summary>Where the latest state of a page stands in the log, the first page being 1; false when the log does not have it.</summary>
+    /// <summary>Attempts to find the offset of a page's latest version. Page numbers start at 1.</summary>
     public bool TryFind(long page, out long at) => _pages.TryGetValue(page, out at);
 
     private static bool IsSum(ReadOnlySpan<byte> bytes, (uint, uint) sum) =>
         (BinaryPrimitives.ReadUInt32BigEndian(bytes), BinaryPrimitives.ReadUInt32BigEndian(bytes[4..])) == sum;
 
-    private static (uint, uint) Sum(ReadOnlySpan<byte> bytes, bool isBig, (uint, uint) before)
+    private static (uint, uint) Sum(ReadOnlySpan<byte> bytes, bool isBigEndian, (uint, uint) before)
     {
         var (first, second) = before;
         for (; bytes.Length > 0; bytes = bytes[8..])
@@ -200,6 +197,6 @@ internal sealed class LogPages
 
         return (first, second);
 
-        uint Word(ReadOnlySpan<byte> at) => isBig ? BinaryPrimitives.ReadUInt32BigEndian(at) : BinaryPrimitives.ReadUInt32LittleEndian(at);
+        uint Word(ReadOnlySpan<byte> at) => isBigEndian ? BinaryPrimitives.ReadUInt32BigEndian(at) : BinaryPrimitives.ReadUInt32LittleEndian(at);
     }
 }

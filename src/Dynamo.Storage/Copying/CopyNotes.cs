@@ -8,7 +8,7 @@ namespace Dynamo.Storage;
 ///   brought  b | n | run | tag | versions      per key: last run that saw it, source's tag, CopiedVersions.Outline
 ///   said     name | text                       settings: source, target, store ids, the source's properties
 /// </code>
-/// Thread-safe. A process that dies loses nothing of what a call has written when it returned.
+/// Thread-safe. Completed writes survive a process crash.
 /// </remarks>
 internal sealed class CopyNotes : IDisposable
 {
@@ -24,10 +24,10 @@ internal sealed class CopyNotes : IDisposable
     private readonly Lock _lock = new();
     private readonly string _path;
     private readonly Connection _file;
-    private readonly Statement _find, _keep, _see, _forget, _unseen, _say, _said;
+    private readonly Statement _find, _save, _markSeen, _forget, _unseen, _putSetting, _getSetting;
 
-    /// <summary>Opens the notes; a missing file is made.</summary>
-    /// <exception cref="StorageOpenException">It cannot be used; one sentence says why.</exception>
+    /// <summary>Opens the notes, creating the file if it is missing.</summary>
+    /// <exception cref="StorageOpenException">The file cannot be used.</exception>
     public CopyNotes(string path)
     {
         _path = path;
@@ -37,12 +37,12 @@ internal sealed class CopyNotes : IDisposable
             _file = new Connection(path, new SqliteOptions { Folder = folder }, readOnly: false);
             _file.Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; {Tables}");
             _find = _file.Prepare("SELECT tag, versions FROM brought WHERE b = ?1 AND n = ?2");
-            _keep = _file.Prepare("INSERT OR REPLACE INTO brought VALUES (?1, ?2, ?3, ?4, ?5)");
-            _see = _file.Prepare("UPDATE brought SET run = ?3 WHERE b = ?1 AND n = ?2");
+            _save = _file.Prepare("INSERT OR REPLACE INTO brought VALUES (?1, ?2, ?3, ?4, ?5)");
+            _markSeen = _file.Prepare("UPDATE brought SET run = ?3 WHERE b = ?1 AND n = ?2");
             _forget = _file.Prepare("DELETE FROM brought WHERE b = ?1 AND n = ?2");
             _unseen = _file.Prepare("SELECT n FROM brought WHERE b = ?1 AND n > ?2 AND run < ?3 ORDER BY n LIMIT ?4");
-            _say = _file.Prepare("INSERT OR REPLACE INTO said VALUES (?1, ?2)");
-            _said = _file.Prepare("SELECT text FROM said WHERE name = ?1");
+            _putSetting = _file.Prepare("INSERT OR REPLACE INTO said VALUES (?1, ?2)");
+            _getSetting = _file.Prepare("SELECT text FROM said WHERE name = ?1");
         }
         catch (SqliteFailure fault)
         {
@@ -51,45 +51,45 @@ internal sealed class CopyNotes : IDisposable
         }
     }
 
-    /// <summary>What is known of each key, in their order; nothing of those that nothing was brought of.</summary>
-    public (string Tag, Record Versions)[] Find(IReadOnlyList<Key> keys) => Do(() =>
+    /// <summary>Returns each key's source tag and copied versions, which are empty if it was never copied.</summary>
+    public (string Tag, Record Versions)[] Find(IReadOnlyList<Key> keys) => Locked(() =>
     {
         var found = new (string, Record)[keys.Count];
         for (var i = 0; i < keys.Count; i++)
         {
             found[i] = ("", Record.Empty);
-            if (Of(_find, keys[i]).Step()) found[i] = (_find.Text(0), Read(_find.Bytes(1)));
+            if (BindKey(_find, keys[i]).Step()) found[i] = (_find.Text(0), Read(_find.Bytes(1)));
             _find.Reset();
         }
 
         return found;
     });
 
-    /// <summary>Keeps what is brought of keys, or has been; those with nothing are forgotten.</summary>
-    public void Keep(long run, IEnumerable<(Key Key, string Tag, Record Versions)> brought) => Do(() =>
+    /// <summary>Saves the copied versions of keys, and removes keys that have none.</summary>
+    public void Keep(long run, IEnumerable<(Key Key, string Tag, Record Versions)> copied) => Locked(() =>
     {
         _file.Execute("BEGIN");
-        foreach (var (key, tag, versions) in brought)
+        foreach (var (key, tag, versions) in copied)
         {
-            if (versions.IsEmpty) Of(_forget, key).Run();
-            else Of(_keep, key).Bind(3, run).Bind(4, tag).Bind(5, RecordCodec.ToBytes(versions)).Run();
+            if (versions.IsEmpty) BindKey(_forget, key).Run();
+            else BindKey(_save, key).Bind(3, run).Bind(4, tag).Bind(5, RecordCodec.ToBytes(versions)).Run();
         }
 
         _file.Execute("COMMIT");
         return true;
     });
 
-    /// <summary>Notes that a run has met these keys unchanged.</summary>
-    public void See(long run, IEnumerable<Key> keys) => Do(() =>
+    /// <summary>Records that a run found these keys unchanged.</summary>
+    public void See(long run, IEnumerable<Key> keys) => Locked(() =>
     {
         _file.Execute("BEGIN");
-        foreach (var key in keys) Of(_see, key).Bind(3, run).Run();
+        foreach (var key in keys) BindKey(_markSeen, key).Bind(3, run).Run();
         _file.Execute("COMMIT");
         return true;
     });
 
-    /// <summary>The first key of each bucket that something was brought of.</summary>
-    public IReadOnlyList<Key> Buckets() => Do(() =>
+    /// <summary>Returns the first copied key of each bucket.</summary>
+    public IReadOnlyList<Key> Buckets() => Locked(() =>
     {
         var first = new List<Key>();
         using var next = new Statement(_file.Handle, "SELECT b, n FROM brought WHERE b > ?1 ORDER BY b, n LIMIT 1");
@@ -102,12 +102,12 @@ internal sealed class CopyNotes : IDisposable
         return first;
     });
 
-    /// <summary>Some keys that something was brought of and a run has not met.</summary>
+    /// <summary>Returns a page of previously copied keys that a run has not seen.</summary>
     /// <param name="bucket">A key of the bucket.</param>
     /// <param name="after">The last key that was seen here; null at the beginning.</param>
     /// <param name="run">The run.</param>
     /// <param name="limit">The most keys to return.</param>
-    public IReadOnlyList<Key> Unseen(Key bucket, Key? after, long run, int limit) => Do(() =>
+    public IReadOnlyList<Key> Unseen(Key bucket, Key? after, long run, int limit) => Locked(() =>
     {
         var keys = new List<Key>();
         _unseen.Bind(1, bucket.BucketUtf8).Bind(2, after is null ? [] : after.Name).Bind(3, run).Bind(4, limit);
@@ -117,30 +117,30 @@ internal sealed class CopyNotes : IDisposable
         return keys;
     });
 
-    /// <summary>How many there are of these.</summary>
-    public long CountUnseen(Key bucket, long run) => Do(() =>
+    /// <summary>Counts the previously copied keys of a bucket that a run has not seen.</summary>
+    public long CountUnseen(Key bucket, long run) => Locked(() =>
     {
         using var count = new Statement(_file.Handle, "SELECT COUNT(*) FROM brought WHERE b = ?1 AND run < ?2");
         return count.Bind(1, bucket.BucketUtf8).Bind(2, run).Step() ? count.Number(0) : 0;
     });
 
-    /// <summary>Something that was said about the copy; null when nothing was.</summary>
-    public string? Said(string name) => Do(() =>
+    /// <summary>Returns a setting, or null if it is not set.</summary>
+    public string? Said(string name) => Locked(() =>
     {
-        var text = _said.Bind(1, name).Step() ? _said.Text(0) : null;
-        _said.Reset();
+        var text = _getSetting.Bind(1, name).Step() ? _getSetting.Text(0) : null;
+        _getSetting.Reset();
         return text;
     });
 
-    /// <summary>Keeps something to be said about the copy.</summary>
-    public void Keep(string name, string text) => Do(() =>
+    /// <summary>Saves a setting.</summary>
+    public void Keep(string name, string text) => Locked(() =>
     {
-        _say.Bind(1, name).Bind(2, text).Run();
+        _putSetting.Bind(1, name).Bind(2, text).Run();
         return true;
     });
 
     /// <summary>Removes the settings whose names start with a prefix.</summary>
-    public void Forget(string prefix) => Do(() =>
+    public void Forget(string prefix) => Locked(() =>
     {
         using var forget = new Statement(_file.Handle, "DELETE FROM said WHERE instr(name, ?1) = 1");
         forget.Bind(1, prefix).Run();
@@ -149,12 +149,12 @@ internal sealed class CopyNotes : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private static Statement Of(Statement statement, Key key) => statement.Bind(1, key.BucketUtf8).Bind(2, key.Name);
+    private static Statement BindKey(Statement statement, Key key) => statement.Bind(1, key.BucketUtf8).Bind(2, key.Name);
 
     private Record Read(ReadOnlySpan<byte> bytes) => RecordCodec.TryRead(bytes.ToArray(), out var record) ? record
         : throw new IOException($"The notes {_path} are damaged: a key's versions cannot be read.");
 
-    private T Do<T>(Func<T> work)
+    private T Locked<T>(Func<T> work)
     {
         lock (_lock)
         {

@@ -3,30 +3,24 @@ using SQLitePCL;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// Moves pages from the write-ahead log into the database, a few at a time, on a thread of its own, so that no commit waits for it.
-/// </summary>
+/// <summary>Checkpoints the write-ahead log in small steps on its own thread, so commits do not wait.</summary>
 /// <remarks>
-/// SQLite would do it inside every commit that finds 1,000 pages in the log: about ten milliseconds for whoever waits. Beside
-/// commits it holds them up as well, for the disk has both to sync, and the longer the more pages go at once.
-/// <code>
-///   pages in the log   0 ....... 50 ........ 100 ........ 150   ...   4,000
-///   this thread                  moves 50    moves 50     moves 50    moves nearly all
-///   the writer                                                        the last few: the log starts over
-/// </code>
-/// The log can start over only when all of it is moved, which a thread beside a busy writer never quite reaches.
-/// So this thread moves nearly all, and then the writer moves the last few pages between two transactions.
+/// SQLite would checkpoint inside any commit that finds 1,000 pages in the log, which takes about 10 ms. A concurrent
+/// checkpoint also delays commits, in proportion to its size, because the disk must sync both.
+/// The log can restart only when it is fully checkpointed, which this thread never achieves while the writer is busy.
+/// So it copies about 50 pages at a time, and when the log reaches its limit (4,000 pages by default) the writer
+/// copies the last few between two transactions.
 /// </remarks>
 internal sealed class Checkpointer : IDisposable
 {
-    // So many pages the writer can move without anybody noticing; more are worth another round here.
+    // The writer can copy this many pages without a noticeable delay; more are worth another round here.
     private const int FewPages = 64, MaxRounds = 4;
 
-    // 4,000 pages at once, all different, held commits up for 80 ms, 400 for 8, 50 for 2.
+    // Measured commit delay: 80 ms for a checkpoint of 4,000 distinct pages, 8 ms for 400, 2 ms for 50.
     private const int PagesAtOnce = 50;
 
-    // A portion takes two syncs whatever its size, so a busy writer's are larger, and on a slow disk at most a tenth of the time is theirs.
-    private const int LongerThanPortion = 9;
+    // A checkpoint costs two syncs regardless of size, so pauses limit checkpoints to a tenth of the time.
+    private const int PauseFactor = 9;
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(50);
 
     private readonly string _path;
@@ -46,23 +40,21 @@ internal sealed class Checkpointer : IDisposable
         _thread.Start();
     }
 
-    /// <summary>
-    /// Why the last checkpoint failed; null when it did not. Nothing is lost by it, but the log grows.
-    /// </summary>
+    /// <summary>The error of the last checkpoint, or null. A failure loses no data, but the log grows.</summary>
     public string? Error => _error;
 
-    /// <summary>The writer tells how many pages a transaction added to the log.</summary>
+    /// <summary>Records the pages that a transaction added to the log. Called by the writer.</summary>
     public void Wrote(int pages)
     {
         _pages += pages;
-        // Long values fill the log faster than the pauses empty it.
+        // Large values can fill the log during a pause, so a full log ends the pause.
         if (_running || _pages < PagesAtOnce || (_pages < _options.CheckpointPages && Stopwatch.GetTimestamp() < _notBefore)) return;
         _pages = 0;
         _running = true;
         _wake.Set();
     }
 
-    /// <summary>The writer, between two transactions, moves what this thread left.</summary>
+    /// <summary>Checkpoints the remaining pages. Called by the writer between transactions.</summary>
     public void Finish(WriterConnection connection)
     {
         if (!_writerMayFinish) return;
@@ -82,13 +74,13 @@ internal sealed class Checkpointer : IDisposable
     {
         while (true)
         {
-            // What failed is tried again without a write, so that a disk that has room again is known to have it.
+            // Retry without waiting for a write, so that the error clears once the disk has space again.
             _wake.WaitOne(_error is null ? Timeout.InfiniteTimeSpan : _options.RetryInterval);
             if (_closing) break;
             var began = Stopwatch.GetTimestamp();
             _error = Checkpoint();
             var ended = Stopwatch.GetTimestamp();
-            _notBefore = ended + Math.Max((ended - began) * LongerThanPortion, (long)(ShortestPause.TotalSeconds * Stopwatch.Frequency));
+            _notBefore = ended + Math.Max((ended - began) * PauseFactor, (long)(ShortestPause.TotalSeconds * Stopwatch.Frequency));
             _running = false;
         }
 

@@ -6,8 +6,8 @@ namespace Dynamo.Storage;
 /// <summary>A connection to the database with its prepared statements. Used by one thread at a time.</summary>
 internal class Connection : IDisposable
 {
-    // One process has the folder open, and this VFS knows it: the locks and the index of the log, which all others keep where other processes
-    // see them, are its own, which spares each transaction two to six calls of the kernel.
+    // Only one process uses the directory. This VFS keeps locks and the WAL index in process memory, which saves two
+    // to six system calls per transaction.
     private static readonly string? Vfs = OperatingSystem.IsWindows() ? null : "unix-excl";
 
     private readonly List<Statement> _statements = [];
@@ -18,7 +18,7 @@ internal class Connection : IDisposable
     public Connection(string path, SqliteOptions options, bool readOnly)
     {
         SqliteLibrary.Load();
-        // NOMUTEX: the owner sees to it that one thread uses the connection, so SQLite need not lock each call.
+        // NOMUTEX: only one thread uses the connection at a time, so SQLite need not lock each call.
         var flags = raw.SQLITE_OPEN_NOMUTEX
             | (readOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE);
         if (!readOnly) PrivateFiles.TryCreateEmpty(path);
@@ -44,7 +44,7 @@ internal class Connection : IDisposable
     /// <summary>Whether a transaction is open.</summary>
     public bool InTransaction => raw.sqlite3_get_autocommit(Handle) == 0;
 
-    /// <summary>A statement that lives as long as the connection.</summary>
+    /// <summary>Prepares a statement that is disposed with the connection.</summary>
     public Statement Prepare(string sql)
     {
         var statement = new Statement(Handle, sql);
@@ -52,35 +52,35 @@ internal class Connection : IDisposable
         return statement;
     }
 
-    /// <summary>Runs statements that give no rows, or whose rows do not matter.</summary>
+    /// <summary>Executes statements and ignores any rows.</summary>
     public void Execute(string sql)
     {
         if (raw.sqlite3_exec(Handle, sql) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
     }
 
-    /// <summary>The number a query gives; 0 when it has no row.</summary>
+    /// <summary>Returns the integer result of a query, or 0 if there is no row.</summary>
     public long Number(string sql)
     {
         using var statement = new Statement(Handle, sql);
         return statement.Step() ? statement.Number(0) : 0;
     }
 
-    /// <summary>Reads a blob from its beginning into as much room as there is.</summary>
+    /// <summary>Fills a buffer from the start of a blob.</summary>
     public void ReadBlob(string table, string column, long row, Span<byte> to)
     {
-        using var blob = OpenBlob(table, column, row, isToBeWritten: false);
+        using var blob = OpenBlob(table, column, row, writable: false);
         if (raw.sqlite3_blob_read(blob, to, 0) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
     }
 
     /// <summary>Writes over a blob from its beginning.</summary>
     public void WriteBlob(string table, string column, long row, ReadOnlySpan<byte> from)
     {
-        using var blob = OpenBlob(table, column, row, isToBeWritten: true);
+        using var blob = OpenBlob(table, column, row, writable: true);
         if (raw.sqlite3_blob_write(blob, from, 0) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
     }
 
-    private sqlite3_blob OpenBlob(string table, string column, long row, bool isToBeWritten) =>
-        raw.sqlite3_blob_open(Handle, "main", table, column, row, isToBeWritten ? 1 : 0, out var blob) == raw.SQLITE_OK
+    private sqlite3_blob OpenBlob(string table, string column, long row, bool writable) =>
+        raw.sqlite3_blob_open(Handle, "main", table, column, row, writable ? 1 : 0, out var blob) == raw.SQLITE_OK
             ? blob
             : throw SqliteFailure.Of(Handle);
 
@@ -92,9 +92,7 @@ internal class Connection : IDisposable
     }
 }
 
-/// <summary>
-/// A prepared statement. Used by one thread at a time; <see cref="Reset"/> ends its read of the database.
-/// </summary>
+/// <summary>A prepared statement. Not thread-safe; <see cref="Reset"/> ends its read transaction.</summary>
 internal sealed class Statement : IDisposable
 {
     private readonly sqlite3 _connection;
@@ -130,21 +128,21 @@ internal sealed class Statement : IDisposable
 
     public Statement Bind(int index, ReadOnlySpan<byte> bytes)
     {
-        // An empty blob handed over as such becomes NULL, and no comparison with NULL is ever true.
+        // An empty span would be bound as NULL, and no comparison with NULL is ever true.
         Check(bytes.IsEmpty
             ? raw.sqlite3_bind_zeroblob(_statement, index, 0)
             : raw.sqlite3_bind_blob(_statement, index, bytes));
         return this;
     }
 
-    /// <summary>Binds a blob of so many zeros, which takes no room before it lies in its table.</summary>
+    /// <summary>Binds a zero-filled blob without allocating memory for it.</summary>
     public Statement BindZeros(int index, int bytes)
     {
         Check(raw.sqlite3_bind_zeroblob(_statement, index, bytes));
         return this;
     }
 
-    /// <summary>Goes to the next row; false when there is none.</summary>
+    /// <summary>Advances to the next row; returns false if there is none.</summary>
     public bool Step()
     {
         var code = raw.sqlite3_step(_statement);
@@ -153,7 +151,7 @@ internal sealed class Statement : IDisposable
         throw SqliteFailure.Of(_connection);
     }
 
-    /// <summary>Runs a statement that gives no rows.</summary>
+    /// <summary>Executes a statement that returns no rows, then resets it.</summary>
     public void Run()
     {
         try
@@ -168,7 +166,7 @@ internal sealed class Statement : IDisposable
 
     public long Number(int column) => raw.sqlite3_column_int64(_statement, column);
 
-    /// <summary>A column's number; null where it holds none.</summary>
+    /// <summary>Returns a column's integer, or null if it is NULL.</summary>
     public long? NumberOrNull(int column) =>
         raw.sqlite3_column_type(_statement, column) == raw.SQLITE_NULL ? null : Number(column);
 
@@ -190,16 +188,16 @@ internal sealed class Statement : IDisposable
     }
 }
 
-/// <summary>What SQLite answered instead of doing its work. It stays inside this project.</summary>
+/// <summary>An error returned by SQLite. Callers translate it before it reaches users.</summary>
 internal sealed class SqliteFailure(int code, string text) : Exception($"{text} (SQLite {code})")
 {
     /// <summary>The primary result code, without the extended bits.</summary>
     public int Primary => code & 0xFF;
 
-    /// <summary>Whether the file itself is damaged, which no retry mends.</summary>
+    /// <summary>Whether the file is corrupt, so that retrying cannot help.</summary>
     public bool IsDamage => Primary is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
 
-    /// <summary>Whether the connection should be made anew before the next attempt.</summary>
+    /// <summary>Whether the connection should be reopened before the next attempt.</summary>
     public bool NeedsNewConnection => IsDamage
         || Primary is raw.SQLITE_IOERR or raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY or raw.SQLITE_MISUSE;
 
@@ -207,25 +205,23 @@ internal sealed class SqliteFailure(int code, string text) : Exception($"{text} 
     public static SqliteFailure Of(sqlite3 connection) =>
         new(raw.sqlite3_extended_errcode(connection), raw.sqlite3_errmsg(connection).utf8_to_string());
 
-    /// <summary>One sentence for whoever runs the node.</summary>
+    /// <summary>Returns an error message for the operator.</summary>
     public string Sentence(string path) => Primary switch
     {
         raw.SQLITE_FULL => $"The disk that holds {path} is full.",
         raw.SQLITE_READONLY => $"{path} is read-only.",
         raw.SQLITE_BUSY or raw.SQLITE_LOCKED => $"{path} is locked by another program.",
-        raw.SQLITE_IOERR => $"The disk that holds {path} fails: {Message}.",
+        raw.SQLITE_IOERR => $"I/O error on the disk that holds {path}: {Message}.",
         raw.SQLITE_CORRUPT => $"{path} is damaged: {Message}.",
         raw.SQLITE_NOTADB => $"{path} is not a database, or its beginning is damaged.",
         raw.SQLITE_CANTOPEN => $"{path} cannot be opened: {Message}.",
-        raw.SQLITE_PERM or raw.SQLITE_AUTH => $"This process may not use {path}.",
-        raw.SQLITE_NOMEM => "SQLite found no memory.",
-        _ => $"SQLite refuses to work on {path}: {Message}.",
+        raw.SQLITE_PERM or raw.SQLITE_AUTH => $"This process does not have permission to use {path}.",
+        raw.SQLITE_NOMEM => "SQLite ran out of memory.",
+        _ => $"An SQLite operation on {path} failed: {Message}.",
     };
 }
 
-/// <summary>
-/// Keeps a folder to one process: a file that is held open and not shared. The system frees it with the process.
-/// </summary>
+/// <summary>An exclusive lock on a directory, held as an unshared file until disposal or process exit.</summary>
 internal sealed class FolderLock : IDisposable
 {
     private const string FileName = "lock";
@@ -233,8 +229,8 @@ internal sealed class FolderLock : IDisposable
 
     private FolderLock(FileStream file) => _file = file;
 
-    /// <summary>Takes the folder, creating it when missing.</summary>
-    /// <exception cref="StorageOpenException">Another process has it, or it cannot be written.</exception>
+    /// <summary>Locks a directory, creating it if it is missing.</summary>
+    /// <exception cref="StorageOpenException">Another process holds the lock, or it cannot be written.</exception>
     public static FolderLock Take(string folder)
     {
         try
@@ -249,7 +245,7 @@ internal sealed class FolderLock : IDisposable
         var path = Path.Combine(folder, FileName);
         try
         {
-            // The bytes are for a person who wonders; what locks is that the file is not shared.
+            // The process id is informational; the lock comes from FileShare.None.
             var file = PrivateFiles.Open(path, FileMode.OpenOrCreate);
             file.SetLength(0);
             file.Write(System.Text.Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n"));
@@ -272,8 +268,7 @@ internal sealed class FolderLock : IDisposable
 
     private static string Reason(Exception e) => e.Message.TrimEnd('.');
 
-    // Whether it is the lock that stands in the way: then the file is there, and neither its kind nor a right is the
-    // reason.
+    // Distinguishes a lock held by another process from a missing file or a permission error.
     private static bool IsHeld(string path)
     {
         try

@@ -25,7 +25,7 @@ internal sealed class CorruptKeys(int partitionCount)
             connection.Handle, "SELECT owner, b, n, stamp, p, sum, generation, floor, body, large FROM hint"))
         {
             while (rows.Step())
-                if (!IsSoundHint(rows) && !IsReachableHint(connection, rows))
+                if (!IsIntactHint(rows) && !IsReachableHint(connection, rows))
                     unreachable.Add((rows.Number(3), rows.Number(5)));
         }
 
@@ -83,7 +83,7 @@ internal sealed class CorruptKeys(int partitionCount)
         return false;
     }
 
-    private static bool IsSoundHint(Statement row) => row.Text(0) is { Length: > 0 } owner
+    private static bool IsIntactHint(Statement row) => row.Text(0) is { Length: > 0 } owner
         && row.Number(5) == Rows.SumOfHint(
             new NodeId(owner), new PartitionId(unchecked((int)row.Number(4))), row.Bytes(1), row.Bytes(2),
             row.Unsigned(3), row.Unsigned(6), row.Unsigned(7), row.Bytes(8), row.NumberOrNull(9));

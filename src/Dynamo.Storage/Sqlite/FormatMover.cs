@@ -3,54 +3,48 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// Lays what earlier versions have stored as this one lays it, while the store serves: long bodies where <see cref="LargeBodies"/> lie, and terms of
-/// index fields into the <see cref="IndexTable"/>.
-/// </summary>
+/// <summary>Migrates rows from older on-disk formats in the background.</summary>
 /// <remarks>
-/// A step reads some keys, and the writer lays those that need it in a transaction that also says how far it is;
-/// so a process that is killed goes on where it was. Hints stay as they are: they go when their owner is back. An index with damaged names of fields is
-/// made anew in the same way.
+/// Large bodies move to <see cref="LargeBodies"/>, and index terms are added to <see cref="IndexTable"/>. Each step
+/// rewrites a batch of rows and saves its progress in the same transaction, so a killed process resumes. Hints are
+/// short-lived and are not migrated. An index with corrupt field names is rebuilt in the same way.
 /// </remarks>
 internal sealed class FormatMover : IDisposable
 {
-    // A step holds writers up for as long as a large value does.
+    // A step delays other writes about as long as one large value does.
     private const int KeysInStep = 20_000;
     private const long BytesInStep = 1 << 20;
 
-    // What a row that is laid anew counts at least, however short: its page is written, and one for each of its terms.
-    private const int LeastBytes = 4096;
+    // The minimum cost of a rewritten row: its page is written, and one more for each of its terms.
+    private const int MinBytesPerRow = 4096;
 
     // Content type and encoding, metadata, and the lengths of all of them.
-    private const int MostBeforeValue = Value.MaxMetadataBytes + (2 * 3 * Value.MaxContentTypeLength) + (3 * 2 * (Value.MaxMetadataEntries + 2));
+    private const int MaxBytesBeforeValue = Value.MaxMetadataBytes + (2 * 3 * Value.MaxContentTypeLength) + (3 * 2 * (Value.MaxMetadataEntries + 2));
 
-    private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private readonly string _path;
     private readonly SqliteOptions _options;
     private readonly Writer _writer;
     private readonly Thread? _thread;
     private readonly ManualResetEventSlim _closing = new();
-    private long _looked;
-    private volatile bool _isWhole;
+    private long _scanned;
+    private volatile bool _isComplete;
 
-    /// <param name="path">The database.</param>
-    /// <param name="options">How it is read.</param>
-    /// <param name="writer">Who moves.</param>
-    /// <param name="looked">What <see cref="CheckedAt"/> said.</param>
-    public FormatMover(string path, SqliteOptions options, Writer writer, long? looked)
+    /// <summary>Starts or resumes a migration, given the result of <see cref="CheckedAt"/>.</summary>
+    public FormatMover(string path, SqliteOptions options, Writer writer, long? scanned)
     {
-        (_path, _options, _writer, _looked) = (path, options, writer, looked ?? 0);
-        _isWhole = looked is null;
-        if (_isWhole || !options.Migrates) return;
+        (_path, _options, _writer, _scanned) = (path, options, writer, scanned ?? 0);
+        _isComplete = scanned is null;
+        if (_isComplete || !options.Migrates) return;
         _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-mover" };
         _thread.Start();
     }
 
-    /// <summary>Keys still to be looked at, about; 0 when all are of this format.</summary>
-    public long KeysLeft => _isWhole ? 0 : Math.Max(1, _writer.Counts.Records - Volatile.Read(ref _looked));
+    /// <summary>The approximate number of keys still to scan; 0 when the migration is complete.</summary>
+    public long KeysLeft => _isComplete ? 0 : Math.Max(1, _writer.Counts.Records - Volatile.Read(ref _scanned));
 
-    /// <summary>How many keys have been looked at already; null when a database has nothing to move.</summary>
+    /// <summary>Returns the number of keys scanned so far, or null if no migration is pending.</summary>
     public static long? CheckedAt(Connection connection) =>
         connection.Number("SELECT COUNT(*) FROM sqlite_master WHERE name = 'unmoved'") > 0
             ? connection.Number("SELECT looked FROM unmoved")
@@ -72,13 +66,13 @@ internal sealed class FormatMover : IDisposable
             try
             {
                 if (!Step()) return;
-                // Half of the time is the requests' alone. They are slow until all is moved, so more would not help them.
+                // Leave half of the time to requests. They are slow until the migration ends, so more would not help.
                 pause = Stopwatch.GetElapsedTime(began);
             }
             catch (SqliteFailure)
             {
-                // Whoever reads or writes meets the same and says so.
-                pause = AfterFailure;
+                // Reads and writes hit the same error and report it.
+                pause = RetryDelay;
             }
         }
     }
@@ -86,22 +80,22 @@ internal sealed class FormatMover : IDisposable
     // False when nothing is left.
     private bool Step()
     {
-        var (keys, last, looked) = Next();
+        var (keys, last, scanned) = Next();
         var failure = _writer.Between(connection =>
         {
             foreach (var row in keys) connection.Renew(row.Partition, row.Key);
             connection.Execute(last is null ? "DROP TABLE unmoved" : "DELETE FROM unmoved");
             if (last is not { } at) return;
-            using var note = new Statement(connection.Handle, "INSERT INTO unmoved VALUES (?1, ?2, ?3, ?4)");
-            note.Bind(1, at.P).Bind(2, at.B).Bind(3, at.N).Bind(4, _looked + looked).Run();
+            using var saveProgress = new Statement(connection.Handle, "INSERT INTO unmoved VALUES (?1, ?2, ?3, ?4)");
+            saveProgress.Bind(1, at.P).Bind(2, at.B).Bind(3, at.N).Bind(4, _scanned + scanned).Run();
         });
         if (failure is not null) throw new SqliteFailure(SQLitePCL.raw.SQLITE_ERROR, failure);
-        Volatile.Write(ref _looked, _looked + looked);
-        _isWhole = last is null;
-        return !_isWhole;
+        Volatile.Write(ref _scanned, _scanned + scanned);
+        _isComplete = last is null;
+        return !_isComplete;
     }
 
-    // The next keys that are to be laid anew, the last key that was looked at, null when there was none, and how many were.
+    // Returns the next keys to rewrite, the last key scanned (null at the end) and the number of keys scanned.
     private (List<RecordRow> Keys, (long P, byte[] B, byte[] N)? Last, int Looked) Next()
     {
         using var connection = new Connection(_path, _options, readOnly: true);
@@ -115,28 +109,28 @@ internal sealed class FormatMover : IDisposable
         var bodies = new LargeBodies(connection);
         var keys = new List<RecordRow>();
         (long, byte[], byte[])? last = null;
-        var looked = 0;
-        for (var bytes = 0L; bytes < BytesInStep && rows.Step(); looked++)
+        var scanned = 0;
+        for (var bytes = 0L; bytes < BytesInStep && rows.Step(); scanned++)
         {
             last = (rows.Number(0), rows.Bytes(1).ToArray(), rows.Bytes(2).ToArray());
             var (kind, large) = ((RowKind)rows.Number(3), rows.NumberOrNull(5));
-            var beside = rows.Bytes(4);
-            var head = large is { } id && kind == RowKind.Plain ? HeadOf(bodies, id, beside) : beside;
+            var inline = rows.Bytes(4);
+            var head = large is { } id && kind == RowKind.Plain ? HeadOf(bodies, id, inline) : inline;
             if (large is not null) bytes += head.Length;
-            var isTooLong = large is null && beside.Length > LargeBodies.LongestBeside;
+            var isTooLong = large is null && inline.Length > LargeBodies.LongestBeside;
             if (!isTooLong && IndexRows.TermsOf(head).Count == 0) continue;
             if (!Rows.TryReadKey(rows.Bytes(1), rows.Bytes(2), out var key)) continue;
             keys.Add(new RecordRow(new PartitionId((int)rows.Number(0)), key));
-            bytes += Math.Max(beside.Length, LeastBytes);
+            bytes += Math.Max(inline.Length, MinBytesPerRow);
         }
 
-        return (keys, last, looked);
+        return (keys, last, scanned);
     }
 
-    // As much of a long body as may have index fields: of a single version what lies before its value.
-    private static ReadOnlySpan<byte> HeadOf(LargeBodies bodies, long id, ReadOnlySpan<byte> outline)
+    // Reads the part of a large body that can hold index fields. With one version, they precede the value.
+    private static ReadOnlySpan<byte> HeadOf(LargeBodies bodies, long id, ReadOnlySpan<byte> versionMetadata)
     {
-        var hasSeveral = IndexRows.VersionsOf(outline) == 0;
-        return bodies.ReadHead(id, hasSeveral ? int.MaxValue : outline.Length + MostBeforeValue);
+        var hasSeveral = IndexRows.VersionsOf(versionMetadata) == 0;
+        return bodies.ReadHead(id, hasSeveral ? int.MaxValue : versionMetadata.Length + MaxBytesBeforeValue);
     }
 }

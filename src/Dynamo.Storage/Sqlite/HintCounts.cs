@@ -3,10 +3,8 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>How many hints wait for each owner, and which keys have none; pending changes included. Thread-safe.</summary>
-/// <remarks>
-/// A get asks for the hints of its key, and nearly every key has none while an owner is away: that is told here, without a look into the database.
-/// </remarks>
+/// <summary>The number of hints for each owner, including pending changes. Thread-safe.</summary>
+/// <remarks>Every get looks for hints, and few keys have any, so a counting filter avoids most queries.</remarks>
 internal sealed class HintCounts
 {
     private const int Slots = 1 << 20;
@@ -14,23 +12,23 @@ internal sealed class HintCounts
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeId, long> _counts = [];
 
-    // Hints by the last bits of their keys' positions, 255 standing for as many and more. Null while there are none.
+    // Hint counts by the low bits of the key's ring position, saturating at 255. Null while there are no hints.
     private byte[]? _bySlot;
 
-    // Hints that lay in the database when it was opened are not among those; until all hints have gone, any key may have one.
-    private volatile bool _hasOld;
+    // Hints that existed at startup are not in the filter, so any key may have one until all hints are gone.
+    private volatile bool _hasHintsFromStartup;
 
-    /// <summary>What a database holds.</summary>
+    /// <summary>Counts the hints in a database.</summary>
     public static HintCounts Read(Connection connection)
     {
         var counts = new HintCounts();
         using var rows = new Statement(connection.Handle, "SELECT owner, COUNT(*) FROM hint GROUP BY owner");
         while (rows.Step()) counts._counts.Add(new NodeId(rows.Text(0)), rows.Number(1));
-        counts._hasOld = counts._counts.Count > 0;
+        counts._hasHintsFromStartup = counts._counts.Count > 0;
         return counts;
     }
 
-    /// <summary>A hint has come (1) or gone (-1); 0 changes nothing.</summary>
+    /// <summary>Records an added (1) or removed (-1) hint; 0 changes nothing.</summary>
     public void Add(HintRow row, int change)
     {
         if (change == 0) return;
@@ -42,9 +40,9 @@ internal sealed class HintCounts
             if (_counts.Count == 0)
             {
                 Volatile.Write(ref _bySlot, null);
-                _hasOld = false;
+                _hasHintsFromStartup = false;
             }
-            else if (!_hasOld)
+            else if (!_hasHintsFromStartup)
             {
                 var slots = _bySlot ?? new byte[Slots];
                 ref var slot = ref slots[SlotOf(row.Key)];
@@ -54,9 +52,9 @@ internal sealed class HintCounts
         }
     }
 
-    /// <summary>Whether some owner may have a hint of the key; false is certain.</summary>
+    /// <summary>Returns whether the key may have a hint. There are no false negatives.</summary>
     public bool MayHave(Key key) =>
-        _hasOld || (Volatile.Read(ref _bySlot) is { } slots && Volatile.Read(ref slots[SlotOf(key)]) > 0);
+        _hasHintsFromStartup || (Volatile.Read(ref _bySlot) is { } slots && Volatile.Read(ref slots[SlotOf(key)]) > 0);
 
     public long Of(NodeId owner)
     {
@@ -71,10 +69,10 @@ internal sealed class HintCounts
     private static int SlotOf(Key key) => (int)(uint)key.Position.Value & (Slots - 1);
 }
 
-/// <summary>How much the records of each partition come to, as of the last commit. Thread-safe.</summary>
+/// <summary>The estimated size of each partition as of the last commit. Thread-safe.</summary>
 /// <remarks>
-/// Counted in memory with each commit and written down now and then and at the end, since it is only an estimate: a crash
-/// forgets the last of it. What the tally says of all records, which is exact, then sets it right in proportion.
+/// Sizes are saved periodically and at shutdown, so a crash loses recent changes. At startup they are scaled to match
+/// the exact record count in the table <c>tally</c>.
 /// </remarks>
 internal sealed class PartitionSizes
 {
@@ -82,14 +80,14 @@ internal sealed class PartitionSizes
     private readonly SortedDictionary<PartitionId, PartitionSize> _sizes = [];
     private readonly SortedSet<PartitionId> _unsaved = [];
 
-    /// <summary>What was written down, set right; counted anew where nothing was.</summary>
+    /// <summary>Loads and scales the saved sizes, or computes them if none were saved.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
     public static PartitionSizes Read(Connection connection)
     {
         var records = connection.Number("SELECT records FROM tally");
         var counted = connection.Number("SELECT SUM(records) FROM size");
         var sizes = new PartitionSizes();
-        // A store of before there were sizes; a look at every row, once. Bodies stay where they are: lengths stand in front.
+        // Older stores have no sizes and need one full scan. LENGTH does not read the bodies.
         var sql = counted == 0 && records > 0
             ? "SELECT p, COUNT(*), SUM(LENGTH(b) + LENGTH(n) + COALESCE((SELECT LENGTH(bytes) FROM large WHERE id = record.large), LENGTH(body))) "
                 + "FROM record GROUP BY p"
@@ -121,7 +119,7 @@ internal sealed class PartitionSizes
         }
     }
 
-    /// <summary>Partitions whose size is not written down; from then on they count as written.</summary>
+    /// <summary>Returns the sizes that have not been saved, and marks them as saved.</summary>
     public List<KeyValuePair<PartitionId, PartitionSize>> TakeUnsaved()
     {
         lock (_lock)

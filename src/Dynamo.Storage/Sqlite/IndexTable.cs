@@ -3,18 +3,16 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>The terms of index fields, a row for each key that has one: read through a connection, or changed through the writer's.</summary>
+/// <summary>Reads and updates the secondary index, which has one row per term and key.</summary>
 /// <remarks>
 /// <code>
 ///   field    id | bucket | field | sum
-///   term     id | term | key | partition                                  which record has it, and no more
-///   record   partition | bucket | key | .. | body: with its index fields, whether or not the value lies elsewhere
+///   term     id | term | key | partition
+///   record   partition | bucket | key | .. | body: includes the index fields, even if the value is large
 /// </code>
-/// So one search finds the hits of all partitions, and a record that is written again with the same terms costs the index nothing. What else a scan
-/// must say of a record it reads there, in the same snapshot. A row whose record lacks the term is damage, and is told as such.
-/// <para>
-/// What a new row costs is the page that it changes, since each lies somewhere else. Rows without their bucket and field take a third less of them.
-/// </para>
+/// One search finds the matches in all partitions, and rewriting a record with the same terms does not touch the index.
+/// A scan reads each matching record in the same snapshot, and reports a row whose record lacks the term as damaged.
+/// Each new row costs a page write because rows are scattered; storing field ids instead of names saves a third.
 /// </remarks>
 internal sealed class IndexTable(Connection connection)
 {
@@ -25,13 +23,13 @@ internal sealed class IndexTable(Connection connection)
         WHERE f = (SELECT id FROM field WHERE b = ?1 AND name = ?2) AND (t, term.n) > (?3, ?4) AND t <= ?5 ORDER BY t, term.n, term.p
         """;
 
-    // Whoever chooses names of fields must not fill the memory.
-    private const int MostFieldsKnown = 4096;
+    // Clients choose field names, so the cache must be bounded.
+    private const int MaxCachedFields = 4096;
 
     private readonly Dictionary<(string Bucket, string Name), long> _fields = [];
     private Statement? _scan, _has, _put, _remove, _field, _addField;
 
-    /// <summary>Whether the names of all fields are as they were written.</summary>
+    /// <summary>Returns whether the checksums of all fields are valid.</summary>
     public static bool HasSoundFields(Connection connection)
     {
         using var rows = new Statement(connection.Handle, "SELECT id, b, name, sum FROM field");
@@ -40,7 +38,7 @@ internal sealed class IndexTable(Connection connection)
         return true;
     }
 
-    /// <summary>Removes the fields that have no terms: whoever stores something gives them names, and there may be very many.</summary>
+    /// <summary>Removes fields that have no terms. Clients choose field names, so there may be very many.</summary>
     public static void RemoveUnusedFields(Connection connection)
     {
         try
@@ -49,7 +47,7 @@ internal sealed class IndexTable(Connection connection)
         }
         catch (SqliteFailure failure) when (failure.IsDamage)
         {
-            // Whoever asks for the terms is told.
+            // Index queries report the damage.
         }
     }
 
@@ -74,33 +72,26 @@ internal sealed class IndexTable(Connection connection)
         return true;
     }
 
-    /// <summary>Changes the rows of a key whose record changes.</summary>
-    /// <param name="partition">Its partition.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="before">The terms that have rows.</param>
-    /// <param name="after">The terms that shall have them.</param>
+    /// <summary>Updates the index rows of a key whose terms change.</summary>
     public void Change(PartitionId partition, Key key, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
     {
         if (before.Count + after.Count == 0) return;
         foreach (var (term, isNew) in TermChanges.Between(before, after))
         {
-            // There is a row already where damage has left it.
-            var change = isNew ? _put ??= connection.Prepare("INSERT OR IGNORE INTO term VALUES (?1, ?2, ?3, ?4)") : Removal;
+            // After corruption the row may already exist.
+            var change = isNew ? _put ??= connection.Prepare("INSERT OR IGNORE INTO term VALUES (?1, ?2, ?3, ?4)") : DeleteTerm;
             change.Bind(1, FieldOf(key, term.Field)).Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index).Run();
         }
     }
 
     /// <summary>Removes a row.</summary>
     public void Remove(DamagedTerm row) =>
-        Removal.Bind(1, row.Field).Bind(2, row.Place.Term.Span).Bind(3, row.Place.Name.Span).Bind(4, row.Partition).Run();
+        DeleteTerm.Bind(1, row.Field).Bind(2, row.Place.Term.Span).Bind(3, row.Place.Name.Span).Bind(4, row.Partition).Run();
 
-    /// <summary>Forgets the fields that it knows: those that were new in a transaction that has failed are not there.</summary>
+    /// <summary>Clears the cache of field ids, which may hold ids from a rolled-back transaction.</summary>
     public void ForgetFields() => _fields.Clear();
 
-    /// <summary>The rows of a range in order, as the last commit left them.</summary>
-    /// <param name="bucket">The range's bucket.</param>
-    /// <param name="range">The range.</param>
-    /// <param name="damaged">Is given those that no record accounts for, in place of the caller.</param>
+    /// <summary>Returns the committed rows of a range in order; orphaned rows go to <paramref name="damaged"/>.</summary>
     public IEnumerable<(Key Key, IndexRow Row)> Scan(byte[] bucket, IndexRange range, List<DamagedTerm> damaged)
     {
         var rows = _scan ??= connection.Prepare(ScanSql);
@@ -123,7 +114,7 @@ internal sealed class IndexTable(Connection connection)
         }
     }
 
-    // Null when the record does not have the term. A damaged record may have it; another owner's will take its place.
+    // Null if the record lacks the term. A corrupt record may have it, and keeps its rows until it is repaired.
     private static IndexRow? RowOf(Statement row, string field, IndexPlace place, PartitionId partition, Key key)
     {
         if (row.NumberOrNull(3) is null) return null;
@@ -131,13 +122,13 @@ internal sealed class IndexTable(Connection connection)
         return IndexRows.At(body, field, place, partition);
     }
 
-    private Statement Removal => _remove ??= connection.Prepare("DELETE FROM term WHERE f = ?1 AND t = ?2 AND n = ?3 AND p = ?4");
+    private Statement DeleteTerm => _remove ??= connection.Prepare("DELETE FROM term WHERE f = ?1 AND t = ?2 AND n = ?3 AND p = ?4");
 
-    // The id of a field, which it gets with its first term.
+    // Returns the id of a field, assigning one on first use. The query returns a new id negated.
     private long FieldOf(Key key, string name)
     {
         if (_fields.TryGetValue((key.Bucket, name), out var known)) return known;
-        if (_fields.Count == MostFieldsKnown) _fields.Clear();
+        if (_fields.Count == MaxCachedFields) _fields.Clear();
         var utf8 = Encoding.UTF8.GetBytes(name);
         var field = _field ??= connection.Prepare("SELECT COALESCE((SELECT id FROM field WHERE b = ?1 AND name = ?2), -1 - COALESCE((SELECT MAX(id) FROM field), 0))");
         field.Bind(1, key.BucketUtf8).Bind(2, utf8).Step();
@@ -154,22 +145,19 @@ internal sealed class IndexTable(Connection connection)
     }
 }
 
-/// <summary>A row of the index that no record accounts for.</summary>
+/// <summary>An orphaned index row: its record is missing or lacks the term.</summary>
 /// <param name="Bucket">The bucket that it was found in.</param>
 /// <param name="Field">The field's id.</param>
 /// <param name="Place">Its term and key.</param>
 /// <param name="Partition">Its partition.</param>
 internal sealed record DamagedTerm(byte[] Bucket, long Field, IndexPlace Place, long Partition);
 
-/// <summary>What writes that are not in the database yet change in a range of the index.</summary>
+/// <summary>The effect of uncommitted writes on a range of the index.</summary>
 internal sealed class PendingTerms
 {
     private readonly HashSet<RecordRow> _records = [];
     private readonly List<IndexRow> _rows = [];
 
-    /// <param name="records">The records that are not in the database yet.</param>
-    /// <param name="bucket">The range's bucket.</param>
-    /// <param name="range">The range.</param>
     public PendingTerms(PendingChanges<RecordRow> records, ReadOnlySpan<byte> bucket, IndexRange range)
     {
         foreach (var (row, pending) in records.All())
@@ -182,7 +170,7 @@ internal sealed class PendingTerms
         _rows.Sort(Compare);
     }
 
-    /// <summary>A page of both: rows of a record that is written anew are those that it will have.</summary>
+    /// <summary>Returns a page of committed rows, with those of rewritten records replaced by pending ones.</summary>
     public List<IndexRow> Merge(IEnumerable<(Key Key, IndexRow Row)> committed, int limit)
     {
         var page = new List<IndexRow>();

@@ -4,34 +4,33 @@ using SQLitePCL;
 
 namespace Dynamo.Storage;
 
-/// <summary>A shim between a connection and the file of its write-ahead log: the frames of a commit are written together, fifteen usual pages by a call, and synced by <c>fdatasync</c>.</summary>
+/// <summary>Intercepts I/O on the write-ahead log to batch a commit's frames and sync with fdatasync.</summary>
 /// <remarks>
-/// SQLite writes each frame of its log by two calls, of 24 bytes and of a page, so that of a commit's time most was theirs. Here they are gathered until
-/// the commit syncs the log, and only then SQLite tells readers of them. Beside nodes without it, nodes with it answer 1.09 times as many durable
-/// requests, 256 under way.
+/// SQLite writes each frame with two system calls (a 24-byte header and a page), which dominate commit time. The shim
+/// buffers frames until the commit syncs the log; readers see them only after that. With 256 durable requests in
+/// flight, this raises throughput by a factor of 1.09.
 /// <para>
-/// The published libraries of SQLite were built without <c>fdatasync</c> and call <c>fsync</c>, which also writes down when the file was last changed: on
-/// ext4 a commit of its journal for each of ours, a third of the time that ours takes. What is needed to read the data again, the file's
-/// length above all, <c>fdatasync</c> writes as well.
+/// The published SQLite binaries call <c>fsync</c>, which also flushes the modification time. On ext4 that takes a
+/// journal commit, a third of our commit time. <c>fdatasync</c> still flushes essential metadata, such as the length.
 /// </para>
 /// SQLite calls a file through a table of functions:
 /// <code>
 ///   sqlite3_file:         0 table
 ///   sqlite3_io_methods:   0 iVersion | 8 xClose | 16 xRead | 24 xWrite | 32 xTruncate | 40 xSync | 48 xFileSize | ..    104, 136 or 152 bytes by its version
 /// </code>
-/// So the log gets a copy of its table with others in their places, and all that follows from a write or a sync that fails stays SQLite's. The first sync is
-/// done by SQLite, which syncs the folder with it when the file is new.
+/// The shim installs a patched copy of the log's table, and leaves error handling to SQLite. SQLite also performs the
+/// first sync, because it syncs the directory of a new file.
 /// </remarks>
 internal sealed class LogShim : IDisposable
 {
-    /// <summary>What a log's name has behind its database's.</summary>
+    /// <summary>The suffix that SQLite appends to a database's name for its log.</summary>
     public const string Suffix = "-wal";
 
     private const string Library = "e_sqlite3";
     private const int JournalPointer = 28, FrameHeader = 24, SyncFailed = 10 | (4 << 8), Interrupted = 4;
     private const int ReadOffset = 16, WriteOffset = 24, TruncateOffset = 32, SyncOffset = 40, SizeOffset = 48;
 
-    // Of the versions 1, 2 and 3.
+    // The size of sqlite3_io_methods in versions 1, 2 and 3.
     private static readonly int[] TableSizes = [104, 136, 152];
 
     private readonly SafeFileHandle _log;
@@ -41,11 +40,11 @@ internal sealed class LogShim : IDisposable
     private readonly SyncFunction _originalSync;
     private readonly SizeFunction _originalSize;
 
-    // What native code calls; kept from the collector.
-    private readonly Delegate[] _called;
+    // Keeps the delegates that native code calls from being garbage collected.
+    private readonly Delegate[] _callbacks;
 
-    // Fifteen frames of usual pages: a call for so many costs hardly more than for one.
-    private readonly byte[] _gathered = GC.AllocateUninitializedArray<byte>(64 << 10, pinned: true);
+    // Holds fifteen frames of the default page size, which cost hardly more to write than one.
+    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(64 << 10, pinned: true);
     private long _begin;
     private int _length;
 
@@ -59,7 +58,7 @@ internal sealed class LogShim : IDisposable
         _originalSize = Original<SizeFunction>(SizeOffset);
         _table = Marshal.AllocHGlobal(size);
         for (var at = 0; at < size; at += nint.Size) Marshal.WriteIntPtr(_table, at, Marshal.ReadIntPtr(_original, at));
-        _called =
+        _callbacks =
         [
             Replace<TransferFunction>(ReadOffset, Read), Replace<TransferFunction>(WriteOffset, Write),
             Replace<TruncateFunction>(TruncateOffset, Truncate), Replace<SyncFunction>(SyncOffset, Sync), Replace<SizeFunction>(SizeOffset, Size),
@@ -94,10 +93,10 @@ internal sealed class LogShim : IDisposable
     /// <summary>How often the log was written.</summary>
     public long Writes { get; private set; }
 
-    /// <summary>Attaches to a connection in WAL mode that has read from its database. Its owner detaches before it closes it.</summary>
-    /// <param name="connection">The connection, used by one thread at a time, whose commits sync the log.</param>
-    /// <param name="log">The file that is to be synced: its log.</param>
-    /// <returns>null where the platform or the library does not allow it, which goes on as it did then.</returns>
+    /// <summary>Attempts to attach to a connection's log. Dispose the shim before closing the connection.</summary>
+    /// <param name="connection">A connection in WAL mode that has read its database and syncs each commit.</param>
+    /// <param name="log">The path of the log.</param>
+    /// <returns>null if the platform or library does not support it; the connection then works unchanged.</returns>
     public static LogShim? TryAttach(sqlite3 connection, string log)
     {
         if (!OperatingSystem.IsLinux() || nint.Size != 8) return null;
@@ -109,7 +108,7 @@ internal sealed class LogShim : IDisposable
             var version = table == 0 ? 0 : Marshal.ReadInt32(table);
             if (version < 1 || version > TableSizes.Length) return null;
             file = File.OpenHandle(log, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
-            // Whether there is such a call shows here, where an exception has somebody to catch it.
+            // Probe for fdatasync here, where an exception can still be caught.
             _ = DataSync(file);
             return new LogShim(file, journal, TableSizes[version - 1]);
         }
@@ -120,27 +119,27 @@ internal sealed class LogShim : IDisposable
         }
     }
 
-    /// <summary>Gives the log its own table back.</summary>
+    /// <summary>Restores the log's original function table.</summary>
     public void Dispose()
     {
         if (_log.IsClosed) return;
-        // What is gathered now belongs to a transaction that was never committed.
+        // Any buffered frames belong to a transaction that was never committed.
         Marshal.WriteIntPtr(_file, _original);
         Marshal.FreeHGlobal(_table);
         _log.Dispose();
-        GC.KeepAlive(_called);
+        GC.KeepAlive(_callbacks);
     }
 
-    // What follows is called by SQLite, on the thread of whoever uses the connection; nothing may be thrown.
+    // SQLite calls the methods below from native code, so they must not throw.
 
     private int Write(nint file, nint bytes, int count, long at)
     {
-        var follows = _length > 0 && at == _begin + _length && count <= _gathered.Length - _length;
-        if (!follows)
+        var isContiguous = _length > 0 && at == _begin + _length && count <= _buffer.Length - _length;
+        if (!isContiguous)
         {
             if (Flush() is var code and not raw.SQLITE_OK) return code;
-            // Only a frame's beginning is sure to be followed by a sync: where a disk may damage what lies beside a write, SQLite fills up the last
-            // sector behind it.
+            // Only a write that starts a frame is certain to be followed by a sync. On disks without powersafe
+            // overwrite, SQLite pads the last sector after the sync.
             if (count != FrameHeader)
             {
                 Writes++;
@@ -150,7 +149,7 @@ internal sealed class LogShim : IDisposable
             _begin = at;
         }
 
-        Marshal.Copy(bytes, _gathered, _length, count);
+        Marshal.Copy(bytes, _buffer, _length, count);
         _length += count;
         return raw.SQLITE_OK;
     }
@@ -173,14 +172,14 @@ internal sealed class LogShim : IDisposable
         return raw.SQLITE_OK;
     }
 
-    // After a failure nothing is left: the transaction is undone, and the next one writes the same places anew.
+    // A failure discards the buffer: the transaction is rolled back, and the next one rewrites the same offsets.
     private int Flush()
     {
         if (_length == 0) return raw.SQLITE_OK;
         var length = _length;
         _length = 0;
         Writes++;
-        return _originalWrite(_file, Marshal.UnsafeAddrOfPinnedArrayElement(_gathered, 0), length, _begin);
+        return _originalWrite(_file, Marshal.UnsafeAddrOfPinnedArrayElement(_buffer, 0), length, _begin);
     }
 
     [DllImport(Library, EntryPoint = "sqlite3_file_control", CallingConvention = CallingConvention.Cdecl, BestFitMapping = false, ThrowOnUnmappableChar = true)]

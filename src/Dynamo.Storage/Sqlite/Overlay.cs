@@ -4,12 +4,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// All that was handed over and is not in the database yet, so that reads see it, and the count of hints.
-/// </summary>
+/// <summary>The queued changes that are not yet committed, kept so that reads can see them.</summary>
 /// <remarks>
-/// The methods that change it are called under the engine's gate, in hand-over order. Readers look here first and in
-/// the database second: what was settled between the two looks is found in the database.
+/// Mutating methods are called under the writer's lock, in queue order. Readers check the overlay first and the
+/// database second, so a change that commits in between is found in the database.
 /// </remarks>
 internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDatabase)
 {
@@ -49,13 +47,11 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         }
     }
 
-    /// <summary>Whether a later change of the same row lies in the same transaction, so that this one need not be carried out.</summary>
+    /// <summary>Returns whether a later change in the same transaction replaces this one, so it can be skipped.</summary>
     /// <remarks>
-    /// Within one transaction only a row's last change counts: popular keys are written several times in a batch, and every write carries its
-    /// partition's lease until one is durable. A removal of a hint depends on what is there: never skipped.
+    /// Hot keys are written several times in a batch, and every write carries its partition's lease until one is durable.
+    /// Hint changes are never skipped, because a removal depends on the stored hint.
     /// </remarks>
-    /// <param name="change">A change that was handed over.</param>
-    /// <param name="lastOfBatch">The transaction's last write.</param>
     public bool IsOverwritten(StoreChange change, long lastOfBatch)
     {
         var newest = change switch
@@ -69,9 +65,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         return newest is not null && !ReferenceEquals(newest.Change, change);
     }
 
-    /// <summary>
-    /// Forgets the changes of a write, and of those before it, which the database has or which failed.
-    /// </summary>
+    /// <summary>Removes changes up to the given write, after they have committed or failed.</summary>
     public void Settle(IReadOnlyList<StoreChange> changes, long upToWrite)
     {
         foreach (var change in changes)
@@ -97,12 +91,9 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         }
     }
 
-    /// <summary>
-    /// Takes failed hint changes out of the count; call it for a whole failed batch before settling it.
-    /// </summary>
+    /// <summary>Corrects the hint counts for a failed batch. Call it for the whole batch before settling.</summary>
     /// <remarks>
-    /// Later removals of the same hints were judged above changes that never happened, so they are judged again from
-    /// what the database holds, as its own DELETE will.
+    /// Later removals were evaluated on top of the failed changes, so they are re-evaluated against the database.
     /// </remarks>
     public void Recount(IReadOnlyList<StoreChange> failed, long upToWrite)
     {
@@ -125,9 +116,9 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         }
     }
 
-    /// <summary>The hint of a row as reads must see it, given what the database holds.</summary>
+    /// <summary>Returns the hint that reads must see, combining pending changes with the database.</summary>
     /// <param name="top">The row's newest pending change, read before the database was.</param>
-    /// <param name="fromDatabase">Called when the pending changes alone do not tell.</param>
+    /// <param name="fromDatabase">Called if the pending changes do not determine the result.</param>
     public static Hint? Visible(Pending? top, Func<Hint?> fromDatabase)
     {
         var at = top;
@@ -141,8 +132,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
 
     private void PushHint(HintRow row, long write, StoreChange change)
     {
-        // Under the gate nothing of this row can be between queue and database: without pending changes the database
-        // is right.
+        // Under the writer's lock, the database is current for any row that has no pending changes.
         var below = Hints.Top(row) is { } top ? top.StampAbove : stampInDatabase(row);
         var pushed = Hints.Push(row, write, change);
         pushed.StampBelow = below;
@@ -167,10 +157,10 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     private static int Present(ulong? stamp) => stamp is null ? 0 : 1;
 }
 
-/// <summary>A change that was handed over and is not durable yet, above the older ones of the same row.</summary>
+/// <summary>A queued change that is not yet durable, linked to older changes of the same row.</summary>
 /// <remarks>
-/// Readers walk the chain without a lock. Only <see cref="Older"/> ever changes: it becomes null when what lies below
-/// was committed or failed, and a reader that stops there reads the database, which says the same by then.
+/// Readers walk the chain without a lock. <see cref="Older"/> becomes null when the older changes have committed or
+/// failed, and a reader that stops there finds the outcome in the database.
 /// </remarks>
 internal sealed class Pending(long write, StoreChange change, Pending? older)
 {
@@ -187,41 +177,36 @@ internal sealed class Pending(long write, StoreChange change, Pending? older)
         set => _older = value;
     }
 
-    /// <summary>
-    /// The stamp of the row's hint below this change and above it, null for no hint. Only for changes of hints.
-    /// </summary>
+    /// <summary>For a hint change, the stamp of the row's hint before the change; null for no hint.</summary>
     public ulong? StampBelow { get; set; }
 
-    /// <inheritdoc cref="StampBelow"/>
+    /// <summary>For a hint change, the stamp of the row's hint after the change; null for no hint.</summary>
     public ulong? StampAbove { get; set; }
 }
 
-/// <summary>
-/// The pending changes of one kind of row, by the row's key. Changed under the engine's gate, read by anyone.
-/// </summary>
+/// <summary>The pending changes of one table, by row. Changed under the writer's lock; read without it.</summary>
 /// <remarks>
-/// Each scan goes through all, and so through every place of the table, which a burst of writes has made large. So it is
-/// made anew when most of it is empty.
+/// Scans visit every bucket of the dictionary, which a burst of writes enlarges, so it is rebuilt when mostly empty.
 /// </remarks>
 internal sealed class PendingChanges<TRow>
     where TRow : notnull
 {
-    private const int FewestToShrink = 256, EmptyShare = 16;
+    private const int MinCountToShrink = 256, ShrinkRatio = 16;
 
-    private volatile ConcurrentDictionary<TRow, Pending> _tops = new();
-    private int _count, _most;
+    private volatile ConcurrentDictionary<TRow, Pending> _newest = new();
+    private int _count, _peakCount;
 
     /// <summary>The newest pending change of a row; null when all is settled.</summary>
-    public Pending? Top(TRow row) => _tops.GetValueOrDefault(row);
+    public Pending? Top(TRow row) => _newest.GetValueOrDefault(row);
 
-    /// <summary>All rows with pending changes; rows that come or go meanwhile may be among them or not.</summary>
-    public IEnumerable<KeyValuePair<TRow, Pending>> All() => _tops;
+    /// <summary>Returns all rows with pending changes. The result is not a snapshot.</summary>
+    public IEnumerable<KeyValuePair<TRow, Pending>> All() => _newest;
 
     public Pending Push(TRow row, long write, StoreChange change)
     {
         var top = new Pending(write, change, Top(row));
-        _tops[row] = top;
-        if (top.Older is null) _most = Math.Max(_most, ++_count);
+        _newest[row] = top;
+        if (top.Older is null) _peakCount = Math.Max(_peakCount, ++_count);
         return top;
     }
 
@@ -231,10 +216,10 @@ internal sealed class PendingChanges<TRow>
         if (Top(row) is not { } top) return;
         if (top.Write <= upToWrite)
         {
-            _tops.TryRemove(row, out _);
-            if (--_count * EmptyShare > _most || _most < FewestToShrink) return;
-            _tops = new ConcurrentDictionary<TRow, Pending>(_tops);
-            _most = _count;
+            _newest.TryRemove(row, out _);
+            if (--_count * ShrinkRatio > _peakCount || _peakCount < MinCountToShrink) return;
+            _newest = new ConcurrentDictionary<TRow, Pending>(_newest);
+            _peakCount = _count;
             return;
         }
 
@@ -243,19 +228,19 @@ internal sealed class PendingChanges<TRow>
     }
 }
 
-/// <summary>Where a record lies.</summary>
+/// <summary>The primary key of a record.</summary>
 internal readonly record struct RecordRow(PartitionId Partition, Key Key);
 
-/// <summary>Where a hint lies.</summary>
+/// <summary>The primary key of a hint.</summary>
 internal readonly record struct HintRow(NodeId Owner, Key Key);
 
-/// <summary>A write that waits for the writer; a barrier or a refused one has the number of the write before it, and no changes.</summary>
-/// <param name="Number">Its place in the order.</param>
+/// <summary>A queued write. A barrier or rejected write has no changes and the previous write's number.</summary>
+/// <param name="Number">The sequence number.</param>
 /// <param name="Changes">What it changes.</param>
 /// <param name="Bytes">Bytes of the values in it.</param>
-/// <param name="Done">Who is told how it ended.</param>
-/// <param name="Refusal">Why it is not carried out; null when it is.</param>
-/// <param name="Failures">How many transactions had failed when it was handed over.</param>
+/// <param name="Done">The completion callback.</param>
+/// <param name="Refusal">The reason why it is rejected, or null.</param>
+/// <param name="Failures">The number of failed transactions when it was queued.</param>
 internal readonly record struct QueuedWrite(
     long Number, IReadOnlyList<StoreChange> Changes, long Bytes, Action<WriteResult> Done, string? Refusal, long Failures)
 {
@@ -278,34 +263,30 @@ internal readonly record struct QueuedWrite(
     }
 }
 
-/// <summary>
-/// What a scan shows at one key, given what the database and the overlay have there; false for nothing.
-/// </summary>
+/// <summary>Combines a key's stored row and pending change into a scan result; false omits the key.</summary>
 internal delegate bool Choose<TItem, TShown>(
     Key key, bool inDatabase, TItem item, Pending? pending, out TShown shown);
 
 /// <summary>A page of a scan: rows of the database and pending changes, merged in key order.</summary>
 internal static class MergedPage
 {
-    /// <summary>Pending changes of one place within a range, in key order.</summary>
+    /// <summary>Returns the pending changes of one partition or hint owner within a range, in key order.</summary>
     public static List<(Key Key, Pending Pending)> Select<TRow>(
-        PendingChanges<TRow> changes, Func<TRow, Key?> keyInPlace, KeyRange range)
+        PendingChanges<TRow> changes, Func<TRow, Key?> keyIfSelected, KeyRange range)
         where TRow : notnull
     {
         var selected = new List<(Key Key, Pending Pending)>();
         foreach (var (row, pending) in changes.All())
-            if (keyInPlace(row) is { } key && range.Contains(key)) selected.Add((key, pending));
+            if (keyIfSelected(row) is { } key && range.Contains(key)) selected.Add((key, pending));
         selected.Sort(static (x, y) => x.Key.CompareTo(y.Key));
         return selected;
     }
 
-    /// <summary>
-    /// Merges; both inputs are in key order, and <paramref name="rows"/> is read no further than needed.
-    /// </summary>
-    /// <remarks>The page ends early with the item that takes it to <paramref name="mostBytes"/>; only an empty one says that nothing follows.</remarks>
+    /// <summary>Merges two inputs in key order, reading no more of <paramref name="rows"/> than needed.</summary>
+    /// <remarks>The page ends early at the byte limit, so only an empty page marks the end of the scan.</remarks>
     public static List<TShown> Of<TItem, TShown>(
         IEnumerable<(Key Key, TItem Item)> rows, List<(Key Key, Pending Pending)> pending, int limit,
-        Choose<TItem, TShown> choose, long mostBytes = long.MaxValue, Func<TShown, long>? bytesOf = null)
+        Choose<TItem, TShown> choose, long maxBytes = long.MaxValue, Func<TShown, long>? bytesOf = null)
     {
         var bytes = 0L;
         var page = new List<TShown>();
@@ -321,7 +302,7 @@ internal static class MergedPage
             {
                 page.Add(shown);
                 bytes += bytesOf?.Invoke(shown) ?? 0;
-                if (bytes >= mostBytes) return page;
+                if (bytes >= maxBytes) return page;
             }
 
             if (order >= 0) next++;

@@ -16,12 +16,12 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <summary>The terms of index fields.</summary>
     public IndexTable Index => field ??= new IndexTable(this);
 
-    /// <summary>A record.</summary>
-    /// <param name="partition">Its partition.</param>
-    /// <param name="key">Its key.</param>
-    /// <param name="longerThan">Of how many bytes on its outline will do, where its body lies apart; null when it will not.</param>
-    /// <param name="longest">The longest body to give as a row.</param>
-    /// <param name="found">The row, when there is a sound one and it is not too long.</param>
+    /// <summary>Reads a record.</summary>
+    /// <param name="partition">The partition.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="longerThan">Large bodies above this size yield only version metadata; null reads all.</param>
+    /// <param name="longest">The maximum body size to return in <paramref name="found"/>.</param>
+    /// <param name="found">The row to cache, if it is intact and small enough.</param>
     public StoreRead Record(PartitionId partition, Key key, int? longerThan, long longest, out PackedRow? found)
     {
         found = null;
@@ -30,10 +30,10 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         try
         {
             if (!row.Step()) return new StoreRead(StoreReadStatus.Missing);
-            var outline = longerThan is { } bytes && row.NumberOrNull(5) is { } large && (bytes == 0 || Bodies.LengthOf(large) > bytes);
-            if (!Rows.TryReadRecord(row, 0, partition, key, outline ? null : Bodies, out var stored))
+            var metadataOnly = longerThan is { } bytes && row.NumberOrNull(5) is { } large && (bytes == 0 || Bodies.LengthOf(large) > bytes);
+            if (!Rows.TryReadRecord(row, 0, partition, key, metadataOnly ? null : Bodies, out var stored))
                 return new StoreRead(StoreReadStatus.Corrupt);
-            if (outline) return new StoreRead(StoreReadStatus.Found, stored) { IsOutline = true };
+            if (metadataOnly) return new StoreRead(StoreReadStatus.Found, stored) { IsOutline = true };
             var packed = PackedRow.Of(stored, (RowKind)row.Number(0));
             if (packed.Body.Length <= longest) found = packed;
             return new StoreRead(StoreReadStatus.Found, stored);
@@ -44,7 +44,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         }
     }
 
-    /// <summary>Whether the index has all that it must have of a record; a damaged one has what it had.</summary>
+    /// <summary>Returns whether all terms of a record are indexed; true for a missing or corrupt record.</summary>
     public bool IsIndexed(PartitionId partition, Key key) =>
         Record(partition, key, longerThan: 0, longest: 0, out _).Stored is not { } stored
             || Index.HasAll(partition, key, IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record)));
@@ -52,14 +52,14 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <summary>Records in key order; damaged ones are left out.</summary>
     /// <param name="partition">Their partition.</param>
     /// <param name="after">The key below the first; null for no bound.</param>
-    /// <param name="outlines">Whether values may be left out, so that no long body is read.</param>
+    /// <param name="outlines">Whether to return only the version metadata of large records.</param>
     /// <param name="corruptKeys">Collects the rows whose key is corrupt; null to skip the search for them.</param>
     public IEnumerable<(Key Key, StoredRecord Item)> Records(
         PartitionId partition, Key? after, bool outlines, CorruptKeys? corruptKeys = null)
     {
         var bodies = outlines ? null : Bodies;
-        foreach (var (key, row, isSound) in ScanRecords(partition, new KeyRange(null, after), corruptKeys))
-            if (isSound && Rows.TryReadSoundRecord(row, 2, bodies, out var stored)) yield return (key, stored);
+        foreach (var (key, row, isIntact) in ScanRecords(partition, new KeyRange(null, after), corruptKeys))
+            if (isIntact && Rows.TryReadSoundRecord(row, 2, bodies, out var stored)) yield return (key, stored);
     }
 
     /// <summary>Keys in order and whether they are deleted, including those of damaged records.</summary>
@@ -116,7 +116,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
 
     /// <summary>The hint of a row; null when there is none or it is damaged.</summary>
     /// <param name="where">The row.</param>
-    /// <param name="stamp">Its stamp as the row has it, also of a damaged one; null when there is no row.</param>
+    /// <param name="stamp">The stored stamp, even if the hint is damaged; null if there is no row.</param>
     public Hint? Hint(HintRow where, out ulong? stamp)
     {
         var row = _hint ??= Prepare($"SELECT {HintColumns} FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
@@ -147,7 +147,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         });
     }
 
-    /// <summary>A cell; null when there is none.</summary>
+    /// <summary>Returns a metadata entry, or null if it does not exist.</summary>
     /// <exception cref="SqliteFailure">It is damaged.</exception>
     public ReadOnlyMemory<byte>? Cell(string name)
     {
@@ -181,23 +181,23 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
             while (rows.Step())
             {
                 var at = new PartitionId(unchecked((int)rows.Number(8)));
-                var isSound = Rows.IsSound(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
-                if (!isSound && corruptKeys?.TryAdd(rows, partition) == true) continue;
+                var isIntact = Rows.IsSound(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
+                if (!isIntact && corruptKeys?.TryAdd(rows, partition) == true) continue;
                 var order = at != partition ? at.CompareTo(partition)
                     : range.BucketUtf8 is { } bucket ? rows.Bytes(0).SequenceCompareTo(bucket)
                     : 0;
-                if (order > 0 && isSound) yield break;
+                if (order > 0 && isIntact) yield break;
                 // A corrupt key can also mislead the initial seek, which then starts too early.
                 if (order != 0 || !TryReadKey(rows, out var key)) continue;
                 if (range.After is { } after && key.CompareTo(after) <= 0) continue;
                 if (previous is not null && key.CompareTo(previous) <= 0)
                 {
-                    if (!isSound) continue;
+                    if (!isIntact) continue;
                     throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
                 }
 
-                if (isSound) previous = key;
-                yield return (key, rows, isSound);
+                if (isIntact) previous = key;
+                yield return (key, rows, isIntact);
             }
         }
         finally
@@ -227,24 +227,22 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         }
     }
 
-    // Data types, whose rows go out as bytes: there may be very many.
-
-    // Above and below all that may follow a name in the names of rows.
+    // Suffixes that sort after and before all row names with a given prefix.
     private const byte AboveAll = byte.MaxValue, BelowAll = 0;
 
     private Statement? _rowsOf;
 
-    /// <summary>Hands over rows of a data type, in key order.</summary>
+    /// <summary>Passes the rows of a CRDT to a callback in key order, undecoded since there may be many.</summary>
     /// <param name="partition">Their partition.</param>
-    /// <param name="whole">What they are rows of; a row of its own is among them.</param>
+    /// <param name="whole">The CRDT's key. Its own row is included.</param>
     /// <param name="after">The key below the first; null for no bound.</param>
     /// <param name="pending">Changes that are not in the database yet, in the same range and order.</param>
-    /// <param name="limit">How many at most.</param>
-    /// <param name="mostBytes">It ends early with the row that takes it to so many bytes.</param>
-    /// <param name="take">Is given each.</param>
-    /// <returns>Whether others may follow.</returns>
+    /// <param name="limit">The maximum number of rows.</param>
+    /// <param name="maxBytes">The page ends with the row that reaches this total size.</param>
+    /// <param name="take">Called for each row.</param>
+    /// <returns>Whether more rows may follow.</returns>
     public bool ReadRows(
-        PartitionId partition, Key whole, Key? after, List<(Key Key, Pending Pending)> pending, int limit, long mostBytes, TakeRow take)
+        PartitionId partition, Key whole, Key? after, List<(Key Key, Pending Pending)> pending, int limit, long maxBytes, TakeRow take)
     {
         var rows = _rowsOf ??= Prepare(
             $"SELECT n, {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n >= ?3 AND n < ?4 ORDER BY n");
@@ -256,7 +254,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
             var hasRow = rows.Step();
             while (hasRow || next < pending.Count)
             {
-                if (taken == limit || bytes >= mostBytes) return true;
+                if (taken == limit || bytes >= maxBytes) return true;
                 var name = hasRow ? rows.Bytes(0) : default;
                 var order = !hasRow ? 1 : next == pending.Count ? -1 : name.SequenceCompareTo(pending[next].Key.Name);
                 if (order < 0) Take(name, Rows.ReadBody(rows, 1, partition, whole.BucketUtf8, name, Bodies));
@@ -281,51 +279,51 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     }
 }
 
-/// <summary>Reading connections: as many as there are reads at one time, kept for the next ones. Thread-safe.</summary>
+/// <summary>A pool of read-only connections, one per concurrent read. Thread-safe.</summary>
 internal sealed class ReaderPool(string path, SqliteOptions options) : IDisposable
 {
     private const int MaxIdle = 32;
 
-    // A page of a scan takes milliseconds; on a disk that hangs nobody is to wait for ever.
-    private static readonly TimeSpan LongestRead = TimeSpan.FromSeconds(10);
+    // A scan page takes milliseconds; the timeout keeps a hung disk from blocking shutdown.
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
     private readonly object _lock = new();
     private readonly Stack<ReaderConnection> _idle = [];
     private int _reading;
     private bool _closed;
 
-    /// <summary>Runs a read on a connection of its own; nothing of the connection may leave it.</summary>
+    /// <summary>Runs a read on a pooled connection. The result must not refer to the connection.</summary>
     /// <exception cref="SqliteFailure">The database cannot be read.</exception>
     /// <exception cref="ObjectDisposedException">The store is closed.</exception>
     public T Read<T>(Func<ReaderConnection, T> read)
     {
         var connection = Rent();
-        var sound = false;
+        var succeeded = false;
         try
         {
             connection ??= new ReaderConnection(path, options);
             var result = read(connection);
-            sound = true;
+            succeeded = true;
             return result;
         }
         finally
         {
-            GiveBack(connection, sound);
+            Return(connection, succeeded);
         }
     }
 
-    /// <summary>Closes all connections, once the reads under way have ended.</summary>
+    /// <summary>Closes all connections once the reads in flight have finished.</summary>
     public void Dispose()
     {
         lock (_lock)
         {
             _closed = true;
-            var until = Environment.TickCount64 + (long)LongestRead.TotalMilliseconds;
+            var until = Environment.TickCount64 + (long)DrainTimeout.TotalMilliseconds;
             while (_reading > 0 && until - Environment.TickCount64 is > 0 and var left) Monitor.Wait(_lock, (int)left);
             while (_idle.TryPop(out var connection)) connection.Dispose();
         }
     }
 
-    // Null for one that is still to be opened.
+    // Returns null if the caller must open a new connection.
     private ReaderConnection? Rent()
     {
         lock (_lock)
@@ -337,11 +335,11 @@ internal sealed class ReaderPool(string path, SqliteOptions options) : IDisposab
     }
 
     // A connection on which something went wrong is not used again.
-    private void GiveBack(ReaderConnection? connection, bool sound)
+    private void Return(ReaderConnection? connection, bool succeeded)
     {
         lock (_lock)
         {
-            if (sound && !_closed && _idle.Count < MaxIdle)
+            if (succeeded && !_closed && _idle.Count < MaxIdle)
             {
                 _idle.Push(connection!);
                 _reading--;

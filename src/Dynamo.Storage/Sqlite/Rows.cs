@@ -5,7 +5,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>Between rows and values: checksums, and reading what nobody vouches for.</summary>
+/// <summary>Computes row checksums, and verifies and decodes stored rows.</summary>
 internal static class Rows
 {
     public static long SumOfRecord(
@@ -19,7 +19,7 @@ internal static class Rows
         sum.Add(generation);
         sum.Add(floor);
         sum.Add(body);
-        // Rows without either look as they did before there were any.
+        // Added only if present, so that checksums written by older formats stay valid.
         if (large is { } id) sum.Add((ulong)id);
         if (kind > RowKind.Deleted) sum.Add((ulong)kind);
         return sum.Value;
@@ -38,7 +38,7 @@ internal static class Rows
         sum.Add(generation);
         sum.Add(floor);
         sum.Add(body);
-        // Rows without one look as they did before there were any.
+        // Added only if present, so that checksums written by older formats stay valid.
         if (large is { } id) sum.Add((ulong)id);
         return sum.Value;
     }
@@ -68,7 +68,7 @@ internal static class Rows
         sum.Add((ulong)partition.Index);
         sum.Add(lease.Generation);
         sum.Add(lease.LeasedUpTo);
-        // The seal is in the checksum alone: rows look as they did before there were seals.
+        // IsSealed has no column and is encoded in the checksum, so that older rows stay valid.
         if (lease.IsSealed) sum.Add(SealMark);
         return sum.Value;
     }
@@ -81,17 +81,13 @@ internal static class Rows
         return sum.Value;
     }
 
-    /// <summary>A key out of two columns; false when they are none, which only damage brings about.</summary>
+    /// <summary>Attempts to decode a key from two columns. It fails only if they are corrupt.</summary>
     public static bool TryReadKey(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out Key key) =>
         Key.TryRead(bucket, name, out key);
 
-    /// <summary>Reads columns deleted, sum, generation, floor, body, large, which begin at <paramref name="first"/>.</summary>
-    /// <param name="row">The row.</param>
-    /// <param name="first">The first column.</param>
-    /// <param name="partition">Whose row it should be.</param>
-    /// <param name="key">Its key.</param>
-    /// <param name="bodies">Where a long body is read from; null to read no further than the outline.</param>
-    /// <param name="stored">What it holds.</param>
+    /// <summary>Attempts to read the columns deleted, sum, generation, floor, body and large.</summary>
+    /// <remarks>They start at <paramref name="first"/>. Without <paramref name="bodies"/>, a large record yields only
+    /// its version metadata.</remarks>
     public static bool TryReadRecord(
         Statement row, int first, PartitionId partition, Key key, LargeBodies? bodies, out StoredRecord stored)
     {
@@ -116,7 +112,7 @@ internal static class Rows
         : large is { } id ? bodies.Read(id)
         : body;
 
-    /// <summary>Whether the row in the same columns is as it was written.</summary>
+    /// <summary>Returns whether the checksum of a record row is valid.</summary>
     public static bool IsSound(
         Statement row, int first, PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out ReadOnlySpan<byte> body, out long? large)
     {
@@ -153,10 +149,10 @@ internal static class Rows
     }
 }
 
-/// <summary>What the column <c>deleted</c> says of a record.</summary>
+/// <summary>The values of a record's <c>deleted</c> column.</summary>
 internal enum RowKind
 {
-    /// <summary>It has a value, and no rows in the index. Where an earlier version has stored it, it may have index fields all the same.</summary>
+    /// <summary>A value without index rows. If an older version stored it, it may still have index fields.</summary>
     Plain = 0,
 
     /// <summary>It has nothing but tombstones.</summary>
@@ -166,26 +162,24 @@ internal enum RowKind
     Indexed = 2,
 }
 
-/// <summary>A stored record as one array of bytes: a single object to keep, and nothing to read until somebody looks into it.</summary>
-/// <param name="Body">The record's bytes, which nobody changes.</param>
+/// <summary>A stored record in encoded form, decoded on demand.</summary>
+/// <param name="Body">The record's bytes, which must not be modified.</param>
 /// <param name="Generation">See <see cref="StoredRecord.Generation"/>.</param>
 /// <param name="Floor">See <see cref="StoredRecord.Floor"/>.</param>
 /// <param name="Kind">What kind of row it is.</param>
 internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, RowKind Kind)
 {
-    /// <summary>The row of a stored record.</summary>
-    /// <param name="stored">The record, which shares its bytes with the row.</param>
-    /// <param name="kind">What kind of row it is.</param>
+    /// <summary>Packs a record, sharing its bytes.</summary>
     public static PackedRow Of(StoredRecord stored, RowKind kind) => new(RecordCodec.ToBytes(stored.Record), stored.Generation, stored.Floor, kind);
 
     /// <summary>The record, which shares its bytes with the row.</summary>
     public StoredRecord Stored() => new(RecordCodec.OfBytes(Body), Generation, Floor);
 }
 
-/// <summary>CRC-32C over the parts of a row, its key among them, so that a row under another's key fails too.</summary>
+/// <summary>CRC-32C over the parts of a row. It includes the key, so a misplaced row fails the check.</summary>
 /// <remarks>
-/// The processor computes it (SSE 4.2, ARMv8): a 1 MiB value takes about a tenth of a millisecond, a small one nothing
-/// to speak of. Parts of variable length are preceded by it, so that bytes cannot move between neighbours unseen.
+/// Hardware acceleration (SSE 4.2, ARMv8) handles 1 MiB in about 0.1 ms. Variable-length parts are prefixed with their
+/// length, so a shifted boundary between two parts is detected.
 /// </remarks>
 internal struct Checksum()
 {
@@ -206,31 +200,26 @@ internal struct Checksum()
     }
 }
 
-/// <summary>
-/// Bodies that are too long to lie beside their keys: a table of their own, read through a connection or changed
-/// through the writer's.
-/// </summary>
+/// <summary>Reads and writes the table of record bodies that are too large to store inline.</summary>
 /// <remarks>
 /// <code>
 ///   record   key | .. | body: the whole record                            | large: NULL      short
-///   record   key | .. | body: its outline, the versions without values    | large: id        long
+///   record   key | .. | body: version metadata, without values            | large: id        long
 ///   large    id  | sum | bytes: the whole record
 /// </code>
-/// SQLite compares keys of a table without a rowid by reading whole rows, those that flow over into further pages too,
-/// so one row of a megabyte would slow down every key beside it. An id is never given twice, so a row that a disk has
-/// set back to an earlier state never finds another's body.
+/// In a table without rowids, SQLite compares keys by reading whole rows, including overflow pages, so one large row
+/// would slow down its neighbors. Ids are never reused, so a stale row never refers to another record's body.
 /// </remarks>
 internal sealed class LargeBodies(Connection connection)
 {
     /// <summary>
-    /// The longest body that lies beside its key. Rows of 850 bytes make the tree so deep that keys cost seven times as
-    /// much as with their bodies elsewhere; at 450 there is no difference.
+    /// The maximum size of an inline body in bytes. Inline rows of 850 bytes deepen the B-tree enough to cost seven
+    /// times as much; at 450 there is no difference.
     /// </summary>
     public const int LongestBeside = 500;
 
-    // SQLite keeps a value that passes through a statement in memory of its own, twice when it is written. From this length on that costs more
-    // than a handle on the row.
-    private const int LeastByHandle = 64 << 10;
+    // SQLite copies a value that passes through a statement, twice on a write. From this size a blob handle is faster.
+    private const int MinBlobIoBytes = 64 << 10;
 
     private Statement? _read, _length, _put, _remove;
 
@@ -238,7 +227,7 @@ internal sealed class LargeBodies(Connection connection)
     public byte[]? Read(long id)
     {
         var row = _read ??= connection.Prepare(
-            $"SELECT sum, LENGTH(bytes), CASE WHEN LENGTH(bytes) < {LeastByHandle} THEN bytes END FROM large WHERE id = ?1");
+            $"SELECT sum, LENGTH(bytes), CASE WHEN LENGTH(bytes) < {MinBlobIoBytes} THEN bytes END FROM large WHERE id = ?1");
         row.Bind(1, id);
         try
         {
@@ -246,7 +235,7 @@ internal sealed class LargeBodies(Connection connection)
             var length = row.Number(1);
             // Clearing it first would take as long as the copy.
             var body = GC.AllocateUninitializedArray<byte>((int)length);
-            if (length >= LeastByHandle) connection.ReadBlob("large", "bytes", id, body);
+            if (length >= MinBlobIoBytes) connection.ReadBlob("large", "bytes", id, body);
             else row.Bytes(2).CopyTo(body);
             return row.Number(0) == Rows.SumOfLarge(id, body) ? body : null;
         }
@@ -256,10 +245,10 @@ internal sealed class LargeBodies(Connection connection)
         }
     }
 
-    /// <summary>The first bytes of the body with an id, all when it has no more; nobody has looked for damage. Empty when it is missing.</summary>
-    public byte[] ReadHead(long id, int most)
+    /// <summary>Returns a prefix of a body without verifying its checksum; empty if it is missing.</summary>
+    public byte[] ReadHead(long id, int maxBytes)
     {
-        var head = new byte[Math.Min(LengthOf(id), most)];
+        var head = new byte[Math.Min(LengthOf(id), maxBytes)];
         if (head.Length > 0) connection.ReadBlob("large", "bytes", id, head);
         return head;
     }
@@ -279,12 +268,12 @@ internal sealed class LargeBodies(Connection connection)
         }
     }
 
-    /// <summary>Stores a body under an id that no other has had.</summary>
+    /// <summary>Stores a body under an id that has never been used.</summary>
     public void Put(long id, ReadOnlySpan<byte> body)
     {
         _put ??= connection.Prepare("INSERT INTO large VALUES (?1, ?2, ?3)");
         _put.Bind(1, id).Bind(2, Rows.SumOfLarge(id, body));
-        if (body.Length < LeastByHandle)
+        if (body.Length < MinBlobIoBytes)
         {
             _put.Bind(3, body).Run();
             return;

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>The tables of a node's database, their version, and what must hold before the store serves.</summary>
+/// <summary>Creates, upgrades and validates the tables of a node's database.</summary>
 /// <remarks>
 /// <code>
 ///   record  p | b | n | deleted | sum | generation | floor | body | large     a partition replica's records
@@ -14,24 +14,24 @@ namespace Dynamo.Storage;
 ///   cell    name | sum | bytes
 ///   tally   one row: how often the store was opened, records, tombstones
 ///   size    p | records | bytes                                       roughly, see PartitionSizes
-///   unmoved p | b | n | looked                                        only until all is of this format, see FormatMover
+///   unmoved p | b | n | looked                                        migration progress, see FormatMover
 ///
-///   p = partition, b = bucket (UTF-8), n = key, f = field, t = term, deleted: RowKind, sum = CRC-32C of the rest of the row, body = RecordCodec's bytes
+///   p = partition, b = bucket (UTF-8), n = key, f = field, t = term, deleted = RowKind,
+///   sum = CRC-32C of the rest of the row, body = RecordCodec's bytes, cell = node metadata entries
 /// </code>
-/// Tables without a rowid lie in the order of their keys: a partition is one stretch, scanned or dropped without
-/// touching another, in the order of <see cref="Key"/>, because blobs compare as bytes do. One file holds all partitions,
-/// because the changes of one write (a record, a hint, a lease) are one transaction.
+/// Tables without a rowid are clustered by key, so a partition is contiguous and sorted like <see cref="Key"/>. One
+/// file holds all partitions, because a write changes a record, a hint and a lease in one transaction.
 /// <para>
-/// Format 1 had long bodies in their rows, and format 2 no index. Either becomes format 3 by empty columns and tables, whatever its size, and its rows
-/// are laid anew while the store serves: a row is read right in any form.
+/// Format 1 stored large bodies inline, and format 2 had no index. Upgrading only adds empty columns and tables; rows
+/// are migrated in the background and are readable in either form.
 /// </para>
 /// </remarks>
 internal static class Schema
 {
-    /// <summary>The version this code writes; a higher one is refused.</summary>
+    /// <summary>The format version that this code writes. Higher versions are rejected.</summary>
     public const int Version = 3;
 
-    /// <summary>"DYNO": tells a Dynamo store from any other SQLite database.</summary>
+    /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
 
     private const string Tables = """
@@ -49,7 +49,7 @@ internal static class Schema
         INSERT INTO tally VALUES (0, 0, 0, 0);
         """;
 
-    /// <summary>Shows the tables of format 1 as those of today, to whoever may not change them.</summary>
+    /// <summary>Views that present format 1 tables in the current format to a read-only connection.</summary>
     public const string FirstAsLatest = """
         CREATE TEMP VIEW record AS SELECT *, NULL AS large FROM main.record;
         CREATE TEMP VIEW hint AS SELECT *, NULL AS large FROM main.hint;
@@ -64,14 +64,14 @@ internal static class Schema
             PRIMARY KEY (f, t, n, p)) WITHOUT ROWID;
         """;
 
-    private const string FromFirst = $"""
+    private const string UpgradeFromFormat1 = $"""
         ALTER TABLE record ADD COLUMN large INTEGER;
         ALTER TABLE hint ADD COLUMN large INTEGER;
         {Bodies}
         """;
 
-    // No key lies below the one that the move begins behind. One that is under way begins anew.
-    private const string Anew = $"""
+    // Empties the index and restarts the migration from a position before all keys.
+    private const string RestartMigration = $"""
         DROP TABLE IF EXISTS field;
         DROP TABLE IF EXISTS term;
         {Terms}
@@ -80,18 +80,16 @@ internal static class Schema
         INSERT INTO unmoved VALUES (-1, x'', x'', 0);
         """;
 
-    // Also for a store that was made before there were sizes: another version would lock older programs out for an estimate.
+    // Added without raising the format version, which would lock out older releases for the sake of an estimate.
     private const string Sizes =
         "CREATE TABLE IF NOT EXISTS size (p INTEGER PRIMARY KEY, records INTEGER NOT NULL, bytes INTEGER NOT NULL)";
 
-    /// <summary>
-    /// Creates or checks the tables and counts this opening, durably; gives its number, 1 for the first.
-    /// </summary>
-    /// <exception cref="StorageOpenException">The file is somebody else's or a newer version's.</exception>
+    /// <summary>Creates or checks the tables, then durably increments and returns the open count (first: 1).</summary>
+    /// <exception cref="StorageOpenException">The file belongs to another program or a newer version.</exception>
     /// <exception cref="SqliteFailure">The file cannot be read or written.</exception>
     public static long Begin(Connection connection, string path)
     {
-        // FULL whatever the options say: the number of this opening is in every hint stamp and must never come again.
+        // Always FULL: the open count is part of every hint stamp and must never repeat.
         connection.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; "
             + "PRAGMA checkpoint_fullfsync = ON; BEGIN IMMEDIATE");
         var version = connection.Number("PRAGMA user_version");
@@ -106,8 +104,8 @@ internal static class Schema
             if (version > Version)
                 throw new StorageOpenException(
                     $"{path} was written by a newer Dynamo: its format is {version}, and this one knows up to {Version}.");
-            if (version == 1) connection.Execute(FromFirst);
-            if (version < Version || !IndexTable.HasSoundFields(connection)) connection.Execute($"{Anew}; PRAGMA user_version = {Version}");
+            if (version == 1) connection.Execute(UpgradeFromFormat1);
+            if (version < Version || !IndexTable.HasSoundFields(connection)) connection.Execute($"{RestartMigration}; PRAGMA user_version = {Version}");
             IndexTable.RemoveUnusedFields(connection);
         }
 
@@ -115,7 +113,7 @@ internal static class Schema
         return connection.Number("SELECT opened FROM tally");
     }
 
-    /// <summary>Refuses a database that no node has made.</summary>
+    /// <summary>Rejects a database that is not a Dynamo store.</summary>
     /// <exception cref="StorageOpenException">It is another program's.</exception>
     public static void CheckOwner(Connection connection, string path)
     {
@@ -123,10 +121,8 @@ internal static class Schema
             throw new StorageOpenException($"{path} is an SQLite database, but not a Dynamo store.");
     }
 
-    /// <summary>
-    /// Refuses a store with a damaged cell: what it says of the cluster cannot come from anywhere else.
-    /// </summary>
-    /// <exception cref="StorageOpenException">A cell's checksum fails.</exception>
+    /// <summary>Rejects a store with a corrupt metadata entry, which cannot be recovered from elsewhere.</summary>
+    /// <exception cref="StorageOpenException">A checksum does not match.</exception>
     public static void CheckCells(Connection connection, string path)
     {
         using var cells = new Statement(connection.Handle, "SELECT name, sum, bytes FROM cell");

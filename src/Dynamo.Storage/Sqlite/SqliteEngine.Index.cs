@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-// What the store's records have in index fields.
+// Secondary index queries and repair.
 public sealed partial class SqliteEngine
 {
     /// <inheritdoc/>
@@ -10,8 +10,8 @@ public sealed partial class SqliteEngine
 
     /// <inheritdoc/>
     /// <remarks>
-    /// A row that its record does not account for is damage: it is left out, and is mended as soon as the writer has time. What a damaged record has
-    /// in the index stays until another takes its place, as a row with <see cref="IndexRow.Versions"/> 0.
+    /// An index row whose record lacks the term is skipped and repaired in the background. A corrupt record keeps its
+    /// index rows until it is replaced; they are returned with <see cref="IndexRow.Versions"/> 0.
     /// </remarks>
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit)
     {

@@ -5,24 +5,23 @@ namespace Dynamo.Storage;
 
 /// <summary>A store in one SQLite database with a write-ahead log and group commit.</summary>
 /// <remarks>
-/// One writer thread commits what all partitions queued in the meantime; reads run beside it on connections of their
-/// own and see queued changes in the overlay; records that were written or read lately are kept in memory (<see cref="RowCache"/>), where damage of
-/// their rows is not seen. Every row has a checksum. See <see cref="Schema"/> for the file. With
-/// <see cref="SqliteOptions.Buffer"/> it is the engine <c>buffered</c>: the overlay, which it has anyway, is the object buffer, and
-/// the writer thread empties it as fast as the disk takes it. Source: DeCandia et al., Dynamo (SOSP 2007), sections 5 (local
-/// persistence component) and 6.1 (object buffer). Differs: SQLite instead of Berkeley DB or MySQL, and nothing is kept
-/// waiting for a period to end.
+/// One writer thread commits the queued writes of all partitions. Reads run concurrently on their own connections and
+/// see queued changes through an overlay. Recently used records are served from <see cref="RowCache"/>, so corruption
+/// of their rows goes unnoticed meanwhile. Every row has a checksum; see <see cref="Schema"/> for the tables. With
+/// <see cref="SqliteOptions.Buffer"/> this is the <c>buffered</c> engine, and the overlay is the object buffer.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), sections 5 (local persistence component) and 6.1 (object buffer).
+/// Differs: SQLite instead of Berkeley DB or MySQL, and the buffer is flushed continuously rather than periodically.
 /// </remarks>
 public sealed partial class SqliteEngine : IStorageEngine
 {
     /// <summary>The database's file name within the folder; SQLite puts two more beside it.</summary>
     public const string FileName = "store.db";
 
-    // A stamp, or the id of a long body, is the number of this opening and a count below it: 8 million openings, 10^12 of each in each.
+    // Hint stamps and large body ids are the open count followed by a 40-bit counter: 8 million opens, 10^12 ids each.
     private const int CountBits = 40;
 
-    // A page of a scan ends with the value that takes it above this: a few hundred of a megabyte would take more memory than many a node has.
-    private const long LongestPage = 4 << 20;
+    // A scan page ends with the value that reaches this size, which bounds memory when values are large.
+    private const long MaxPageBytes = 4 << 20;
 
     private readonly FolderLock _lock;
     private readonly ReaderPool _readers;
@@ -35,7 +34,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     private readonly bool _isBuffered;
     private readonly string _path;
     private ulong _lastHintStamp;
-    private long _lastLarge;
+    private long _lastLargeId;
     private volatile string? _damage;
     private int _disposed;
 
@@ -44,26 +43,26 @@ public sealed partial class SqliteEngine : IStorageEngine
         _lock = folderLock;
         _isBuffered = options.Buffer is not null;
         _path = Path.Combine(options.Folder, FileName);
-        long? looked;
+        long? scanned;
         using (var first = new Connection(_path, options, readOnly: false))
         {
-            _lastLarge = Schema.Begin(first, _path) << CountBits;
-            _lastHintStamp = (ulong)_lastLarge;
+            _lastLargeId = Schema.Begin(first, _path) << CountBits;
+            _lastHintStamp = (ulong)_lastLargeId;
             Schema.CheckCells(first, _path);
             CorruptKeys.DiscardUnreachableHints(first);
             _hintCounts = HintCounts.Read(first);
             _sizes = PartitionSizes.Read(first);
-            looked = FormatMover.CheckedAt(first);
+            scanned = FormatMover.CheckedAt(first);
         }
 
         _readers = new ReaderPool(_path, options);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
         _cache = new RowCache(options.RowCacheBytes);
-        _writer = new Writer(_path, options, _overlay, _sizes, _cache, () => ++_lastLarge);
-        _mover = new FormatMover(_path, options, _writer, looked);
+        _writer = new Writer(_path, options, _overlay, _sizes, _cache, () => ++_lastLargeId);
+        _mover = new FormatMover(_path, options, _writer, scanned);
     }
 
-    /// <summary>The folder that it is the store of.</summary>
+    /// <summary>The data directory.</summary>
     public string Folder => Path.GetDirectoryName(_path)!;
 
     /// <inheritdoc/>
@@ -76,15 +75,11 @@ public sealed partial class SqliteEngine : IStorageEngine
     public StoreBuffer Buffer => _writer.Buffer;
 
     /// <inheritdoc/>
-    /// <remarks>Damage that a read met stays reported until the store is opened again.</remarks>
+    /// <remarks>Corruption found by a read is reported until the store is reopened.</remarks>
     public string? Error => _writer.Error ?? _damage;
 
-    /// <summary>
-    /// Opens the store of a folder, which is created when missing, and keeps other processes out of it.
-    /// </summary>
-    /// <exception cref="StorageOpenException">
-    /// It cannot be opened; the message is one sentence that says why.
-    /// </exception>
+    /// <summary>Opens the store in a directory, creating it if missing, and locks out other processes.</summary>
+    /// <exception cref="StorageOpenException">The store cannot be opened.</exception>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static SqliteEngine Open(SqliteOptions options)
     {
@@ -110,13 +105,13 @@ public sealed partial class SqliteEngine : IStorageEngine
     }
 
     /// <summary>Removes the store of a folder that no process has open.</summary>
-    /// <exception cref="StorageOpenException">It cannot be removed; the message is one sentence that says why.</exception>
+    /// <exception cref="StorageOpenException">The store cannot be removed.</exception>
     public static void Delete(string folder)
     {
         var path = Path.Combine(folder, FileName);
         try
         {
-            // The log first: alone it would be taken for that of the next database.
+            // Delete the log first: a leftover log would be applied to the next database.
             foreach (var file in (string[])[path + "-wal", path + "-shm", path]) File.Delete(file);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
@@ -145,7 +140,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     /// <inheritdoc/>
     public StoreRead ReadOutline(PartitionId partition, Key key, int longerThan) => Read(partition, key, longerThan);
 
-    // A record of more bytes than that may come as its outline; null for none.
+    // A record larger than longerThan bytes may be returned as version metadata only; null always reads the values.
     private StoreRead Read(PartitionId partition, Key key, int? longerThan)
     {
         var row = new RecordRow(partition, key);
@@ -156,9 +151,9 @@ public sealed partial class SqliteEngine : IStorageEngine
                 : new StoreRead(StoreReadStatus.Missing, Queued: true);
         }
 
-        // What asks the database is a method of its own: what its lambda captures would be allocated for every read.
-        return Volatile.Read(ref _disposed) == 0 && _cache.Read(row) is { } kept
-            ? new StoreRead(StoreReadStatus.Found, kept.Stored())
+        // ReadRow is a separate method so that its closure is not allocated on a cache hit.
+        return Volatile.Read(ref _disposed) == 0 && _cache.Read(row) is { } cached
+            ? new StoreRead(StoreReadStatus.Found, cached.Stored())
             : ReadRow(row, longerThan);
     }
 
@@ -170,7 +165,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take)
     {
         var pending = PendingRecords(partition, KeyRange.OfRows(whole, after));
-        return Query(reader => reader.ReadRows(partition, whole, after, pending, limit, LongestPage, take));
+        return Query(reader => reader.ReadRows(partition, whole, after, pending, limit, MaxPageBytes, take));
     }
 
     /// <inheritdoc/>
@@ -198,14 +193,14 @@ public sealed partial class SqliteEngine : IStorageEngine
     public IReadOnlyList<PartitionId> Partitions()
     {
         var added = new HashSet<PartitionId>();
-        var thinned = new HashSet<PartitionId>();
+        var withRemovals = new HashSet<PartitionId>();
         foreach (var (row, top) in _overlay.Records.All())
-            (top.Change is StoreChange.PutRecord ? added : thinned).Add(row.Partition);
+            (top.Change is StoreChange.PutRecord ? added : withRemovals).Add(row.Partition);
         var partitions = new SortedSet<PartitionId>(Query(reader => reader.Partitions()));
         partitions.UnionWith(added);
 
-        // Where removals are pending and nothing else, they may be all there is.
-        foreach (var partition in thinned)
+        // A partition with only pending removals may now be empty.
+        foreach (var partition in withRemovals)
             if (!added.Contains(partition) && ScanKeys(partition, null, null, 1).Count == 0)
                 partitions.Remove(partition);
         return [.. partitions];
@@ -247,13 +242,13 @@ public sealed partial class SqliteEngine : IStorageEngine
     public void AnswerThrough(Action<Action> lend) => _writer.AnswerThrough(lend);
 
     /// <inheritdoc/>
-    /// <remarks>Writes what is queued and answers for it first; so not from within an answer.</remarks>
+    /// <remarks>Completes all queued writes first, so it must not be called from a write's callback.</remarks>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         _mover.Dispose();
         _writer.Finish();
-        // The last connection that closes moves the log into the database, and one that only reads cannot. So store.db alone has everything.
+        // Close the writer last: only the last connection checkpoints the log into store.db, and a reader cannot.
         _readers.Dispose();
         _writer.Dispose();
         _lock.Dispose();
@@ -271,7 +266,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
         catch (SqliteFailure e)
         {
-            return new StoreRead(StoreReadStatus.Failed, Error: Note(e));
+            return new StoreRead(StoreReadStatus.Failed, Error: RecordFailure(e));
         }
         catch (ObjectDisposedException)
         {
@@ -283,7 +278,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     {
         var pending = PendingRecords(partition, new KeyRange(null, after));
         return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord, (Key, StoredRecord Stored)>(
-            reader.Records(partition, after, outlines, corrupt), pending, limit, Show, LongestPage,
+            reader.Records(partition, after, outlines, corrupt), pending, limit, Show, MaxPageBytes,
             static row => row.Stored.Record.BodyBytes));
 
         static bool Show(Key key, bool _, StoredRecord stored, Pending? top, out (Key, StoredRecord) shown)
@@ -304,7 +299,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
         catch (SqliteFailure e)
         {
-            throw new StoreFailedException(Note(e), e);
+            throw new StoreFailedException(RecordFailure(e), e);
         }
         catch (ObjectDisposedException e)
         {
@@ -312,14 +307,14 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
     }
 
-    private string Note(SqliteFailure failure)
+    private string RecordFailure(SqliteFailure failure)
     {
-        var sentence = failure.Sentence(_path);
-        if (failure.IsDamage) _damage = sentence;
-        return sentence;
+        var message = failure.Sentence(_path);
+        if (failure.IsDamage) _damage = message;
+        return message;
     }
 
-    // What the node keeps for others.
+    // Hints.
 
     /// <inheritdoc/>
     public Hint? ReadHint(NodeId owner, Key key)
@@ -359,7 +354,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         var pending = MergedPage.Select(_overlay.Hints, row => row.Owner == owner ? row.Key : null, range);
         var damaged = new List<(HintRow Row, ulong Stamp)>();
         var page = Query(reader => MergedPage.Of<(Hint? Hint, ulong Stamp), Hint>(
-            reader.Hints(owner, range.After).TakeWhile(row => !range.IsBelow(row.Key)), pending, limit, Show, LongestPage,
+            reader.Hints(owner, range.After).TakeWhile(row => !range.IsBelow(row.Key)), pending, limit, Show, MaxPageBytes,
             static hint => hint.Stored.Record.BodyBytes));
         foreach (var (row, stamp) in damaged) Discard(row, stamp);
         return page;
@@ -395,7 +390,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
         catch (SqliteFailure e)
         {
-            Note(e);
+            RecordFailure(e);
             return null;
         }
     }

@@ -2,106 +2,99 @@ using SQLitePCL;
 
 namespace Dynamo.Storage;
 
-/// <summary>What a durable write survives.</summary>
+/// <summary>The failures that a durable write survives.</summary>
 public enum SyncMode
 {
-    /// <summary>The loss of power: every commit waits until the disk has it (SQLite synchronous FULL).</summary>
+    /// <summary>Survives power loss: every commit is synced to disk (SQLite synchronous FULL).</summary>
     Full,
 
-    /// <summary>
-    /// The death of the process, not of the machine (SQLite synchronous NORMAL). For benchmarks, which name it.
-    /// </summary>
+    /// <summary>Survives a process crash but not power loss (SQLite synchronous NORMAL). For benchmarks.</summary>
     Process,
 }
 
-/// <summary>How much a buffer takes before writes are answered for only when they are durable; further ones are not lost by that.</summary>
+/// <summary>Limits of the write buffer. Beyond them, writes are acknowledged only once they are durable.</summary>
 public sealed record BufferLimits
 {
-    /// <summary>Writes handed over and not durable yet, 1 or more. Default: 4,096.</summary>
+    /// <summary>The maximum number of writes that are not yet durable, 1 or more. Default: 4,096.</summary>
     public int MaxWrites { get; init; } = 4_096;
 
     /// <summary>Bytes of the values in them, 1 or more. Default: 64 MiB.</summary>
     public long MaxBytes { get; init; } = 64 << 20;
 }
 
-/// <summary>How a <see cref="SqliteEngine"/> is opened.</summary>
+/// <summary>Options for opening a <see cref="SqliteEngine"/>.</summary>
 public sealed record SqliteOptions
 {
-    private const long LeastRowCache = 16 << 20, MostRowCache = 1 << 30;
+    private const long MinRowCache = 16 << 20, MaxRowCache = 1 << 30;
 
     /// <summary>The folder of one node's store; created when missing. One process at a time may have it open.</summary>
     public required string Folder { get; init; }
 
-    /// <summary>What a durable write survives. Default: <see cref="SyncMode.Full"/>.</summary>
+    /// <summary>The failures that a durable write survives. Default: <see cref="SyncMode.Full"/>.</summary>
     public SyncMode Sync { get; init; } = SyncMode.Full;
 
     /// <summary>
     /// Page cache in bytes, of the writer and of each reading connection, 64 KiB or more. Default: 8 MiB.
     /// </summary>
-    /// <remarks>There are as many reading connections as reads at one time, mostly not more than cores.</remarks>
+    /// <remarks>There is one reading connection per concurrent read, usually at most one per core.</remarks>
     public long CacheBytes { get; init; } = 8 << 20;
 
-    /// <summary>Bytes of records that were written or read lately and are kept in memory; 0 keeps none. Default: 16 MiB.</summary>
-    public long RowCacheBytes { get; init; } = LeastRowCache;
+    /// <summary>The size of the cache of recently used records in bytes; 0 disables it. Default: 16 MiB.</summary>
+    public long RowCacheBytes { get; init; } = MinRowCache;
 
-    /// <summary>The most writes that share one transaction, 1 or more. Default: 512.</summary>
+    /// <summary>The maximum number of writes in one transaction, 1 or more. Default: 512.</summary>
     public int MaxBatch { get; init; } = 512;
 
-    /// <summary>
-    /// The most writes that may wait; further ones are refused with a sentence. 1 or more. Default: 65,536.
-    /// </summary>
+    /// <summary>The maximum number of queued writes, 1 or more; further ones are rejected. Default: 65,536.</summary>
     public int MaxQueued { get; init; } = 65_536;
 
     /// <summary>
-    /// The most bytes of values that may wait, 1 or more; further writes are refused. Default: 256 MiB.
+    /// The maximum size of queued values in bytes, 1 or more; further writes are rejected. Default: 256 MiB.
     /// </summary>
     public long MaxQueuedBytes { get; init; } = 256 << 20;
 
     /// <summary>
-    /// Makes what waits a buffer that answers by itself (the engine <c>buffered</c>), as long as it is not fuller than this. Default: null,
-    /// none.
+    /// The limits within which writes are acknowledged before they are durable (the <c>buffered</c> engine).
+    /// Default: null, for no buffering.
     /// </summary>
     public BufferLimits? Buffer { get; init; }
 
-    /// <summary>How long a lock that another program holds on the database is waited for. Default: 2 s.</summary>
+    /// <summary>The time to wait for another program's lock on the database. Default: 2 s.</summary>
     public TimeSpan LockTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often a store whose writes fail tries by itself whether they work again. Default: 1 s.</summary>
+    /// <summary>The interval at which the store probes the disk while writes are failing. Default: 1 s.</summary>
     public TimeSpan RetryInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Pages in the write-ahead log at which it starts over, 100 or more; they are moved into the database all the while. Default: 4,000
-    /// (16 MB).
+    /// The size in pages at which the write-ahead log restarts, 100 or more. Pages are checkpointed continuously.
+    /// Default: 4,000 (16 MB).
     /// </summary>
     public int CheckpointPages { get; init; } = 4_000;
 
-    /// <summary>How long after a failed write barriers fail too. Default: 5 s.</summary>
+    /// <summary>The period after a failed write during which barriers (empty writes) fail too. Default: 5 s.</summary>
     /// <remarks>
-    /// Between reading a queued change and asking with a barrier whether it is durable, its write can fail and another
-    /// one succeed. Nobody takes so long for that step, so a barrier this long after the last failure tells the truth.
+    /// A caller may read a queued change that then fails before the caller's barrier is queued. This period is far
+    /// longer than that gap, so a later barrier can be trusted.
     /// </remarks>
     internal TimeSpan DistrustAfterFailure { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether what earlier versions stored is laid as this one does. Not worth it for a store that is read once.</summary>
+    /// <summary>Whether to migrate rows from older formats. Not worthwhile for a store that is read once.</summary>
     internal bool Migrates { get; init; } = true;
 
-    /// <summary>Whether it is a backup that is only read, and so may have an earlier format still.</summary>
+    /// <summary>Whether this is a read-only backup, which may be in an older format.</summary>
     internal bool IsBackup { get; init; }
 
     /// <summary>For tests: called by the writer thread with its connection before each transaction.</summary>
     internal Action<sqlite3>? BeforeTransaction { get; init; }
 
-    /// <summary>For tests: called with the connection that moves the log into the database before it does.</summary>
+    /// <summary>For tests: called with the checkpoint connection before each checkpoint.</summary>
     internal Action<sqlite3>? BeforeCheckpoint { get; init; }
 
-    /// <summary>
-    /// What <see cref="RowCacheBytes"/> is on a machine that runs a node, when nobody says otherwise: a sixteenth of its memory, 16 MiB at least and
-    /// 1 GiB at most.
-    /// </summary>
-    /// <param name="memoryBytes">What the process may use.</param>
-    public static long RowCacheFor(long memoryBytes) => Math.Clamp(memoryBytes / 16, LeastRowCache, MostRowCache);
+    /// <summary>Returns a node's default <see cref="RowCacheBytes"/>: 1/16 of memory, from 16 MiB to 1 GiB.</summary>
+    /// <param name="memoryBytes">The memory available to the process.</param>
+    public static long RowCacheFor(long memoryBytes) => Math.Clamp(memoryBytes / 16, MinRowCache, MaxRowCache);
 
-    /// <summary>Every setting that is out of range, one sentence each; empty when all are good.</summary>
+    /// <summary>Returns an error message for each invalid setting.</summary>
     public IReadOnlyList<string> Check()
     {
         var errors = new List<string>();
@@ -113,7 +106,7 @@ public sealed record SqliteOptions
         Require(MaxQueuedBytes >= 1, $"The storage queue is {MaxQueuedBytes} bytes; it must be 1 or more.");
         if (Buffer is { } buffer)
         {
-            // Above the limits of the queue it would refuse what it has called applied.
+            // A buffer larger than the queue would reject writes that it has already acknowledged.
             Require(buffer.MaxWrites >= 1, $"The storage buffer is {buffer.MaxWrites} writes; it must be 1 or more.");
             Require(buffer.MaxWrites <= MaxQueued, $"The storage buffer is {buffer.MaxWrites} writes; the queue behind it takes {MaxQueued}.");
             Require(buffer.MaxBytes >= 1, $"The storage buffer is {buffer.MaxBytes} bytes; it must be 1 or more.");
@@ -123,12 +116,12 @@ public sealed record SqliteOptions
 
         Require(LockTimeout >= TimeSpan.Zero, "The storage lock timeout is negative.");
         Require(RetryInterval > TimeSpan.Zero, "The storage retry interval must be longer than 0.");
-        Require(CheckpointPages >= 100, $"The storage checkpoint is at {CheckpointPages} pages; 100 are the least.");
+        Require(CheckpointPages >= 100, $"The storage checkpoint is at {CheckpointPages} pages; it must be 100 or more.");
         return errors;
 
-        void Require(bool good, string sentence)
+        void Require(bool condition, string message)
         {
-            if (!good) errors.Add(sentence);
+            if (!condition) errors.Add(message);
         }
     }
 }

@@ -4,26 +4,24 @@ using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// The one thread that writes: it commits all that was queued while the disk was busy with the last commit.
-/// </summary>
+/// <summary>The single writer thread. It group-commits the writes queued during the previous commit.</summary>
 /// <remarks>
 /// <code>
 ///   callers   --Enqueue-->  overlay + queue  --up to MaxBatch-->  BEGIN .. COMMIT  -->  settle overlay  -->  callbacks
 ///              (gate)                         (writer thread)                            (gate)
 /// </code>
-/// When a transaction fails, every write in it failed, and so did all that waited behind it, since they may have been made
-/// from what they saw of it; the overlay forgets them. While writes fail, an idle writer probes, so that the store is well again as soon as the disk is.
+/// A failed transaction fails all its writes and all queued ones, which may depend on them, and removes them from the
+/// overlay. While writes fail, an idle writer probes the disk so that the store recovers as soon as the disk does.
 /// </remarks>
 internal sealed class Writer : IDisposable
 {
     private const string Closed = "The store is closed.";
 
-    // Sizes are estimates, and each commit would write a page more for them.
+    // Partition sizes are estimates, and saving them in every commit would cost an extra page.
     private const int CommitsPerSave = 1024;
 
-    // A transaction of more takes so long that whoever hands over a small value meanwhile feels it.
-    private const long MostBytesInBatch = 4 << 20;
+    // A larger transaction would noticeably delay small writes queued behind it.
+    private const long MaxBatchBytes = 4 << 20;
 
     private readonly object _gate = new();
     private readonly Wakeup _wakeup = new();
@@ -38,12 +36,12 @@ internal sealed class Writer : IDisposable
     private readonly Checkpointer _checkpointer;
     private readonly Thread _thread;
     private readonly WriterMeasures _measures = new();
-    private readonly WriterAnswers _answers = new();
+    private readonly WriterAnswers _callbacks = new();
     private WriterConnection? _connection;
     private long _lastWrite, _queuedWrites, _queuedBytes, _records, _tombstones;
-    private long _heldWrites, _heldBytes, _heldUp;
+    private long _bufferedWrites, _bufferedBytes, _delayedWrites;
     private long _failures, _lastFailure, _commits;
-    private string? _lastSentence;
+    private string? _lastError;
     private bool _waiting, _closing;
     private volatile string? _failure;
 
@@ -58,8 +56,8 @@ internal sealed class Writer : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Why writes do not work; null while they do.</summary>
-    public string? Error => _failure ?? _checkpointer.Error ?? _answers.Failure;
+    /// <summary>The current write error, or null if writes work.</summary>
+    public string? Error => _failure ?? _checkpointer.Error ?? _callbacks.Failure;
 
     /// <summary>Committed records, and those of them that are tombstones.</summary>
     public (long Records, long Tombstones) Counts => (Volatile.Read(ref _records), Volatile.Read(ref _tombstones));
@@ -77,7 +75,7 @@ internal sealed class Writer : IDisposable
             };
             return _options.Buffer is null ? measures : measures with
             {
-                BufferedWrites = _heldWrites, BufferedBytes = _heldBytes, HeldUpWrites = _heldUp,
+                BufferedWrites = _bufferedWrites, BufferedBytes = _bufferedBytes, HeldUpWrites = _delayedWrites,
             };
         }
     }
@@ -86,12 +84,12 @@ internal sealed class Writer : IDisposable
     public void Watch(Action<TimeSpan, int> committed) => _measures.Watcher = committed;
 
     /// <inheritdoc cref="IStorageEngine.AnswerThrough"/>
-    public void AnswerThrough(Action<Action> lend) => _answers.Through(lend);
+    public void AnswerThrough(Action<Action> lend) => _callbacks.Through(lend);
 
     /// <inheritdoc cref="INodeStore.Buffer"/>
-    /// <remarks>While the disk fails nothing is called applied that would most likely be forgotten a moment later.</remarks>
+    /// <remarks>Reports a full buffer while the disk fails, since an acknowledged write would likely be lost.</remarks>
     public StoreBuffer Buffer => _options.Buffer is not { } limits ? StoreBuffer.None
-        : _failure is null && Volatile.Read(ref _heldWrites) < limits.MaxWrites && Volatile.Read(ref _heldBytes) < limits.MaxBytes ? StoreBuffer.Open
+        : _failure is null && Volatile.Read(ref _bufferedWrites) < limits.MaxWrites && Volatile.Read(ref _bufferedBytes) < limits.MaxBytes ? StoreBuffer.Open
         : StoreBuffer.Full;
 
     /// <inheritdoc cref="INodeStore.FailedTransactions"/>
@@ -104,20 +102,20 @@ internal sealed class Writer : IDisposable
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf)
     {
         var bytes = QueuedWrite.SizeOf(changes);
-        bool isTaken, wakes;
+        bool isAccepted, wakes;
         lock (_gate)
         {
-            isTaken = !_closing;
-            if (isTaken) Push(changes, bytes, done, asOf);
-            wakes = isTaken && _waiting;
+            isAccepted = !_closing;
+            if (isAccepted) Push(changes, bytes, done, asOf);
+            wakes = isAccepted && _waiting;
             _waiting = false;
         }
 
         if (wakes) _wakeup.Give();
-        if (!isTaken) done(new WriteResult(Closed));
+        if (!isAccepted) done(new WriteResult(Closed));
     }
 
-    /// <summary>Writes what is queued, answers for it and ends the thread.</summary>
+    /// <summary>Completes the queued writes and stops the thread.</summary>
     public void Finish()
     {
         lock (_gate) _closing = true;
@@ -131,33 +129,34 @@ internal sealed class Writer : IDisposable
         _checkpointer.Dispose();
     }
 
-    /// <summary>Closes the database, once <see cref="Finish"/> is over.</summary>
+    /// <summary>Closes the database. Call <see cref="Finish"/> first.</summary>
     public void Dispose() => _connection?.Dispose();
 
     private void Push(IReadOnlyList<StoreChange> changes, long bytes, Action<WriteResult> done, long? asOf)
     {
-        // A write that is refused still takes its place in the queue, so that answers keep the order of the writes.
-        string? refusal = changes.Count == 0 ? Distrust() : null;
+        // A rejected write is still queued, so that callbacks run in write order.
+        string? rejection = changes.Count == 0 ? BarrierError() : null;
         if (_queuedWrites >= _options.MaxQueued || (_queuedBytes > 0 && _queuedBytes + bytes > _options.MaxQueuedBytes))
         {
-            refusal = $"The store is overloaded: {_queuedWrites} writes of {_queuedBytes} bytes wait already.";
-            // Who has called it applied while there was room must learn as of a failure that it never was.
-            if (_options.Buffer is not null && changes.Count > 0) Count(refusal);
+            rejection = $"The store is overloaded: {_queuedWrites} writes of {_queuedBytes} bytes wait already.";
+            // The caller may already have acknowledged this write as buffered, so it must count as a failure.
+            if (_options.Buffer is not null && changes.Count > 0) Count(rejection);
         }
 
-        if (asOf is { } seen && seen != _failures) refusal = $"A write that this one was made from failed: {_lastSentence}";
-        if (refusal is not null)
+        if (asOf is { } seen && seen != _failures)
+            rejection = $"A write that this one depends on failed: {_lastError}";
+        if (rejection is not null)
         {
-            _queue.Enqueue(new QueuedWrite(_lastWrite, [], 0, done, refusal, _failures));
+            _queue.Enqueue(new QueuedWrite(_lastWrite, [], 0, done, rejection, _failures));
         }
         else
         {
             if (changes.Count > 0)
             {
-                if (_options.Buffer is not null && Buffer == StoreBuffer.Full) _heldUp++;
+                if (_options.Buffer is not null && Buffer == StoreBuffer.Full) _delayedWrites++;
                 _overlay.Push(++_lastWrite, changes);
-                _heldWrites++;
-                _heldBytes += bytes;
+                _bufferedWrites++;
+                _bufferedBytes += bytes;
             }
 
             _queuedWrites++;
@@ -170,10 +169,10 @@ internal sealed class Writer : IDisposable
     {
         while (TakeBatch())
         {
-            var chore = TakeChore();
+            var task = TakeMaintenance();
             if (_batch.Count > 0) Process();
-            else if (chore is null) Probe();
-            chore?.Run(this);
+            else if (task is null) Probe();
+            task?.Run(this);
         }
 
 
@@ -189,7 +188,7 @@ internal sealed class Writer : IDisposable
             lock (_gate)
             {
                 var bytes = 0L;
-                while (_batch.Count < _options.MaxBatch && bytes < MostBytesInBatch && _queue.TryDequeue(out var write))
+                while (_batch.Count < _options.MaxBatch && bytes < MaxBatchBytes && _queue.TryDequeue(out var write))
                 {
                     bytes += write.Bytes;
                     _batch.Add(write);
@@ -197,7 +196,7 @@ internal sealed class Writer : IDisposable
                     _queuedBytes -= write.Bytes;
                 }
 
-                if (_batch.Count > 0 || _chores.Count > 0) return true;
+                if (_batch.Count > 0 || _maintenance.Count > 0) return true;
                 if (_closing) return false;
                 _waiting = true;
             }
@@ -212,10 +211,10 @@ internal sealed class Writer : IDisposable
         Settle(failure);
         var result = new WriteResult(failure);
         foreach (var write in _batch)
-            _answers.Add(write.Done, write.Refusal is { } refusal ? new WriteResult(refusal)
-                : write.Changes.Count == 0 && write.Failures != _failures ? new WriteResult(_lastSentence)
+            _callbacks.Add(write.Done, write.Refusal is { } rejection ? new WriteResult(rejection)
+                : write.Changes.Count == 0 && write.Failures != _failures ? new WriteResult(_lastError)
                 : result);
-        _answers.Give(hasTime: _batch.Count == 1 && Backlog == 0);
+        _callbacks.Give(hasTime: _batch.Count == 1 && Backlog == 0);
     }
 
     private string? MeasuredCommit()
@@ -245,7 +244,7 @@ internal sealed class Writer : IDisposable
         Volatile.Write(ref _tombstones, _tombstones + tombstones);
     }
 
-    // The last thing before it closes. Where it fails, nothing is lost that the next opening would not set right.
+    // Runs at shutdown. A failure is harmless, because the sizes are corrected at the next start.
     private void SaveSizes()
     {
         if (_connection is not { } connection || _failure is not null) return;
@@ -263,7 +262,7 @@ internal sealed class Writer : IDisposable
 
     private void Probe() => _failure = Attempt(connection => connection.Probe());
 
-    // Runs one transaction on a sound connection; gives the sentence of its failure.
+    // Runs one transaction, reconnecting if necessary. Returns the error message, or null on success.
     private string? Attempt(Action<WriterConnection> transaction)
     {
         try
@@ -280,7 +279,7 @@ internal sealed class Writer : IDisposable
             Abandon(broken: e.NeedsNewConnection);
             return e.Sentence(_path);
         }
-#pragma warning disable CA1031 // Whatever else goes wrong is our fault; the thread must live and answer for the batch.
+#pragma warning disable CA1031 // Any other exception is a bug, but the thread must survive and complete the batch.
         catch (Exception e)
         {
             Abandon(broken: true);
@@ -319,57 +318,53 @@ internal sealed class Writer : IDisposable
             {
                 _overlay.Settle(write.Changes, last);
                 if (write.Refusal is not null || write.Changes.Count == 0) continue;
-                _heldWrites--;
-                _heldBytes -= write.Bytes;
+                _bufferedWrites--;
+                _bufferedBytes -= write.Bytes;
             }
 
-            // Counted after the overlay has forgotten: who reads this number first and the rows then, sees none of it.
+            // Counted after the overlay is updated, so a reader that sees the new count sees no failed change.
             if (failure is not null) Count(failure);
         }
     }
 
     private void Count(string failure)
     {
-        _lastSentence = failure;
+        _lastError = failure;
         _lastFailure = Environment.TickCount64;
         Volatile.Write(ref _failures, _failures + 1);
     }
 
-    // Why a barrier asked for now could lie: who asks may have read a change that has failed since.
-    private string? Distrust() =>
+    // Rejects a barrier shortly after a failure, because its caller may have read a change that has since failed.
+    private string? BarrierError() =>
         _failures > 0 && Environment.TickCount64 - _lastFailure < _options.DistrustAfterFailure.TotalMilliseconds
-            ? $"A write failed a moment ago: {_lastSentence}"
+            ? $"A write failed a moment ago: {_lastError}"
             : null;
 
-    // What the store does of its own accord, between the writes of others.
+    // Bounds fire-and-forget maintenance, which has no backpressure.
+    private const int MaxQueuedMaintenance = 64;
 
-    // Whoever waits for none may come with very many.
-    private const int MostLeftToDo = 64;
+    private readonly Queue<MaintenanceTask> _maintenance = new();
 
-    private readonly Queue<Chore> _chores = new();
-
-    /// <summary>
-    /// Carries something out in a transaction of its own, between those of writes, and gives the sentence of its
-    /// failure. It must change nothing that reads show.
-    /// </summary>
+    /// <summary>Runs maintenance in its own transaction and waits. Returns the error message, or null.</summary>
+    /// <remarks>The work must not change anything that reads return.</remarks>
     public string? Between(Action<WriterConnection> work)
     {
-        var chore = new Chore(work);
-        // It may lend itself to whoever asks, when it has given its answers.
-        if (Thread.CurrentThread == _thread) chore.Run(this);
-        else if (!TryLeave(chore, int.MaxValue)) return Closed;
-        return chore.Ended.GetAwaiter().GetResult();
+        var task = new MaintenanceTask(work);
+        // A write's callback may call this on the writer thread, where waiting would deadlock.
+        if (Thread.CurrentThread == _thread) task.Run(this);
+        else if (!TryQueueMaintenance(task, int.MaxValue)) return Closed;
+        return task.Ended.GetAwaiter().GetResult();
     }
 
-    /// <summary>The same for whoever need not know how it ends, and comes again when nothing has come of it.</summary>
-    public void Later(Action<WriterConnection> work) => TryLeave(new Chore(work), MostLeftToDo);
+    /// <summary>Queues maintenance without waiting. It is dropped if the queue is full.</summary>
+    public void Later(Action<WriterConnection> work) => TryQueueMaintenance(new MaintenanceTask(work), MaxQueuedMaintenance);
 
-    private bool TryLeave(Chore chore, int most)
+    private bool TryQueueMaintenance(MaintenanceTask task, int maxQueued)
     {
         lock (_gate)
         {
-            if (_closing || _chores.Count >= most) return false;
-            _chores.Enqueue(chore);
+            if (_closing || _maintenance.Count >= maxQueued) return false;
+            _maintenance.Enqueue(task);
             _waiting = false;
         }
 
@@ -377,12 +372,12 @@ internal sealed class Writer : IDisposable
         return true;
     }
 
-    private Chore? TakeChore()
+    private MaintenanceTask? TakeMaintenance()
     {
-        lock (_gate) return _chores.TryDequeue(out var chore) ? chore : null;
+        lock (_gate) return _maintenance.TryDequeue(out var task) ? task : null;
     }
 
-    private sealed class Chore(Action<WriterConnection> work)
+    private sealed class MaintenanceTask(Action<WriterConnection> work)
     {
         private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -397,49 +392,49 @@ internal sealed class Writer : IDisposable
     }
 }
 
-/// <summary>Tells those who handed writes over how they ended, from the writer's thread.</summary>
+/// <summary>Invokes the completion callbacks of writes on the writer thread.</summary>
 internal sealed class WriterAnswers
 {
     private readonly List<(Action<WriteResult> Done, WriteResult Result)> _all = [];
-    private readonly Action _giveAll;
+    private readonly Action _invokeAll;
     private volatile Action<Action>? _lend;
     private volatile string? _failure;
 
-    public WriterAnswers() => _giveAll = GiveAll;
+    public WriterAnswers() => _invokeAll = InvokeAll;
 
-    /// <summary>What went wrong where an answer was last not taken; null when all were.</summary>
+    /// <summary>The last error thrown by a callback, or null.</summary>
     public string? Failure => _failure;
 
     /// <inheritdoc cref="IStorageEngine.AnswerThrough"/>
     public void Through(Action<Action> lend) => _lend = lend;
 
-    /// <summary>Notes an answer for <see cref="Give"/>.</summary>
+    /// <summary>Queues a callback for <see cref="Give"/>.</summary>
     public void Add(Action<WriteResult> done, WriteResult result) => _all.Add((done, result));
 
-    /// <summary>Gives those noted, in order.</summary>
-    /// <param name="hasTime">Whether the thread may go on with what follows from them: nothing else is to be written.</param>
+    /// <summary>Invokes the queued callbacks in order.</summary>
+    /// <param name="hasTime">Whether the writer is idle, so that its thread may also run follow-up work.</param>
     public void Give(bool hasTime)
     {
-        if (hasTime && _lend is { } lend) Try((lend, _giveAll), static by => by.lend(by._giveAll));
-        else GiveAll();
+        if (hasTime && _lend is { } lend) Try((lend, _invokeAll), static by => by.lend(by._invokeAll));
+        else InvokeAll();
         _all.Clear();
     }
 
-    private void GiveAll()
+    private void InvokeAll()
     {
         foreach (var answer in _all) Try(answer, static to => to.Done(to.Result));
     }
 
-    private void Try<T>(T with, Action<T> tell)
+    private void Try<T>(T with, Action<T> invoke)
     {
 #pragma warning disable CA1031 // One caller's fault must neither end the process nor leave the other writes unanswered.
         try
         {
-            tell(with);
+            invoke(with);
         }
         catch (Exception e)
         {
-            _failure = $"The answer to a write was not taken: {e.Message}";
+            _failure = $"A write's completion callback failed: {e.Message}";
         }
 #pragma warning restore CA1031
     }
@@ -452,10 +447,10 @@ internal sealed class WriterMeasures
     private readonly Histogram _seconds = new(Histogram.Seconds);
     private readonly Histogram _writes = new(Histogram.Numbers);
 
-    /// <summary>Told of each transaction; null while nobody listens.</summary>
+    /// <summary>An optional callback that receives each transaction's duration and write count.</summary>
     public Action<TimeSpan, int>? Watcher { get; set; }
 
-    /// <summary>Counts a transaction that has ended, well or not.</summary>
+    /// <summary>Records a finished transaction, whether or not it succeeded.</summary>
     public void Record(TimeSpan took, int writes)
     {
         lock (_lock)
@@ -467,7 +462,6 @@ internal sealed class WriterMeasures
         Watcher?.Invoke(took, writes);
     }
 
-    /// <summary>What was counted so far.</summary>
     public (HistogramSnapshot Seconds, HistogramSnapshot Writes) Snapshot()
     {
         lock (_lock) return (_seconds.Snapshot(), _writes.Snapshot());

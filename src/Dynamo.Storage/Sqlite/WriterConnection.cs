@@ -7,27 +7,24 @@ namespace Dynamo.Storage;
 /// <summary>The connection that changes the database. It belongs to the writer thread.</summary>
 internal sealed class WriterConnection : Connection
 {
-    // SQLITE_DBSTATUS_CACHE_WRITE: pages written since the last look.
+    // SQLITE_DBSTATUS_CACHE_WRITE: pages written since the counter was last reset.
     private const int PagesWritten = 9;
 
     private readonly WireWriter _scratch = new(4096);
-    private readonly Statement _begin, _commit, _before, _putRecord, _removeRecord, _hintBefore, _putHint, _removeHint,
+    private readonly Statement _begin, _commit, _selectPrevious, _putRecord, _removeRecord, _selectPreviousHint, _putHint, _removeHint,
         _putLease, _putCell, _tally, _saveSize;
 
-    private readonly Dictionary<PartitionId, PartitionSize> _moreInPartitions = [];
+    private readonly Dictionary<PartitionId, PartitionSize> _sizeDeltas = [];
     private readonly List<(RecordRow Where, PackedRow? Row)> _changed = [];
     private readonly RowCache _cache;
     private readonly LargeBodies _bodies;
     private readonly IndexTable _index;
     private readonly Func<long> _nextLarge;
     private readonly LogShim? _shim;
-    private Statement? _whole;
-    private long _moreRecords, _moreTombstones;
+    private Statement? _selectRecord;
+    private long _recordDelta, _tombstoneDelta;
 
-    /// <param name="path">The database.</param>
-    /// <param name="options">How it is written.</param>
-    /// <param name="cache">Told of each commit.</param>
-    /// <param name="nextLarge">Gives ids of <see cref="LargeBodies"/>, none twice.</param>
+    /// <summary>Opens the connection. <paramref name="nextLarge"/> must return unique ids for large bodies.</summary>
     public WriterConnection(string path, SqliteOptions options, RowCache cache, Func<long> nextLarge)
         : base(path, options, readOnly: false)
     {
@@ -37,24 +34,23 @@ internal sealed class WriterConnection : Connection
         _index = new IndexTable(this);
         try
         {
-            // Commits never move pages from the log to the database: a thread of its own does, so that no put waits
-            // for it. A closing connection would: the engine does that itself, once, at the end.
+            // Automatic checkpoints are off: Checkpointer runs them on its own thread, so that no put waits.
             var sync = options.Sync == SyncMode.Full ? "FULL" : "NORMAL";
             Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = {sync}; PRAGMA fullfsync = ON; "
                 + "PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = 67108864");
             _begin = Prepare("BEGIN IMMEDIATE");
             _commit = Prepare("COMMIT");
-            _before = Prepare("SELECT deleted, LENGTH(body), large, CASE deleted WHEN 2 THEN body END FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+            _selectPrevious = Prepare("SELECT deleted, LENGTH(body), large, CASE deleted WHEN 2 THEN body END FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
             _putRecord = Prepare("INSERT OR REPLACE INTO record VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)");
             _removeRecord = Prepare("DELETE FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
-            _hintBefore = Prepare("SELECT stamp, large FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
+            _selectPreviousHint = Prepare("SELECT stamp, large FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
             _putHint = Prepare("INSERT OR REPLACE INTO hint VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)");
             _removeHint = Prepare("DELETE FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3 AND stamp = ?4");
             _putLease = Prepare("INSERT OR REPLACE INTO lease VALUES (?1, ?2, ?3, ?4)");
             _putCell = Prepare("INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
             _saveSize = Prepare("INSERT OR REPLACE INTO size VALUES (?1, ?2, ?3)");
             _tally = Prepare("UPDATE tally SET records = records + ?1, tombstones = tombstones + ?2");
-            // Now that it has read the schema, it has opened its log.
+            // Reading the schema has opened the log.
             if (options.Sync == SyncMode.Full) _shim = LogShim.TryAttach(Handle, path + LogShim.Suffix);
         }
         catch
@@ -74,28 +70,28 @@ internal sealed class WriterConnection : Connection
         base.Dispose();
     }
 
-    /// <summary>Begins a transaction, once nobody else writes.</summary>
+    /// <summary>Begins a transaction, waiting for the write lock.</summary>
     public void Begin()
     {
-        (_moreRecords, _moreTombstones) = (0, 0);
-        _moreInPartitions.Clear();
+        (_recordDelta, _tombstoneDelta) = (0, 0);
+        _sizeDeltas.Clear();
         _changed.Clear();
         _begin.Run();
     }
 
-    /// <summary>Commits and says how many more records and tombstones there are now.</summary>
+    /// <summary>Commits, and returns the change in the record and tombstone counts.</summary>
     public (long Records, long Tombstones) Commit()
     {
-        if (_moreRecords != 0 || _moreTombstones != 0) _tally.Bind(1, _moreRecords).Bind(2, _moreTombstones).Run();
+        if (_recordDelta != 0 || _tombstoneDelta != 0) _tally.Bind(1, _recordDelta).Bind(2, _tombstoneDelta).Run();
         _commit.Run();
         _cache.Commit(_changed);
-        return (_moreRecords, _moreTombstones);
+        return (_recordDelta, _tombstoneDelta);
     }
 
-    /// <summary>How much more there is in each partition since <see cref="Begin"/>; valid until the next.</summary>
-    public IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> More => _moreInPartitions;
+    /// <summary>The change in each partition's size since the last <see cref="Begin"/>.</summary>
+    public IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> More => _sizeDeltas;
 
-    /// <summary>Writes sizes of partitions down inside the open transaction.</summary>
+    /// <summary>Saves partition sizes in the open transaction.</summary>
     public void SaveSizes(IEnumerable<KeyValuePair<PartitionId, PartitionSize>> sizes)
     {
         foreach (var (partition, size) in sizes)
@@ -105,13 +101,13 @@ internal sealed class WriterConnection : Connection
     /// <summary>Writes something that changes nothing, to see whether writing works.</summary>
     public void Probe()
     {
-        // The content of the page must differ, or SQLite spares itself the writing.
+        // The page must change, or SQLite skips the write.
         Begin();
         Execute("UPDATE tally SET opened = opened + 1; UPDATE tally SET opened = opened - 1");
         _commit.Run();
     }
 
-    /// <summary>Undoes an open transaction; false when the connection is no longer good for another.</summary>
+    /// <summary>Rolls back any open transaction; returns false if the connection is no longer usable.</summary>
     public bool TryRollback()
     {
         if (InTransaction) _ = raw.sqlite3_exec(Handle, "ROLLBACK");
@@ -123,7 +119,7 @@ internal sealed class WriterConnection : Connection
     public int TakePagesWritten() =>
         raw.sqlite3_db_status(Handle, PagesWritten, out var pages, out _, 1) == raw.SQLITE_OK ? pages : 0;
 
-    /// <summary>Carries a change out inside the open transaction.</summary>
+    /// <summary>Applies a change in the open transaction.</summary>
     public void Apply(StoreChange change)
     {
         switch (change)
@@ -132,7 +128,7 @@ internal sealed class WriterConnection : Connection
                 PutRecord(put);
                 break;
             case StoreChange.RemoveRecord remove:
-                if (!TakeOut(remove.Partition, remove.Key, out var terms)) return;
+                if (!ReleaseRow(remove.Partition, remove.Key, out var terms)) return;
                 _index.Change(remove.Partition, remove.Key, terms, []);
                 _changed.Add((new RecordRow(remove.Partition, remove.Key), null));
                 _removeRecord.Bind(1, remove.Partition.Index).Bind(2, remove.Key.BucketUtf8).Bind(3, remove.Key.Name)
@@ -159,13 +155,10 @@ internal sealed class WriterConnection : Connection
         }
     }
 
-    /// <summary>
-    /// Lays a record of an earlier version as a put lays it, inside the open transaction: a long body out of its row, and its terms into the index,
-    /// where any are missing.
-    /// </summary>
+    /// <summary>Rewrites a record in the current format and adds missing index rows, in the open transaction.</summary>
     public void Renew(PartitionId partition, Key key)
     {
-        var row = _whole ??= Prepare(
+        var row = _selectRecord ??= Prepare(
             "SELECT deleted, sum, generation, floor, body, large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
         row.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
         RowKind kind;
@@ -173,7 +166,7 @@ internal sealed class WriterConnection : Connection
         StoredRecord stored;
         try
         {
-            // A damaged one stays as it is until another owner's takes its place.
+            // A corrupt record stays until another owner's copy replaces it.
             if (!row.Step() || !Rows.TryReadRecord(row, 0, partition, key, _bodies, out stored)) return;
             (kind, large) = ((RowKind)row.Number(0), row.NumberOrNull(5));
         }
@@ -191,13 +184,13 @@ internal sealed class WriterConnection : Connection
         }
         else if (terms.Count > 0)
         {
-            // The long body stays where it is. Its outline lacks the terms.
-            Lay(partition, key, stored, RowKind.Indexed, OutlineOf(stored.Record), large);
+            // Keep the large body, and rewrite only the version metadata, which lacks the terms.
+            Store(partition, key, stored, RowKind.Indexed, OutlineOf(stored.Record), large);
             _changed.Add((new RecordRow(partition, key), null));
         }
     }
 
-    /// <summary>Removes a row of the index that no record accounts for, unless one does by now.</summary>
+    /// <summary>Removes an orphaned index row, and adds it again if its record now has the term.</summary>
     public void Mend(DamagedTerm damaged)
     {
         _index.Remove(damaged);
@@ -223,10 +216,10 @@ internal sealed class WriterConnection : Connection
             _bodies.Remove(id);
         }
 
-        _moreRecords--;
-        if (row.IsDeleted) _moreTombstones--;
-        _moreInPartitions[row.Partition] =
-            _moreInPartitions.GetValueOrDefault(row.Partition) + new PartitionSize(-1, -bytes);
+        _recordDelta--;
+        if (row.IsDeleted) _tombstoneDelta--;
+        _sizeDeltas[row.Partition] =
+            _sizeDeltas.GetValueOrDefault(row.Partition) + new PartitionSize(-1, -bytes);
         // The cache may still hold the record under its original key, which would hide the loss from anti-entropy.
         _cache.Clear();
         return true;
@@ -236,41 +229,41 @@ internal sealed class WriterConnection : Connection
 
     private void PutRecord(StoreChange.PutRecord put)
     {
-        TakeOut(put.Partition, put.Key, out var before);
+        ReleaseRow(put.Partition, put.Key, out var before);
         var (stored, body) = (put.Stored, RecordCodec.ToBytes(put.Stored.Record, _scratch));
         var terms = IndexRows.TermsOf(body);
         _index.Change(put.Partition, put.Key, before, terms);
         var row = PackedRow.Of(stored, stored.Record.IsDeleted ? RowKind.Deleted : terms.Count > 0 ? RowKind.Indexed : RowKind.Plain);
-        var (beside, large) = Lay(stored.Record, body);
-        Lay(put.Partition, put.Key, stored, row.Kind, beside, large);
+        var (inline, large) = Store(stored.Record, body);
+        Store(put.Partition, put.Key, stored, row.Kind, inline, large);
         _changed.Add((new RecordRow(put.Partition, put.Key), body.Length <= _cache.LongestBody ? row : null));
-        _moreRecords++;
-        if (row.Kind == RowKind.Deleted) _moreTombstones++;
+        _recordDelta++;
+        if (row.Kind == RowKind.Deleted) _tombstoneDelta++;
         CountInPartition(put.Partition, put.Key, 1, body.Length);
     }
 
-    private void Lay(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] beside, long? large)
+    private void Store(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] inline, long? large)
     {
-        var sum = Rows.SumOfRecord(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, beside, large);
+        var sum = Rows.SumOfRecord(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, inline, large);
         _putRecord.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name).Bind(4, (long)kind).Bind(5, sum)
-            .Bind(6, stored.Generation).Bind(7, stored.Floor).Bind(8, beside).Bind(9, large).Run();
+            .Bind(6, stored.Generation).Bind(7, stored.Floor).Bind(8, inline).Bind(9, large).Run();
     }
 
     private void PutHint(Hint hint)
     {
         RemoveLargeOfHint(hint.Owner, hint.Key, null);
         var stored = hint.Stored;
-        var (beside, large) = Lay(stored.Record, RecordCodec.ToBytes(stored.Record, _scratch));
+        var (inline, large) = Store(stored.Record, RecordCodec.ToBytes(stored.Record, _scratch));
         var sum = Rows.SumOfHint(
             hint.Owner, hint.Partition, hint.Key.BucketUtf8, hint.Key.Name, hint.Stamp,
-            stored.Generation, stored.Floor, beside, large);
+            stored.Generation, stored.Floor, inline, large);
         _putHint.Bind(1, hint.Owner.Name).Bind(2, hint.Key.BucketUtf8).Bind(3, hint.Key.Name).Bind(4, hint.Stamp)
-            .Bind(5, hint.Partition.Index).Bind(6, sum).Bind(7, stored.Generation).Bind(8, stored.Floor).Bind(9, beside)
+            .Bind(5, hint.Partition.Index).Bind(6, sum).Bind(7, stored.Generation).Bind(8, stored.Floor).Bind(9, inline)
             .Bind(10, large).Run();
     }
 
-    // What lies in the row, and the id of the body when that lies elsewhere.
-    private (byte[] Beside, long? Large) Lay(Record record, byte[] body)
+    // Stores a large body separately. Returns the inline bytes and the large body's id, if any.
+    private (byte[] Inline, long? Large) Store(Record record, byte[] body)
     {
         if (body.Length <= LargeBodies.LongestBeside) return (body, null);
         var id = _nextLarge();
@@ -278,49 +271,49 @@ internal sealed class WriterConnection : Connection
         return (OutlineOf(record), id);
     }
 
-    // Of a hint that is about to go; with a stamp, only when it is the one that bears it.
+    // Removes the large body of a hint that is about to be deleted. If a stamp is given, it must match.
     private void RemoveLargeOfHint(NodeId owner, Key key, ulong? stamp)
     {
         long? large = null;
-        _hintBefore.Bind(1, owner.Name).Bind(2, key.BucketUtf8).Bind(3, key.Name);
+        _selectPreviousHint.Bind(1, owner.Name).Bind(2, key.BucketUtf8).Bind(3, key.Name);
         try
         {
-            if (_hintBefore.Step() && (stamp is null || stamp == _hintBefore.Unsigned(0))) large = _hintBefore.NumberOrNull(1);
+            if (_selectPreviousHint.Step() && (stamp is null || stamp == _selectPreviousHint.Unsigned(0))) large = _selectPreviousHint.NumberOrNull(1);
         }
         finally
         {
-            _hintBefore.Reset();
+            _selectPreviousHint.Reset();
         }
 
         if (large is { } id) _bodies.Remove(id);
     }
 
-    // Takes the row that is about to go out of the counts, and its body out of the database when that lies elsewhere; false when there is no row. A row
-    // changes once in a transaction at most.
-    private bool TakeOut(PartitionId partition, Key key, out IReadOnlyList<IndexedTerm> terms)
+    // Prepares to replace or delete a row: subtracts it from the counts and removes its large body. Returns false if
+    // there is no row. A row changes at most once per transaction.
+    private bool ReleaseRow(PartitionId partition, Key key, out IReadOnlyList<IndexedTerm> terms)
     {
         terms = [];
-        // Where a long body lies only the database knows.
-        if (_cache.Peek(new RecordRow(partition, key)) is { BodyBytes: <= LargeBodies.LongestBeside } kept)
+        // The cache does not hold the id of a large body.
+        if (_cache.Peek(new RecordRow(partition, key)) is { BodyBytes: <= LargeBodies.LongestBeside } cached)
         {
-            if (kept.Indexed is { } indexed) terms = IndexRows.TermsOf(indexed);
-            CountOut(partition, key, kept.Kind == RowKind.Deleted, kept.BodyBytes);
+            if (cached.Indexed is { } indexed) terms = IndexRows.TermsOf(indexed);
+            SubtractFromCounts(partition, key, cached.Kind == RowKind.Deleted, cached.BodyBytes);
             return true;
         }
 
-        _before.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
+        _selectPrevious.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
         bool isDeleted;
         long bytes;
         long? large;
         try
         {
-            if (!_before.Step()) return false;
-            (isDeleted, bytes, large) = (_before.Number(0) == (long)RowKind.Deleted, _before.Number(1), _before.NumberOrNull(2));
-            if (_before.Bytes(3) is { IsEmpty: false } indexed) terms = IndexRows.TermsOf(indexed);
+            if (!_selectPrevious.Step()) return false;
+            (isDeleted, bytes, large) = (_selectPrevious.Number(0) == (long)RowKind.Deleted, _selectPrevious.Number(1), _selectPrevious.NumberOrNull(2));
+            if (_selectPrevious.Bytes(3) is { IsEmpty: false } indexed) terms = IndexRows.TermsOf(indexed);
         }
         finally
         {
-            _before.Reset();
+            _selectPrevious.Reset();
         }
 
         if (large is { } id)
@@ -329,18 +322,18 @@ internal sealed class WriterConnection : Connection
             _bodies.Remove(id);
         }
 
-        CountOut(partition, key, isDeleted, bytes);
+        SubtractFromCounts(partition, key, isDeleted, bytes);
         return true;
     }
 
-    private void CountOut(PartitionId partition, Key key, bool isDeleted, long bodyBytes)
+    private void SubtractFromCounts(PartitionId partition, Key key, bool isDeleted, long bodyBytes)
     {
-        _moreRecords--;
-        if (isDeleted) _moreTombstones--;
+        _recordDelta--;
+        if (isDeleted) _tombstoneDelta--;
         CountInPartition(partition, key, -1, bodyBytes);
     }
 
     private void CountInPartition(PartitionId partition, Key key, int sign, long bodyBytes) =>
-        _moreInPartitions[partition] = _moreInPartitions.GetValueOrDefault(partition)
+        _sizeDeltas[partition] = _sizeDeltas.GetValueOrDefault(partition)
             + new PartitionSize(sign, sign * (key.BucketUtf8.Length + key.Name.Length + bodyBytes));
 }
