@@ -3,7 +3,7 @@ using Dynamo.Bench.Figures;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>The arithmetic over rounds: medians, ratios of the same round, goals.</summary>
+/// <summary>Tests the statistics over rounds: medians, per-round ratios and goals.</summary>
 public sealed class FiguresTests
 {
     [Theory]
@@ -14,10 +14,10 @@ public sealed class FiguresTests
         Assert.Equal(new Spread(median, min, max), Spread.Of(values));
 
     [Fact]
-    public void Nothing_has_no_median() => Assert.Null(Spread.Of([]));
+    public void An_empty_set_has_no_median() => Assert.Null(Spread.Of([]));
 
     [Fact]
-    public void A_ratio_is_made_within_its_round_and_a_round_that_lacks_one_of_the_two_has_none()
+    public void Ratios_are_computed_per_round_and_skip_rounds_that_lack_a_sample()
     {
         // The machine became three times as fast: the medians 200 and 300 would say 0.67.
         IReadOnlyList<Sample>[] rounds =
@@ -40,7 +40,7 @@ public sealed class FiguresTests
     }
 
     [Fact]
-    public void What_a_round_measures_in_turns_is_compared_turn_by_turn()
+    public void Repeated_samples_in_a_round_are_compared_pairwise()
     {
         IReadOnlyList<Sample>[] rounds = [[Ops("few", 100), Ops("many", 90), Ops("few", 10), Ops("many", 8), Ops("few", 5)]];
         Assert.Equal([0.9, 0.8], new Comparison("many", "few", Sample.OpsPerSecond).Ratios(rounds));
@@ -50,7 +50,7 @@ public sealed class FiguresTests
     [InlineData(6, 10, true, true)]
     [InlineData(6.1, 10, false, true)]
     [InlineData(10, 10, false, false)]
-    public void A_ratio_may_have_to_stay_below_something(double of, double to, bool isAtMost, bool isLower)
+    public void A_goal_can_be_an_upper_bound_on_the_ratio(double of, double to, bool isAtMost, bool isLower)
     {
         IReadOnlyList<Sample>[] rounds = [[new Sample("client", (Sample.GetMean, of)), new Sample("server", (Sample.GetMean, to))]];
         Assert.Equal(isAtMost, new Comparison("client", "server", Sample.GetMean, Goal.AtMost(0.6)).Report(rounds)!.IsMet);
@@ -76,7 +76,7 @@ public sealed class FiguresTests
     [InlineData(6, 8.1, false, false)]
     [InlineData(6, 6, true, true)]
     [InlineData(6, 2, true, true)]
-    public void What_grows_may_do_so_by_a_factor_or_by_so_much(double few, double many, bool isWithinFactor, bool isWithinSum)
+    public void Growth_can_be_limited_by_a_factor_or_by_a_difference(double few, double many, bool isWithinFactor, bool isWithinSum)
     {
         IReadOnlyList<Sample>[] rounds = [[Ops("few", few), Ops("many", many)]];
         var comparison = new Comparison("many", "few", Sample.OpsPerSecond);
@@ -85,7 +85,7 @@ public sealed class FiguresTests
     }
 
     [Fact]
-    public void A_limit_is_held_against_the_median()
+    public void A_limit_is_compared_with_the_median()
     {
         IReadOnlyList<Sample>[] rounds = [[Ops("a", 1)], [Ops("a", 9)], [Ops("b", 100), Ops("a", 2)]];
         Assert.True(new Limit("a", Sample.OpsPerSecond, 2.5).Report(rounds)!.IsMet);
@@ -94,7 +94,7 @@ public sealed class FiguresTests
     }
 
     [Fact]
-    public void An_error_in_any_round_is_a_failure_of_the_run_and_all_is_in_the_json()
+    public void An_error_in_any_round_fails_the_run_and_appears_in_the_report()
     {
         var bad = Ops("ours", 100) with { Errors = new Dictionary<string, long> { ["TimedOut"] = 3 } };
         var report = BenchReport.Of([[Ops("ours", 300), Ops("peer", 100)], [bad]], [new Comparison("ours", "peer", Sample.OpsPerSecond)], [], []);
@@ -110,7 +110,7 @@ public sealed class FiguresTests
     }
 
     [Fact]
-    public void Another_version_is_held_against_this_one_by_whatever_drives_nodes()
+    public void Versions_are_compared_only_on_samples_that_measure_nodes()
     {
         IReadOnlyList<Sample>[] rounds = [[Of("get", 4), Ops("disk", 1), Of("beside get", 16), Ops("beside disk", 1)]];
         var (ops, processor) = (new Comparison("get", "beside get", Sample.OpsPerSecond), new Comparison("get", "beside get", Sample.NodesMicroseconds));

@@ -6,7 +6,9 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>Links that take time, where namespaces may be made, and what a run that was killed has left of them.</summary>
+/// <summary>
+/// Tests simulated link latency (where network namespaces are permitted) and the detection of leftover namespaces.
+/// </summary>
 public sealed class LinksTests
 {
     [Theory]
@@ -16,11 +18,11 @@ public sealed class LinksTests
     [InlineData("dynbenchother-1", false)]
     [InlineData("dynbench1-c", false)]
     [InlineData("dynbench2147483647-1", true)]
-    public void A_namespace_is_left_when_its_process_has_ended(string name, bool isLeft) =>
+    public void A_namespace_is_a_leftover_once_its_process_has_exited(string name, bool isLeft) =>
         Assert.Equal(isLeft && OperatingSystem.IsLinux(), OperatingSystem.IsLinux() && LinksScenario.IsLeft(name));
 
     [Fact]
-    public async Task A_link_takes_its_time_each_way_and_not_much_more()
+    public async Task A_link_adds_its_configured_delay_in_each_direction()
     {
         using var bed = NamespaceBed.TryMake($"dyntest{Environment.ProcessId}-", 1, 1, out var reason);
         if (bed is null)
@@ -35,14 +37,14 @@ public sealed class LinksTests
         {
             using var socket = bed.ClientSocket();
             var began = Stopwatch.GetTimestamp();
-            // Nobody listens there, which takes a packet there and one back as well.
+            // The port is closed, but a refused connection also takes one round trip.
             await Assert.ThrowsAnyAsync<SocketException>(() => socket.ConnectAsync(IPAddress.Parse(bed.Host(0)), bed.HttpPort(0)));
             var took = Stopwatch.GetElapsedTime(began);
             fastest = took < fastest ? took : fastest;
         }
 
         Assert.InRange(fastest.TotalMilliseconds, 40, 80);
-        // A header of IP and one of TCP have 20 bytes each.
+        // The IP and TCP headers are 20 bytes each.
         Assert.True(bed.Switch.Bytes(1, 0) >= 3 * 40 && bed.Switch.Bytes(0, 1) >= 3 * 40);
     }
 }

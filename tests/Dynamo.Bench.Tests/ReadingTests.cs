@@ -7,15 +7,15 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>What the harness reads: the lines of the programs it starts, redis, and its own command line.</summary>
+/// <summary>Tests the harness's parsers: child process output, Redis replies and the command line.</summary>
 public sealed class ReadingTests
 {
-    private static readonly LoadLatencies Took = new(10, 1.5, 1, 4, 9, 12);
+    private static readonly LoadLatencies Latencies = new(10, 1.5, 1, 4, 9, 12);
 
     [Fact]
     public void A_load_report_comes_back_as_it_was_written()
     {
-        var counts = new LoadCounts(8, 20.5, Took, Took, null, new SortedDictionary<string, long> { ["TimedOut"] = 2 });
+        var counts = new LoadCounts(8, 20.5, Latencies, Latencies, null, new SortedDictionary<string, long> { ["TimedOut"] = 2 });
         var report = new LoadReport("client-bench", "a", "uniform", 10_000, 100, 64, null, counts, null, 0.5, null);
 
         var read = LoadReport.Parse(report.ToJson())!;
@@ -35,10 +35,10 @@ public sealed class ReadingTests
     [InlineData("{}")]
     [InlineData("{\"measured\"")]
     [InlineData("[ERROR] something about {braces}")]
-    public void Other_lines_are_no_reports(string line) => Assert.Null(LoadReport.Parse(line));
+    public void Other_lines_do_not_parse_as_reports(string line) => Assert.Null(LoadReport.Parse(line));
 
     [Fact]
-    public void What_dynamo_bench_says_becomes_a_sample()
+    public void The_output_of_dynamo_bench_is_parsed_into_a_sample()
     {
         const string line = """
             {"client_processors":0.5,"stretches":[{"ops_per_second":1000,"outcomes":{"ok":7990,"not_found":0,"refused":3,"unavailable":0,"timed_out":0,
@@ -50,7 +50,7 @@ public sealed class ReadingTests
     }
 
     [Fact]
-    public void What_nodes_tell_of_themselves_is_added_up_and_divided_by_what_was_done()
+    public void Node_statistics_are_summed_and_divided_per_operation()
     {
         var before = FleetStats.Sum([Node(gets: 10, puts: 5, messages: 100, keys: 20, memory: 1000, cached: 50)]);
         var after = FleetStats.Sum([
@@ -76,7 +76,7 @@ public sealed class ReadingTests
     [InlineData("$3\r\nabc\r\n+OK\r\n", 9, false)]
     [InlineData("$0\r\n\r\n", 6, false)]
     [InlineData("-ERR no\r\n", 9, true)]
-    public void An_answer_of_redis_ends_where_it_ends(string bytes, int length, bool isError)
+    public void A_redis_reply_is_parsed_only_when_complete(string bytes, int length, bool isError)
     {
         Assert.True(RespAnswer.TryRead(Encoding.ASCII.GetBytes(bytes), out var read, out var wasError));
         Assert.Equal((length, isError), (read, wasError));
@@ -84,16 +84,16 @@ public sealed class ReadingTests
     }
 
     [Fact]
-    public void What_is_measured_can_be_chosen_and_a_slip_is_told()
+    public void Scenarios_can_be_selected_and_unknown_names_are_reported()
     {
-        Assert.Equal(["memory", "idle"], BenchCommand.Choose("idle, memory", out var wrong).Select(static s => s.Name));
-        Assert.Equal("", wrong);
+        Assert.Equal(["memory", "idle"], BenchCommand.Choose("idle, memory", out var error).Select(static s => s.Name));
+        Assert.Equal("", error);
         Assert.Equal(["sizes-values", "sizes-beside"], BenchCommand.Choose("sizes", out _).Select(static s => s.Name));
         Assert.Equal(["indexes-puts", "indexes-queries"], BenchCommand.Choose("indexes", out _).Select(static s => s.Name));
-        BenchCommand.Choose("memory,memmory", out wrong);
-        Assert.Contains("memmory", wrong, StringComparison.Ordinal);
-        BenchCommand.Choose(",", out wrong);
-        Assert.NotEqual("", wrong);
+        BenchCommand.Choose("memory,memmory", out error);
+        Assert.Contains("memmory", error, StringComparison.Ordinal);
+        BenchCommand.Choose(",", out error);
+        Assert.NotEqual("", error);
         Assert.All(BenchCommand.Choose(null, out _), static s => Assert.True(s.IsUsual));
         Assert.Equal(Scenario.All.Count, Scenario.All.Select(static s => s.Name).Distinct().Count());
     }

@@ -11,14 +11,14 @@ namespace Dynamo.Bench;
 /// <summary>The command line.</summary>
 internal sealed class BenchCommand : RootCommand
 {
-    private const int Fine = 0, Wrong = 1, Usage = 2, NotPossible = 3;
+    private const int Success = 0, Failed = 1, Usage = 2, NotPossible = 3;
 
-    private static readonly string Lesson = $"""
-        Measures Dynamo and what it is held against on this machine, one after the other, round after round (A B C A B C ...), each in
+    private static readonly string ExtendedHelp = $"""
+        Measures Dynamo and its baselines on this machine, one after the other, round after round (A B C A B C ...), each in
         processes of its own that begin and end with their turn. Ratios are made of figures of the same round. All loads are closed
-        loops of half gets, half puts of 100 bytes under 10,000 keys, 64 and 256 under way, unless a scenario says otherwise.
+        loops of half gets, half puts of 100 bytes under 10,000 keys, 64 and 256 in flight, unless a scenario says otherwise.
 
-        Measured usually:
+        Default scenarios:
         {Describe(Scenario.All.Where(static s => s.IsUsual))}
 
         Only when --only names them:
@@ -35,16 +35,16 @@ internal sealed class BenchCommand : RootCommand
           sudo ./build.sh bench --only links                      client-driven beside server-driven, on links that take time
 
         Exit codes: 0 done, 1 something failed or a process was lost, 2 the command line is wrong, 3 it could not be run here. That a
-        goal is missed is said and fails nothing: figures belong to a machine.
+        goal was missed is reported but is not a failure, because results depend on the machine.
         """;
 
     private readonly Option<int?> _rounds = new("--rounds") { Description = "How many rounds, 1 to 100; 5, or 1 with --quick.", HelpName = "N" };
     private readonly Option<bool> _quick = new("--quick")
     {
-        Description = "Measure for 3 seconds where it is 8, for 10 where it is 60, and nothing of 100,000 and more keys but growth and indexes, with 100,000.",
+        Description = "Measure for 3 s instead of 8 and 10 s instead of 60, with fewer keys (at most 100,000).",
     };
 
-    private readonly Option<string?> _only = new("--only") { Description = "Only these, with commas.", HelpName = "LIST" };
+    private readonly Option<string?> _only = new("--only") { Description = "Comma-separated scenarios to run.", HelpName = "LIST" };
     private readonly Option<int?> _seconds = new("--seconds") { Description = "How long each load is measured, 1 to 600.", HelpName = "N" };
     private readonly Option<int?> _rest = new("--rest")
     {
@@ -67,23 +67,23 @@ internal sealed class BenchCommand : RootCommand
     private readonly Option<string?> _tool = new("--tool-program") { Hidden = true };
 
     public BenchCommand()
-        : base("Measures Dynamo side by side with what it is held against.")
+        : base("Measures Dynamo side by side with its baselines.")
     {
         foreach (var option in (Option[])[_rounds, _quick, _only, _seconds, _rest, _json, _out, _data, _beside, _node, _load, _tool]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
-        help.Action = new LessonAction((HelpAction)help.Action!);
+        help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
     }
 
-    /// <summary>The scenarios that a command line names; "" in <paramref name="wrong"/> when all exist.</summary>
-    internal static IReadOnlyList<Scenario> Choose(string? only, out string wrong)
+    /// <summary>The scenarios that a command line names; "" in <paramref name="error"/> when all exist.</summary>
+    internal static IReadOnlyList<Scenario> Choose(string? only, out string error)
     {
-        wrong = "";
+        error = "";
         if (only is null) return [.. Scenario.All.Where(static s => s.IsUsual)];
         var names = only.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (names.FirstOrDefault(static n => !Scenario.All.Any(s => s.IsCalled(n))) is { } unknown)
-            wrong = $"There is nothing called {unknown} to measure; --help lists all.";
-        else if (names.Length == 0) wrong = "--only names nothing.";
+            error = $"There is no scenario named {unknown}; --help lists all.";
+        else if (names.Length == 0) error = "--only requires at least one scenario.";
         return [.. Scenario.All.Where(s => names.Any(s.IsCalled))];
     }
 
@@ -92,18 +92,18 @@ internal sealed class BenchCommand : RootCommand
 
     private async Task<int> Run(ParseResult parse, CancellationToken invoked)
     {
-        var scenarios = Choose(parse.GetValue(_only), out var wrong);
+        var scenarios = Choose(parse.GetValue(_only), out var error);
         var isQuick = parse.GetValue(_quick);
         var (rounds, seconds) = (parse.GetValue(_rounds) ?? (isQuick ? 1 : 5), parse.GetValue(_seconds) ?? (isQuick ? 3 : 8));
-        if (rounds is < 1 or > 100) wrong = "--rounds must be 1 to 100.";
-        if (seconds is < 1 or > 600) wrong = "--seconds must be 1 to 600.";
+        if (rounds is < 1 or > 100) error = "--rounds must be 1 to 100.";
+        if (seconds is < 1 or > 600) error = "--seconds must be 1 to 600.";
         var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
-        if (rest is < 0 or > 3600) wrong = "--rest must be 0 to 3600.";
+        if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
         if (parse.GetValue(_node) is not { } node || parse.GetValue(_load) is not { } load || parse.GetValue(_tool) is not { } tool)
-            return Say("The programs that are measured are not named; start this with ./build.sh bench.");
+            return UsageError("The programs that are measured are not named; start this with ./build.sh bench.");
         var beside = parse.GetValue(_beside) is { } other ? Path.GetFullPath(other) : null;
-        if (beside is not null && !File.Exists(beside)) wrong = $"There is no {beside}; --beside names the Dynamo.Node.dll of a build.";
-        if (wrong.Length > 0) return Say(wrong);
+        if (beside is not null && !File.Exists(beside)) error = $"There is no {beside}; --beside names the Dynamo.Node.dll of a build.";
+        if (error.Length > 0) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Cancel);
@@ -117,10 +117,10 @@ internal sealed class BenchCommand : RootCommand
             Data = Path.Combine(folder, "data"),
             Logs = Directory.CreateDirectory(Path.Combine(folder, "logs")).FullName,
             Seconds = seconds,
-            // .NET compiles what is used much a second and a third time; before that a figure is one of the compiler.
+            // Tiered JIT recompiles hot code; without a warm-up the benchmark would measure the compiler.
             WarmUp = isQuick ? 1 : 60,
             LongSeconds = isQuick ? 10 : 60,
-            // A rented disk gives for minutes what it takes back later, so what is compared has to begin with the same in hand.
+            // Cloud disks have burst credits, so compared runs must start with the same balance.
             Rest = TimeSpan.FromSeconds(rest),
             Hints = isQuick ? 10_000 : 100_000,
             // Writing 100,000 keys into DistributedData takes minutes.
@@ -136,11 +136,11 @@ internal sealed class BenchCommand : RootCommand
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
             if (isJson) Console.WriteLine(report.ToJson());
             else foreach (var line in report.Describe()) Console.WriteLine(line);
-            return report.Failures.Count == 0 ? Fine : Wrong;
+            return report.Failures.Count == 0 ? Success : Failed;
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            await Console.Error.WriteLineAsync("Stopped; whatever ran has ended.");
+            await Console.Error.WriteLineAsync("Stopped; all child processes have exited.");
             return NotPossible;
         }
 
@@ -150,20 +150,20 @@ internal sealed class BenchCommand : RootCommand
             cancel.Cancel();
         }
 
-        static int Say(string sentence)
+        static int UsageError(string message)
         {
-            Console.Error.WriteLine(sentence);
+            Console.Error.WriteLine(message);
             return Usage;
         }
     }
 
     /// <summary>The usual help, then what to know.</summary>
-    private sealed class LessonAction(HelpAction usual) : SynchronousCommandLineAction
+    private sealed class ExtendedHelpAction(HelpAction usual) : SynchronousCommandLineAction
     {
         public override int Invoke(ParseResult parseResult)
         {
             var result = usual.Invoke(parseResult);
-            parseResult.InvocationConfiguration.Output.WriteLine(Lesson);
+            parseResult.InvocationConfiguration.Output.WriteLine(ExtendedHelp);
             return result;
         }
     }

@@ -2,7 +2,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>What one process writes another one reads.</summary>
+/// <summary>Tests the serialization of history lines, which are passed between processes.</summary>
 public class HistoryLineTests
 {
     [Fact]
@@ -24,5 +24,5 @@ public class HistoryLineTests
     [InlineData("")]
     [InlineData("[ERROR] something")]
     [InlineData("{\"id\":1")]
-    public void What_is_no_line_is_none(string text) => Assert.Null(HistoryLine.Parse(text));
+    public void Invalid_lines_parse_as_null(string text) => Assert.Null(HistoryLine.Parse(text));
 }

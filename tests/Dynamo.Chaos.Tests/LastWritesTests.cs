@@ -1,12 +1,12 @@
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>Where the last write wins an earlier one must not be what is left.</summary>
+/// <summary>Tests the checker that an earlier write never survives a later one under last-write-wins.</summary>
 public class LastWritesTests
 {
     private readonly PlantedRun _run = new();
 
     [Fact]
-    public void The_last_of_several_is_left()
+    public void The_last_of_several_writes_survives()
     {
         _run.Put();
         var last = _run.Put();
@@ -15,7 +15,7 @@ public class LastWritesTests
     }
 
     [Fact]
-    public void An_earlier_one_that_is_left_has_outlived_the_later()
+    public void An_earlier_write_that_survives_a_later_one_is_reported()
     {
         var first = _run.Put();
         _run.Put();
@@ -24,7 +24,7 @@ public class LastWritesTests
     }
 
     [Fact]
-    public void Of_two_at_the_same_time_either_may_be_left()
+    public void Either_of_two_concurrent_writes_may_survive()
     {
         var first = _run.Put();
         _run.Put();
@@ -34,7 +34,7 @@ public class LastWritesTests
     }
 
     [Fact]
-    public void A_later_one_that_failed_may_have_done_nothing()
+    public void A_later_write_that_failed_may_have_had_no_effect()
     {
         var first = _run.Put();
         _run.Put(succeeded: false);
@@ -43,7 +43,7 @@ public class LastWritesTests
     }
 
     [Fact]
-    public void One_that_failed_may_take_effect_late_unless_it_had_been_shown()
+    public void A_failed_write_may_take_effect_late_unless_it_was_already_read()
     {
         var first = _run.Put(succeeded: false);
         var second = _run.Put();
@@ -55,7 +55,7 @@ public class LastWritesTests
     }
 
     [Fact]
-    public void Nothing_is_left_only_where_somebody_deleted()
+    public void A_key_may_be_missing_only_if_it_was_deleted()
     {
         var put = _run.Put();
         _run.Get(true);
@@ -65,7 +65,7 @@ public class LastWritesTests
     }
 
     [Fact]
-    public void There_are_no_siblings()
+    public void Siblings_are_reported()
     {
         var first = _run.Put();
         var second = _run.Put();

@@ -3,7 +3,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>Which keys a list must have that does not say it is incomplete.</summary>
+/// <summary>Tests which keys a listing must contain if it claims to be complete.</summary>
 public class ListingsTests
 {
     private readonly PlantedRun _run = new();
@@ -17,7 +17,7 @@ public class ListingsTests
     }
 
     [Fact]
-    public void A_list_that_was_refused_lacks_nothing()
+    public void A_rejected_listing_is_not_checked()
     {
         _run.Put();
         Assert.Empty(Lacking(List() with { Names = null, Error = "503" }));
@@ -45,7 +45,7 @@ public class ListingsTests
     }
 
     [Fact]
-    public void A_delete_of_what_had_replaced_it_takes_the_key_away()
+    public void Deleting_the_replacing_value_removes_the_key()
     {
         var first = _run.Put();
         var second = _run.Put(true, first);
@@ -54,7 +54,7 @@ public class ListingsTests
     }
 
     [Fact]
-    public void A_delete_of_something_else_leaves_the_key_there()
+    public void Deleting_one_sibling_leaves_the_key_listed()
     {
         var first = _run.Put();
         _run.Put();
@@ -66,7 +66,7 @@ public class ListingsTests
     [InlineData(0, 1, true)] // written there, listed here
     [InlineData(null, 1, true)] // written through a node that the library chose
     [InlineData(1, 2, false)] // both on this side
-    public void While_nodes_are_cut_off_a_list_need_not_have_what_was_written_on_the_other_side(int? writer, int reader, bool excused)
+    public void During_a_partition_a_listing_may_omit_keys_written_on_the_other_side(int? writer, int reader, bool excused)
     {
         var put = _run.Put();
         _run.Change(l => l with { Node = writer });
@@ -81,7 +81,7 @@ public class ListingsTests
     }
 
     [Fact]
-    public void When_everything_has_healed_a_list_comes_and_names_nothing_that_is_not_there()
+    public void A_final_listing_must_succeed_and_contain_only_existing_keys()
     {
         var put = _run.Put();
         _run.Get(true, put.Line.Id);

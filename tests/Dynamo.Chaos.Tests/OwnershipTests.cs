@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>Who owns a key where one cluster is there, and where two are linked.</summary>
+/// <summary>Tests key ownership in one cluster and in two linked clusters.</summary>
 public class OwnershipTests
 {
     private static readonly Key Key = Key.Of("b", "k");

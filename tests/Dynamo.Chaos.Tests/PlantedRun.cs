@@ -6,7 +6,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>A history of one key, written by hand, and what its owners hold at the end.</summary>
+/// <summary>Builds a history of one key and the owners' final records.</summary>
 internal sealed class PlantedRun
 {
     public const string KeyName = "k1";
@@ -22,7 +22,7 @@ internal sealed class PlantedRun
 
     public long HintsLeft { get; set; }
 
-    /// <summary>A time after everything so far and before everything to come.</summary>
+    /// <summary>Advances the clock and returns a unique time.</summary>
     public long Tick() => ++_now;
 
     /// <summary>A put and the version that it made.</summary>
@@ -32,7 +32,7 @@ internal sealed class PlantedRun
         return (line, Version(line.Id));
     }
 
-    /// <summary>One version more of a put, which no context of the first one covers.</summary>
+    /// <summary>Creates a duplicate version of a put, which contexts for the original version do not cover.</summary>
     public (HistoryLine Line, Sibling Version) Again((HistoryLine Line, Sibling Version) put) => (put.Line, Version(put.Line.Id));
 
     public HistoryLine Delete(bool succeeded, params (HistoryLine Line, Sibling Version)[] read) => Add(LoadKind.Delete, succeeded, read);
@@ -44,7 +44,7 @@ internal sealed class PlantedRun
         return line;
     }
 
-    /// <summary>A fault that takes a node's disk now.</summary>
+    /// <summary>Records a fault that wipes a node's disk now.</summary>
     public void Wipe()
     {
         Windows.Add(new FaultWindow("wipe", "node3", _now + 1, _now + 2, _now + 3, _now + 4, [2]) { TookDisk = true });
@@ -54,22 +54,22 @@ internal sealed class PlantedRun
     /// <summary>Changes the last line.</summary>
     public HistoryLine Change(Func<HistoryLine, HistoryLine> how) => Lines[^1] = how(Lines[^1]);
 
-    /// <summary>What the checkers say when every owner holds exactly these versions.</summary>
+    /// <summary>Runs the checkers with every owner holding exactly these versions.</summary>
     public ChaosVerdict Ends(params (HistoryLine Line, Sibling Version)[] there)
     {
         var record = RecordOf(there);
         return Ends(record, record, record);
     }
 
-    /// <summary>What the checkers say when the owners hold these records.</summary>
+    /// <summary>Runs the checkers with the owners holding these records.</summary>
     public ChaosVerdict Ends(params Record?[] owners) => ChaosVerdict.Of(
         new ClientHistories(Lines, [], [], []), new RunEnding([new KeyEnding(KeyName, [.. owners.Select((r, i) => ($"node{i + 1}", r))])], HintsLeft),
         Windows, Contexts);
 
-    /// <summary>What the checkers say when the history is that of a set.</summary>
+    /// <summary>Runs the checkers, treating the history as that of a set.</summary>
     public ChaosVerdict EndsAsSet() => ChaosVerdict.Of(new ClientHistories([], Lines, [], []), new RunEnding([], 0), Windows, Contexts);
 
-    /// <summary>What the checkers say when the history is that of a key where the last write wins.</summary>
+    /// <summary>Runs the checkers, treating the history as that of a last-write-wins key.</summary>
     public ChaosVerdict EndsAsLatest() => ChaosVerdict.Of(new ClientHistories([], [], Lines, []), new RunEnding([], 0), Windows, Contexts);
 
     public static Record RecordOf(params (HistoryLine Line, Sibling Version)[] there) => there.Aggregate(

@@ -1,6 +1,9 @@
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>What a client took away with the answer that showed it stays away, whatever contexts cover.</summary>
+/// <summary>
+/// Tests the checker that values a client read and then replaced or deleted never reappear, regardless of which dots
+/// the contexts cover.
+/// </summary>
 public class RemovalTests
 {
     private readonly PlantedRun _run = new();
@@ -29,7 +32,7 @@ public class RemovalTests
     }
 
     [Fact]
-    public void One_node_that_shows_it_is_enough_and_several_are_one_finding()
+    public void A_reappearing_value_is_reported_once_however_many_nodes_return_it()
     {
         var put = _run.Put();
         _run.Delete(true, put);
@@ -40,7 +43,7 @@ public class RemovalTests
     }
 
     [Fact]
-    public void What_is_shown_again_before_everything_has_healed_has_not_returned()
+    public void A_value_that_reappears_only_before_healing_is_not_reported()
     {
         var put = _run.Put();
         _run.Delete(true, put);
@@ -50,7 +53,7 @@ public class RemovalTests
     }
 
     [Fact]
-    public void A_value_beside_the_one_that_was_taken_away_may_stay()
+    public void A_sibling_of_a_deleted_value_may_remain()
     {
         var taken = _run.Put();
         var beside = _run.Put();
@@ -60,7 +63,7 @@ public class RemovalTests
     }
 
     [Fact]
-    public void A_write_that_failed_may_have_taken_nothing_away()
+    public void A_failed_delete_may_have_had_no_effect()
     {
         var put = _run.Put();
         _run.Delete(false, put);
@@ -69,7 +72,7 @@ public class RemovalTests
     }
 
     [Fact]
-    public void An_answer_that_shows_one_put_twice_shows_two_versions_of_one_request()
+    public void A_put_returned_twice_in_one_response_counts_as_duplicated()
     {
         var put = _run.Put();
         _run.Get(false, put.Line.Id, put.Line.Id);
@@ -78,7 +81,7 @@ public class RemovalTests
     }
 
     [Fact]
-    public void An_element_that_was_removed_as_it_was_read_stays_away()
+    public void An_observed_and_removed_element_must_not_reappear()
     {
         var added = _run.Put();
         _run.Get(false, added.Line.Id);

@@ -2,13 +2,15 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos.Tests;
 
-/// <summary>Each checker proves itself on a history written by hand: silent where all is well, and not where something was planted.</summary>
+/// <summary>
+/// Runs each checker on constructed histories: it must accept valid ones and report planted violations.
+/// </summary>
 public class VerdictTests
 {
     private readonly PlantedRun _run = new();
 
     [Fact]
-    public void A_history_in_which_all_is_well_is_clean()
+    public void A_valid_history_is_clean()
     {
         var first = _run.Put();
         _run.Get(false, first.Line.Id);
@@ -27,7 +29,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void A_put_replaced_by_way_of_others_is_not_lost()
+    public void A_transitively_replaced_put_is_not_lost()
     {
         var first = _run.Put();
         var second = _run.Put(succeeded: false, first);
@@ -44,7 +46,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void A_put_that_failed_may_vanish_unless_somebody_was_shown_it()
+    public void A_failed_put_may_vanish_unless_a_client_has_read_it()
     {
         var put = _run.Put(succeeded: false);
         Assert.Equal(0, _run.Ends(PlantedRun.RecordOf()).Lost);
@@ -53,7 +55,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void What_was_shown_and_never_acknowledged_may_go_with_the_only_disk_that_had_it()
+    public void An_unacknowledged_value_that_was_read_may_be_lost_with_a_wiped_disk()
     {
         var put = _run.Put(succeeded: false);
         _run.Get(false, put.Line.Id);
@@ -64,7 +66,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void What_was_acknowledged_outlives_any_disk()
+    public void An_acknowledged_put_must_survive_a_wiped_disk()
     {
         _run.Put();
         _run.Wipe();
@@ -72,7 +74,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void What_was_deleted_is_not_lost_whether_the_delete_was_acknowledged_or_not()
+    public void A_deleted_value_is_not_lost_even_if_the_delete_was_unacknowledged()
     {
         var first = _run.Put();
         var second = _run.Put();
@@ -115,7 +117,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void Owners_that_differ_have_diverged_and_so_has_a_damaged_row()
+    public void Differing_owners_and_corrupt_rows_count_as_diverged()
     {
         var put = _run.Put();
         var record = PlantedRun.RecordOf(put);
@@ -125,7 +127,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void A_last_read_that_shows_something_else_than_is_there_is_found()
+    public void A_final_read_that_differs_from_the_stores_is_reported()
     {
         var first = _run.Put();
         var second = _run.Put();
@@ -143,7 +145,7 @@ public class VerdictTests
     }
 
     [Fact]
-    public void A_value_that_nobody_wrote_or_not_yet_is_a_phantom()
+    public void A_value_read_before_any_put_wrote_it_is_a_phantom()
     {
         var early = _run.Get(false, 2);
         var put = _run.Put();
@@ -152,7 +154,7 @@ public class VerdictTests
         _run.Lines.RemoveAt(0);
         Assert.Empty(_run.Ends(put).Findings);
         _run.Get(false, put.Line.Id, 77);
-        Assert.Contains(_run.Ends(put).Findings, static f => f.Contains("shown 77, which nobody had written", StringComparison.Ordinal));
+        Assert.Contains(_run.Ends(put).Findings, static f => f.Contains("returned 77, which had not been written", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -11,13 +11,13 @@ namespace Dynamo.Chaos;
 /// <summary>The command line.</summary>
 internal sealed class ChaosCommand : RootCommand
 {
-    private const int Clean = 0, Wrong = 1, Usage = 2, NotPossible = 3;
+    private const int Clean = 0, Failed = 1, Usage = 2, NotPossible = 3;
     private const int LinkedNodes = 3;
 
-    private static readonly string Lesson = $"""
+    private static readonly string ExtendedHelp = $"""
         Starts node processes, each in a network namespace of its own, puts load on them over HTTP and through Dynamo.Client, and
-        lets one fault after the other happen. Then everything heals, the cluster comes to rest, all nodes are stopped, and the
-        history of every client is compared with what lies in the owners' stores.
+        injects one fault at a time. Then all faults heal, the cluster converges, all nodes are stopped, and the
+        history of every client is compared with the contents of the owners' stores.
 
         Faults:
         {string.Join('\n', Fault.All.Select(static f => $"  {f.Name,-10} {f.Sentence}"))}
@@ -33,16 +33,16 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --engine akka-persistence        nodes that store their data through Akka.Persistence
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
 
-        Network namespaces and small disks need the rights of root; without them the nodes run on 127.0.0.1, and what cannot be
-        broken there is named and left out. What a run makes goes with it; a run that was killed is cleaned up by the next.
+        Network namespaces and small disks require root; otherwise the nodes run on 127.0.0.1, and unsupported
+        faults are listed and skipped. A run cleans up after itself, and after an earlier run that was killed.
 
-        Exit codes: 0 clean, 1 something is wrong, 2 the command line is, 3 it could not be run here.
+        Exit codes: 0 clean, 1 violations found, 2 usage error, 3 cannot run on this machine.
         """;
 
-    private readonly Option<double> _minutes = new("--minutes") { Description = "How long clients are at work: 0.5 to 240.", DefaultValueFactory = static _ => 10 };
+    private readonly Option<double> _minutes = new("--minutes") { Description = "Duration of the load in minutes: 0.5 to 240.", DefaultValueFactory = static _ => 10 };
     private readonly Option<int> _nodes = new("--nodes") { Description = "Node processes: 3 to 9.", DefaultValueFactory = static _ => 5 };
-    private readonly Option<ulong?> _seed = new("--seed") { Description = "What faults and load are drawn from; drawn and printed when not given." };
-    private readonly Option<string?> _faults = new("--faults") { Description = "Only these faults, with commas; all when not given.", HelpName = "LIST" };
+    private readonly Option<ulong?> _seed = new("--seed") { Description = "Seed for faults and load. Default: random, and printed." };
+    private readonly Option<string?> _faults = new("--faults") { Description = "Comma-separated faults to inject. Default: all.", HelpName = "LIST" };
     private readonly Option<bool> _linked = new("--linked") { Description = $"Let a second cluster of {LinkedNodes} nodes run beside the first, linked with it." };
     private readonly Option<bool> _setTest = new("--set-test") { Description = "Jepsen's set test instead." };
     private readonly Option<int> _adds = new("--adds") { Description = "How many adds the set test makes: 100 to 10000.", DefaultValueFactory = static _ => 2000 };
@@ -69,15 +69,15 @@ internal sealed class ChaosCommand : RootCommand
     {
         foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
-        help.Action = new LessonAction((HelpAction)help.Action!);
+        help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
     }
 
     private async Task<int> Run(ParseResult parse, CancellationToken invoked)
     {
-        if (Read(parse, out var wrong) is not { } options)
+        if (Read(parse, out var error) is not { } options)
         {
-            await Console.Error.WriteLineAsync(wrong);
+            await Console.Error.WriteLineAsync(error);
             return Usage;
         }
 
@@ -89,14 +89,14 @@ internal sealed class ChaosCommand : RootCommand
         {
             using var place = RunFolder.Take();
             using var bed = Make(options);
-            Say($"{options.Nodes}{(options.Elsewhere > 0 ? $" and {options.Elsewhere} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
+            Log($"{options.Nodes}{(options.Elsewhere > 0 ? $" and {options.Elsewhere} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
             var report = parse.GetValue(_setTest)
-                ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Say, cancel.Token)
-                : await ChaosRun.Run(options, bed, place.Path, Say, cancel.Token);
+                ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Log, cancel.Token)
+                : await ChaosRun.Run(options, bed, place.Path, Log, cancel.Token);
             await File.WriteAllTextAsync(Path.Combine(options.Histories, "report.json"), report.ToJson(), CancellationToken.None);
             if (options.Json) Console.WriteLine(report.ToJson());
             else foreach (var line in report.Describe()) Console.WriteLine(line);
-            return report.IsClean ? Clean : Wrong;
+            return report.IsClean ? Clean : Failed;
         }
         catch (ChaosException fault)
         {
@@ -105,7 +105,7 @@ internal sealed class ChaosCommand : RootCommand
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            await Console.Error.WriteLineAsync("Stopped; everything that the run had made is removed.");
+            await Console.Error.WriteLineAsync("Stopped; the run's resources have been removed.");
             return NotPossible;
         }
 
@@ -116,34 +116,34 @@ internal sealed class ChaosCommand : RootCommand
         }
 
         // Where the report is JSON, standard output is for it alone.
-        void Say(string line) => (options.Json ? Console.Error : Console.Out).WriteLine($"{DateTime.Now:HH:mm:ss} {line}");
+        void Log(string line) => (options.Json ? Console.Error : Console.Out).WriteLine($"{DateTime.Now:HH:mm:ss} {line}");
 
         Bed Make(ChaosOptions of)
         {
             if (NamespaceBed.TryMake(RunFolder.NamespacePrefix, of.Nodes + of.Elsewhere, of.Seed, out var reason) is { } made) return made;
-            Say($"No network namespaces here, so the network stays whole: {reason}");
+            Log($"No network namespaces here, so network faults are disabled: {reason}");
             return new LoopbackBed(of.Nodes + of.Elsewhere);
         }
     }
 
-    private ChaosOptions? Read(ParseResult parse, out string wrong)
+    private ChaosOptions? Read(ParseResult parse, out string error)
     {
         var (minutes, nodes, adds) = (parse.GetValue(_minutes), parse.GetValue(_nodes), parse.GetValue(_adds));
         var linked = parse.GetValue(_linked);
         var names = parse.GetValue(_faults)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(static name => IsSame(name, "stop") ? "pause" : name).ToArray(); // Both words are taken.
-        wrong = (minutes is < 0.5 or > 240 || double.IsNaN(minutes)) ? "--minutes must be 0.5 to 240."
+        error = (minutes is < 0.5 or > 240 || double.IsNaN(minutes)) ? "--minutes must be 0.5 to 240."
             : nodes is < 3 or > 9 ? "--nodes must be 3 to 9."
             : adds is < 100 or > 10_000 ? "--adds must be 100 to 10000."
             : parse.GetValue(_longValues) is < 0 or > 500_000 ? "--long-values must be at most 500000."
             : names is [] ? "--faults names none."
             : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"There is no fault {unknown}; --help lists them."
             : linked && parse.GetValue(_setTest) ? "The set test has one cluster: leave out --linked."
-            : !linked && Fault.All.FirstOrDefault(f => f.Link && names?.Any(n => IsSame(f.Name, n)) == true) is { } lonely ? $"The fault {lonely.Name} needs --linked."
+            : !linked && Fault.All.FirstOrDefault(f => f.Link && names?.Any(n => IsSame(f.Name, n)) == true) is { } linkFault ? $"The fault {linkFault.Name} needs --linked."
             : OperatingSystem.IsWindows() ? "There are no signals to stop and kill processes with on Windows; use Linux."
-            : parse.GetValue(_node) is null ? "The programs of the nodes are not named; start this with ./build.sh chaos."
+            : parse.GetValue(_node) is null ? "No node program was specified; start this with ./build.sh chaos."
             : "";
-        if (wrong.Length > 0) return null;
+        if (error.Length > 0) return null;
         var seed = parse.GetValue(_seed) ?? (ulong)Random.Shared.Next(1, int.MaxValue);
         var folder = parse.GetValue(_histories)
             ?? Path.Combine("artifacts", "chaos", string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{seed}"));
@@ -166,12 +166,12 @@ internal sealed class ChaosCommand : RootCommand
     private static bool IsSame(string name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The usual help, then what to know.</summary>
-    private sealed class LessonAction(HelpAction usual) : SynchronousCommandLineAction
+    private sealed class ExtendedHelpAction(HelpAction usual) : SynchronousCommandLineAction
     {
         public override int Invoke(ParseResult parseResult)
         {
             var result = usual.Invoke(parseResult);
-            parseResult.InvocationConfiguration.Output.WriteLine(Lesson);
+            parseResult.InvocationConfiguration.Output.WriteLine(ExtendedHelp);
             return result;
         }
     }

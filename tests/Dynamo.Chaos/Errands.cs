@@ -4,17 +4,11 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>Clients that write a new name, read it, and replace or remove it, each step through any node.</summary>
+/// <summary>Clients that write a fresh key, read it, then replace or remove it, each step through any node.</summary>
 /// <remarks>
-/// While a node stands still they take names of which it is the first owner, and write them through a node that owns
-/// nothing of them. Nobody else touches these names, so what comes back is there at the end.
+/// While a node is paused, they choose keys whose first owner is that node and write them through a non-owner. No other
+/// client touches these keys, so a resurrected value is still there at the end.
 /// </remarks>
-/// <param name="fleet">Whom they ask.</param>
-/// <param name="owners">Who owns what.</param>
-/// <param name="values">Where they put values.</param>
-/// <param name="latest">Where they put values of which the last one wins.</param>
-/// <param name="latestType">The type of that bucket.</param>
-/// <param name="sets">Where they fill sets.</param>
 internal sealed class Errands(
     Fleet fleet, Ownership owners, LoadDrivers values, LoadDrivers latest, string latestType, SetLoad sets) : IDisposable
 {
@@ -103,8 +97,8 @@ internal sealed class Errands(
             var name = string.Create(CultureInfo.InvariantCulture, $"errand{Interlocked.Increment(ref _names)}");
             if (frozen is not { } node) return (name, Any(random));
             if (!owners.IsFirst(node, key(name))) continue;
-            int[] strangers = [.. Enumerable.Range(0, fleet.Count).Where(other => !owners.IsOwner(other, key(name)))];
-            return (name, strangers.Length > 0 ? strangers[random.Below(strangers.Length)] : Any(random));
+            int[] nonOwners = [.. Enumerable.Range(0, fleet.Count).Where(other => !owners.IsOwner(other, key(name)))];
+            return (name, nonOwners.Length > 0 ? nonOwners[random.Below(nonOwners.Length)] : Any(random));
         }
     }
 

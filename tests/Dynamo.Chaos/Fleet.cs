@@ -8,7 +8,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos;
 
-/// <summary>The node processes of a run: starts, kills, stops and asks them.</summary>
+/// <summary>Starts, kills, pauses and queries the node processes of a run.</summary>
 internal sealed class Fleet : IDisposable
 {
     /// <summary>How the nodes are set: what a run must know is written here and not read from them.</summary>
@@ -23,7 +23,7 @@ internal sealed class Fleet : IDisposable
     /// <summary>How many partitions the ring has.</summary>
     public const int Partitions = 64;
 
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
     private readonly Bed _bed;
     private readonly string _program;
     private readonly string _logs;
@@ -133,7 +133,7 @@ internal sealed class Fleet : IDisposable
     public async Task<int> Terminate(int node)
     {
         Signal(node, Kernel.SigTerm);
-        await _processes[node]!.WaitForExitAsync().WaitAsync(StartPatience);
+        await _processes[node]!.WaitForExitAsync().WaitAsync(StartTimeout);
         return _processes[node]!.ExitCode;
     }
 
@@ -151,7 +151,7 @@ internal sealed class Fleet : IDisposable
         {
             foreach (var node in nodes)
             {
-                if (!IsAlive(node)) throw new ChaosException($"{Bed.NameOf(node)} has ended by itself; its log is {LogOf(node)}.");
+                if (!IsAlive(node)) throw new ChaosException($"{Bed.NameOf(node)} exited unexpectedly; its log is {LogOf(node)}.");
                 if (await Ask(node, "/admin/cluster") is not { } answer) return false;
                 if (answer.GetProperty("membership") is not { ValueKind: JsonValueKind.Object } membership) return false;
                 var reached = membership.GetProperty("nodes").EnumerateArray()
@@ -167,14 +167,14 @@ internal sealed class Fleet : IDisposable
     public static async Task Until(Func<Task<bool>> condition, string otherwise, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(StartPatience);
+        limit.CancelAfter(StartTimeout);
         try
         {
             while (!await condition()) await Task.Delay(100, limit.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new ChaosException($"After {StartPatience.TotalSeconds:0} seconds {otherwise}.");
+            throw new ChaosException($"After {StartTimeout.TotalSeconds:0} seconds {otherwise}.");
         }
     }
 

@@ -5,12 +5,12 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>Lets faults happen one after the other, each drawn from the seed, until the time is over.</summary>
+/// <summary>Injects faults one at a time, chosen from the seed, until the time is up.</summary>
 /// <param name="fleet">To whom.</param>
 /// <param name="choices">The kinds that may be drawn; every kind has had its turns before any has more.</param>
 /// <param name="seed">What order, nodes and times are drawn from.</param>
-/// <param name="say">Takes a line for who watches.</param>
-internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, ulong seed, Action<string> say)
+/// <param name="log">Takes a line for who watches.</param>
+internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, ulong seed, Action<string> log)
 {
     // Longer than the failure detector needs, so that most of each fault is time in which nothing may fail.
     private const int ShortestSeconds = 8, LongestSeconds = 12;
@@ -40,16 +40,16 @@ internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, u
             var rest = end - DateTime.UtcNow - calm;
             if (usual > rest) return;
             if (fault.Lasting > rest) continue;
-            await Carry(choice, fault, fault.Lasting ?? usual, cancel);
+            await Inject(choice, fault, fault.Lasting ?? usual, cancel);
             await Task.Delay(calm, cancel);
             await fault.Recover(fleet, cancel);
         }
     }
 
-    private async Task Carry(FaultChoice choice, Fault fault, TimeSpan lasting, CancellationToken cancel)
+    private async Task Inject(FaultChoice choice, Fault fault, TimeSpan lasting, CancellationToken cancel)
     {
         var began = HistoryLine.Now;
-        say($"{choice.Name,-10} {fault.Description}");
+        log($"{choice.Name,-10} {fault.Description}");
         await fault.Begin(fleet, cancel);
         var happened = HistoryLine.Now;
         await Task.Delay(lasting, cancel);

@@ -3,10 +3,10 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Chaos;
 
-/// <summary>Waits until a cluster to which nothing happens any more has come to rest, without reading a key.</summary>
+/// <summary>Waits for a healed cluster to converge, without reads that would trigger read repair.</summary>
 internal static class Rest
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ConvergenceTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Waits until hints are delivered, owners have been compared, linked clusters know the same and tombstones are gone; what never comes is a finding.</summary>
     public static async Task Until(Fleet fleet, List<string> findings, CancellationToken cancel)
@@ -34,7 +34,7 @@ internal static class Rest
         Fleet fleet, string what, List<string> findings, Func<int, JsonElement, long> left, CancellationToken cancel, string path = "/admin/node")
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(Patience);
+        limit.CancelAfter(ConvergenceTimeout);
         for (var node = 0; node < fleet.Count; node++)
         {
             var remaining = 0L;
@@ -45,7 +45,7 @@ internal static class Rest
             }
             catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
             {
-                findings.Add($"{Patience.TotalMinutes:0} minutes after everything had healed {Bed.NameOf(node)} has {remaining} {what} left.");
+                findings.Add($"{ConvergenceTimeout.TotalMinutes:0} minutes after everything had healed {Bed.NameOf(node)} has {remaining} {what} left.");
             }
         }
     }

@@ -68,7 +68,7 @@ internal sealed class SetClient(string name, HttpClient http, string url, int no
         }
         catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException or JsonException)
         {
-            return fault is TaskCanceledException ? "no answer in time" : fault.Message;
+            return fault is TaskCanceledException ? "request timed out" : fault.Message;
         }
     }
 

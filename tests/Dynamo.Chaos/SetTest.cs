@@ -30,7 +30,7 @@ internal sealed record SetReport(ulong Seed, string Where, bool WasCut, SetFigur
             yield return string.Create(CultureInfo.InvariantCulture,
                 $"{half.Bucket}: {half.Adds} adds, {half.Acknowledged} acknowledged, {half.Lost.Count} of them lost "
                 + $"({100.0 * half.Lost.Count / Math.Max(1, half.Acknowledged):0.0} %), {half.FailedInPartition} failed in the partition, {half.Differing} nodes differ");
-        if (LastWriteWins.Lost.Count == 0) yield return "Last-write-wins lost nothing, so the clients did not quarrel and the test tells nothing.";
+        if (LastWriteWins.Lost.Count == 0) yield return "Last-write-wins lost nothing, so the clients did not conflict and the test is inconclusive.";
         yield return IsClean ? "clean" : "wrong";
     }
 }

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>
-/// What a replica may say before a write is durable, with a buffer and without, and what no crash and no failing disk may make of that.
-/// Section 4.9.
+/// Replica acknowledgements before a write is durable, with and without a write buffer, under crashes and disk failures
+/// (section 4.9 of the paper).
 /// </summary>
 public class BufferTests
 {
@@ -15,102 +15,103 @@ public class BufferTests
     private SimulatedDisk _disk = new(null) { BufferWrites = 4 };
     private readonly Effects _effects = new();
     private Replica _replica;
-    private readonly HashSet<WriteId> _handed = [];
+    private readonly HashSet<WriteId> _enqueued = [];
     private ulong _requests;
 
     public BufferTests() => _replica = Begin();
 
     [Fact]
-    public void A_write_is_said_to_be_applied_at_once_and_durable_later()
+    public void A_buffered_write_is_reported_applied_immediately_and_durable_later()
     {
-        Settle(Put());
-        Assert.Equal(["durable"], Said());
+        Sync(Put());
+        Assert.Equal(["durable"], TakeReplies());
         var write = Put();
-        Assert.Equal(["applied"], Said());
+        Assert.Equal(["applied"], TakeReplies());
         Assert.Equal(2, Siblings(Get()));
-        Said();
-        Settle(write);
-        Assert.Equal(["durable"], Said());
+        TakeReplies();
+        Sync(write);
+        Assert.Equal(["durable"], TakeReplies());
     }
 
     [Fact]
-    public void Without_a_buffer_the_record_may_leave_at_once_and_nobody_is_shown_it_before_it_is_durable()
+    public void Without_a_buffer_a_record_is_replicated_immediately_but_not_readable_until_durable()
     {
         UseNoBuffer();
-        Settle(Put());
-        Assert.Equal(["durable"], Said());
+        Sync(Put());
+        Assert.Equal(["durable"], TakeReplies());
         var write = Put();
-        Assert.Equal(["issued"], Said());
+        Assert.Equal(["issued"], TakeReplies());
         Assert.Empty(Assert.IsType<Effect.Write>(Get()).Changes);
-        Assert.Empty(Said());
-        Settle(write);
-        Assert.Equal(["durable", "Found"], Said());
+        Assert.Empty(TakeReplies());
+        Sync(write);
+        Assert.Equal(["durable", "Found"], TakeReplies());
         Send(new ReplicaPut(new RequestId(++_requests), Partition, Cart, RecordOf(1), default, PutReason.Write));
-        Assert.Empty(Said());
+        Assert.Empty(TakeReplies());
     }
 
-    // Otherwise a crash would leave a store that is sealed below a dot that is out in the world, and could issue it again.
+    // Otherwise a crash could leave a store sealed below a dot that other nodes have seen, and it could reissue that
+    // dot.
     [Theory]
     [InlineData(true, false)]
     [InlineData(true, true)]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    public void Nothing_is_said_of_a_dot_before_a_lease_that_covers_it_is_durable(bool hasBuffer, bool isSealed)
+    public void A_dot_is_not_exposed_until_a_lease_that_covers_it_is_durable(bool hasBuffer, bool isSealed)
     {
         if (!hasBuffer) UseNoBuffer();
         if (isSealed) Seal(at: 10);
-        var write = Put() ?? Vouch();
-        Assert.Empty(Said());
+        var write = Put() ?? ConfirmLease();
+        Assert.Empty(TakeReplies());
         Get();
-        Assert.Empty(Said());
-        Settle(write);
-        Assert.Equal(["durable", "Found"], Said());
+        Assert.Empty(TakeReplies());
+        Sync(write);
+        Assert.Equal(["durable", "Found"], TakeReplies());
         if (isSealed) Assert.Equal(new Dot(new ReplicaId(Self, 5), 11), LastDot(_disk.Read(Partition, Cart).Stored!.Record));
     }
 
     [Fact]
-    public void What_the_others_send_is_applied_for_a_put_and_durable_for_whoever_builds_on_it()
+    public void Only_replicated_client_writes_are_acknowledged_before_they_are_durable()
     {
         foreach (var reason in Enum.GetValues<PutReason>())
         {
             var write = Send(new ReplicaPut(new RequestId(++_requests), Partition, Cart, RecordOf((ulong)reason + 1), default, reason));
-            Assert.Equal(reason == PutReason.Write ? ["applied"] : [], Said());
-            Settle(write);
-            Assert.Equal(["durable"], Said());
+            Assert.Equal(reason == PutReason.Write ? ["applied"] : [], TakeReplies());
+            Sync(write);
+            Assert.Equal(["durable"], TakeReplies());
         }
     }
 
     [Fact]
-    public void A_full_buffer_answers_as_a_store_without_one()
+    public void A_store_with_a_full_buffer_behaves_like_an_unbuffered_store()
     {
-        Settle(Put());
-        Said();
+        Sync(Put());
+        TakeReplies();
         for (var i = 0; i < 4; i++) Put();
-        Assert.Equal(4, Said().Count);
+        Assert.Equal(4, TakeReplies().Count);
         Assert.Equal(StoreBuffer.Full, _disk.Buffer);
         var last = Put();
-        Assert.Equal(["issued"], Said());
-        // What it holds it shows all the same.
+        Assert.Equal(["issued"], TakeReplies());
+        // Reads still return the writes that are not yet durable.
         Assert.Equal(6, Siblings(Get()));
-        Said();
-        Settle(last);
-        Assert.Equal(Enumerable.Repeat("durable", 5), Said());
+        TakeReplies();
+        Sync(last);
+        Assert.Equal(Enumerable.Repeat("durable", 5), TakeReplies());
     }
 
-    // The lost dot may be at another replica, acknowledged: a row that is back at an earlier state must not claim it.
+    // Another replica may have acknowledged the lost dot, so the clock of a rolled-back row must not cover it.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_failed_sync_ends_the_generation_so_that_no_claim_covers_what_the_store_has_lost(bool hasBuffer)
+    public void A_failed_sync_ends_the_generation_so_that_no_clock_covers_a_lost_dot(bool hasBuffer)
     {
         if (!hasBuffer) UseNoBuffer();
-        Settle(Put());
+        Sync(Put());
         var lost = Put();
         var dot = LastDot(_disk.Read(Partition, Cart).Stored!.Record);
-        Assert.Equal(["durable", hasBuffer ? "applied" : "issued"], Said());
-        Settle(lost, fails: true);
-        Assert.Equal(["refused"], Said());
-        Settle(Put());
+        Assert.Equal(["durable", hasBuffer ? "applied" : "issued"], TakeReplies());
+        Sync(lost, fails: true);
+        Assert.Equal(["refused"], TakeReplies());
+        Sync(Put());
         var after = _disk.Read(Partition, Cart).Stored!.Record;
         Assert.False(after.Clock.Covers(dot));
         Assert.NotEqual(dot.Replica, LastDot(after).Replica);
@@ -119,10 +120,10 @@ public class BufferTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_store_that_has_failed_is_not_sealed_before_its_replica_has_heard_of_it(bool hasBuffer)
+    public void A_failed_store_is_not_sealed_before_its_replica_learns_of_the_failure(bool hasBuffer)
     {
         if (!hasBuffer) UseNoBuffer();
-        Settle(Put());
+        Sync(Put());
         var lost = Put();
         Assert.NotNull(_replica.Seal());
         _disk.BeginSync();
@@ -145,8 +146,8 @@ public class BufferTests
             Self, Cluster.RingOf(Cluster.Founding(3, 16)), static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty));
     }
 
-    // The other owners have seen no dot above the lease, so the generation goes on.
-    private Effect.Write? Vouch()
+    // Replies that the other owners have seen no dot above the lease, so the generation continues.
+    private Effect.Write? ConfirmLease()
     {
         var asked = _effects.List.OfType<Effect.Send>().ToList();
         _effects.Clear();
@@ -171,33 +172,33 @@ public class BufferTests
 
     private Effect.Write? Enqueue()
     {
-        var write = _effects.List.OfType<Effect.Write>().LastOrDefault(write => _handed.Add(write.Id));
+        var write = _effects.List.OfType<Effect.Write>().LastOrDefault(write => _enqueued.Add(write.Id));
         if (write is not null) _disk.Enqueue(write.Id, write.Changes);
         return write;
     }
 
-    private void Settle(Effect.Write? write, bool fails = false)
+    private void Sync(Effect.Write? write, bool fails = false)
     {
         Assert.NotNull(write);
         _disk.BeginSync();
         foreach (var (ended, result) in _disk.EndSync(fails)) _replica.OnWritten(ended.Id, result, _effects);
     }
 
-    // What has been said since it was last asked.
-    private List<string> Said()
+    // Returns the replies sent since the previous call.
+    private List<string> TakeReplies()
     {
-        List<string> said = [.. _effects.List.OfType<Effect.Send>().Select(static send => send.Message switch
+        List<string> replies = [.. _effects.List.OfType<Effect.Send>().Select(static send => send.Message switch
         {
             CoordinateWriteReply reply => reply.Refusal != WriteRefusal.None ? "refused" : reply.Copy.ToString().ToLowerInvariant(),
-            ReplicaPutReply reply => Word(reply.Durable, reply.Refusal),
+            ReplicaPutReply reply => Describe(reply.Durable, reply.Refusal),
             ReplicaGetReply reply => reply.Status.ToString(),
             _ => send.Message.GetType().Name,
         })];
         _effects.Clear();
-        return said;
+        return replies;
     }
 
-    private static string Word(bool durable, WriteRefusal refusal) =>
+    private static string Describe(bool durable, WriteRefusal refusal) =>
         refusal != WriteRefusal.None ? "refused" : durable ? "durable" : "applied";
 
     private int Siblings(Effect.Write? barrier)

@@ -1,10 +1,12 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Each checker proves itself on a history written by hand: silent where all is well, and not where something was planted.</summary>
+/// <summary>
+/// Runs each checker on constructed histories: it must accept valid ones and report planted violations.
+/// </summary>
 public class CheckerTests
 {
     [Fact]
-    public void A_history_in_which_all_is_well_is_clean()
+    public void A_valid_history_is_clean()
     {
         var planted = new PlantedHistory();
         var first = planted.Put();
@@ -16,7 +18,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void An_acknowledged_write_that_is_neither_there_nor_replaced_is_lost()
+    public void An_acknowledged_write_that_is_neither_present_nor_replaced_is_lost()
     {
         var planted = new PlantedHistory();
         planted.Put();
@@ -39,7 +41,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_write_replaced_by_way_of_others_is_not_lost()
+    public void A_transitively_replaced_write_is_not_lost()
     {
         var planted = new PlantedHistory();
         var first = planted.Put();
@@ -52,7 +54,7 @@ public class CheckerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_node_that_does_not_notice_that_its_clock_is_wrong_is_found(bool notices)
+    public void Undetected_clock_skew_is_reported(bool notices)
     {
         var planted = new PlantedHistory();
         planted.History.MaxClockSkew = TimeSpan.FromSeconds(1);
@@ -63,7 +65,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void What_faults_destroyed_is_not_lost()
+    public void A_version_destroyed_by_faults_does_not_count_as_lost()
     {
         var planted = new PlantedHistory();
         var put = planted.Put();
@@ -101,7 +103,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_value_nobody_wrote_is_a_phantom()
+    public void A_value_that_was_never_written_is_a_phantom()
     {
         var planted = new PlantedHistory();
         var put = planted.Put();
@@ -119,7 +121,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_context_that_misses_what_it_was_shown_with_is_found()
+    public void A_context_that_does_not_cover_the_returned_versions_is_reported()
     {
         var planted = new PlantedHistory();
         var put = planted.Put();
@@ -128,7 +130,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_context_that_covers_what_was_not_shown_is_found()
+    public void A_context_that_covers_versions_that_were_not_returned_is_reported()
     {
         var planted = new PlantedHistory();
         var first = planted.Put();
@@ -151,7 +153,7 @@ public class CheckerTests
     [Theory]
     [InlineData(0, 0)]
     [InlineData(1, 1)]
-    public void A_tombstone_that_a_delete_returns_is_its_own_only_when_it_was_asked_for_while_the_delete_went_on(int late, int findings)
+    public void A_delete_may_return_a_tombstone_only_if_it_was_requested_during_the_delete(int late, int findings)
     {
         var planted = new PlantedHistory();
         var delete = planted.Delete(VersionVector.Empty);
@@ -164,7 +166,7 @@ public class CheckerTests
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1)]
-    public void A_delete_covers_what_it_read_though_its_tombstone_is_on_no_disk_where_a_buffer_can_have_lost_it(bool isBuffered, int findings)
+    public void A_delete_whose_tombstone_never_reached_a_disk_is_valid_only_with_a_write_buffer(bool isBuffered, int findings)
     {
         var planted = new PlantedHistory();
         planted.History.IsBuffered = isBuffered;
@@ -184,7 +186,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void One_put_written_twice_is_found_unless_it_was_handed_on()
+    public void A_put_written_twice_is_reported_unless_it_was_forwarded()
     {
         var planted = new PlantedHistory();
         var put = planted.Put();
@@ -207,7 +209,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_last_read_that_shows_something_else_than_the_owners_hold_is_found()
+    public void A_final_read_that_differs_from_the_owners_is_reported()
     {
         var planted = new PlantedHistory();
         var first = planted.Put();
@@ -220,7 +222,7 @@ public class CheckerTests
     [Theory]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public void A_hint_that_goes_before_its_owner_knows_it_is_found(bool removedTooEarly, bool missed)
+    public void A_hint_removed_before_its_owner_has_the_write_is_reported(bool removedTooEarly, bool missed)
     {
         var planted = new PlantedHistory();
         var stay = planted.Hint();
@@ -238,7 +240,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void More_versions_than_anybody_wrote_are_found()
+    public void More_siblings_than_writes_are_reported()
     {
         var planted = new PlantedHistory();
         var put = planted.Put();
@@ -247,7 +249,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void Views_that_agree_are_clean_and_an_owner_that_one_node_takes_for_dead_is_found()
+    public void A_view_that_considers_a_live_owner_unreachable_is_reported()
     {
         var planted = new PlantedHistory();
         var (n1, n2, n3) = (new NodeId("n1"), new NodeId("n2"), new NodeId("n3"));
@@ -274,7 +276,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_storm_that_clients_feel_is_found()
+    public void A_hint_storm_that_affects_clients_is_reported()
     {
         var planted = new PlantedHistory();
         var measure = planted.History.Storm = new StormMeasure { Delivered = 1 };
@@ -294,7 +296,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_storm_of_which_nothing_was_measured_is_found()
+    public void A_hint_storm_without_measurements_is_reported()
     {
         var planted = new PlantedHistory();
         planted.History.Storm = new StormMeasure();
@@ -302,7 +304,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void A_percentile_is_the_smallest_time_that_is_long_enough()
+    public void Percentiles_use_the_nearest_rank()
     {
         var window = new LatencyWindow();
         Assert.Equal(TimeSpan.Zero, window.Percentile(0.999));

@@ -1,6 +1,6 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>The one who judges sets and maps as their clients can proves himself on histories written by hand.</summary>
+/// <summary>Tests the black-box checker for sets and maps on constructed histories.</summary>
 public class ClientDataCheckerTests
 {
     private static readonly DataPath Map = DataPath.Root(DataKind.Map);
@@ -12,7 +12,7 @@ public class ClientDataCheckerTests
     public ClientDataCheckerTests() => _history.DataTypes.Add(_data);
 
     [Fact]
-    public void What_was_seen_and_removed_with_all_around_it_is_back()
+    public void A_field_that_survives_the_removal_of_its_map_is_resurrected()
     {
         Put(City);
         Remove(Map.Field(DataKind.Map, "home"u8), Seen(City));
@@ -21,7 +21,7 @@ public class ClientDataCheckerTests
     }
 
     [Fact]
-    public void What_was_removed_by_who_had_not_seen_it_may_be_there()
+    public void A_field_survives_a_remove_that_did_not_observe_it()
     {
         Put(City);
         Remove(City, Seen());
@@ -29,7 +29,7 @@ public class ClientDataCheckerTests
     }
 
     [Fact]
-    public void What_two_have_put_there_may_be_there_after_one_was_removed()
+    public void A_field_added_again_after_a_remove_may_be_present()
     {
         Put(City);
         Remove(City, Seen(City));
@@ -38,7 +38,7 @@ public class ClientDataCheckerTests
     }
 
     [Fact]
-    public void What_was_put_and_never_removed_is_lost_unless_faults_took_it()
+    public void A_missing_field_that_was_never_removed_is_lost_unless_faults_destroyed_it()
     {
         Put(City);
         Assert.Equal((1, 0), Check());
@@ -49,7 +49,7 @@ public class ClientDataCheckerTests
     [Theory]
     [InlineData(1, 0)]
     [InlineData(2, 1)]
-    public void An_element_is_there_for_whoever_asks_an_owner_that_had_it(int replicas, int findings)
+    public void An_element_must_be_found_when_the_read_includes_an_owner_that_stored_it(int replicas, int findings)
     {
         Put(City);
         _data.Asked.Add(new ElementAsked(City, replicas, ++_now, ++_now, NotFound.Nothing));

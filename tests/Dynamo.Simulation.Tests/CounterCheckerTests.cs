@@ -1,12 +1,12 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>The checker of counters proves itself on histories written by hand.</summary>
+/// <summary>Tests the counter checker on constructed histories.</summary>
 public class CounterCheckerTests
 {
     private static readonly Key Key = Key.Of("counters", "n0");
     private static readonly Outcome Ok = new Stored(default, []);
-    private static readonly Outcome Perhaps = new TimedOut(QuorumKind.W, 2, 0, MayTakeEffect: true);
-    private static readonly Outcome No = new NotReady("Nothing was written.");
+    private static readonly Outcome Unknown = new TimedOut(QuorumKind.W, 2, 0, MayTakeEffect: true);
+    private static readonly Outcome Rejected = new NotReady("Nothing was written.");
 
     // Increments of 1, -8 and 64, acknowledged, unknown and refused.
     [Theory]
@@ -20,7 +20,7 @@ public class CounterCheckerTests
     [InlineData(1 - 8 + 64, false)]
     [InlineData(1 + 512, false)]
     [InlineData(7, false)]
-    public void The_end_has_what_was_acknowledged_once_and_what_was_refused_never(long value, bool good) =>
+    public void The_final_value_counts_acknowledged_increments_once_and_rejected_ones_never(long value, bool good) =>
         Assert.Equal(good, Check(value, shown: null).IsClean);
 
     [Theory]
@@ -30,11 +30,11 @@ public class CounterCheckerTests
     [InlineData(2, false)]
     [InlineData(-15, false)]
     [InlineData(65, false)]
-    public void What_is_shown_on_the_way_may_lack_something_but_has_nothing_twice(long shown, bool good) =>
+    public void An_intermediate_read_may_miss_increments_but_counts_none_twice(long shown, bool good) =>
         Assert.Equal(good, Check(1, shown).IsClean);
 
     [Fact]
-    public void What_is_missing_counts_as_lost() => Assert.Equal(1, Check(0, shown: null).Lost);
+    public void A_missing_increment_counts_as_lost() => Assert.Equal(1, Check(0, shown: null).Lost);
 
     [Fact]
     public void A_counter_of_which_faults_destroyed_an_entry_is_excused() =>
@@ -44,11 +44,11 @@ public class CounterCheckerTests
     [InlineData("count-twice")]
     [InlineData("hand-to-two")]
     [InlineData("start-from-sum")]
-    public void It_is_this_checker_that_catches_the_bugs_of_counters(string bug)
+    public void The_checker_catches_planted_counter_bugs(string bug)
     {
         for (var seed = 1UL; seed <= 200; seed++)
             if (Runs.Of("calm", seed, mutant: bug).Verdict.Findings.Any(static f => f.Checker == new CountersCountOnce().Name)) return;
-        Assert.Fail($"{bug} was not caught by it.");
+        Assert.Fail($"{bug} was not caught by this checker.");
     }
 
     private static Verdict Check(long value, long? shown, bool destroyed = false)
@@ -56,7 +56,7 @@ public class CounterCheckerTests
         var history = new RunHistory();
         var key = history.Of(Key);
         key.IsCounter = true;
-        foreach (var (delta, outcome) in new[] { (1, Ok), (-8, Perhaps), (64, No) })
+        foreach (var (delta, outcome) in new[] { (1, Ok), (-8, Unknown), (64, Rejected) })
             history.Add(Begin(history, OperationKind.Increment, delta, outcome));
         var sibling = EntryOf(value, 1);
         history.See(Key, sibling, 1).WasDestroyed = destroyed;

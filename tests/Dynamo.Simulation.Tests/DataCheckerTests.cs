@@ -1,6 +1,6 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>The checker of sets and maps proves itself on histories written by hand, and on planted bugs.</summary>
+/// <summary>Tests the checker for sets and maps on constructed histories and planted bugs.</summary>
 public class DataCheckerTests
 {
     private static readonly DataPath Map = DataPath.Root(DataKind.Map);
@@ -12,7 +12,7 @@ public class DataCheckerTests
     public DataCheckerTests() => _history.DataTypes.Add(_data);
 
     [Fact]
-    public void What_was_put_and_is_not_there_is_lost()
+    public void A_written_field_that_is_missing_at_the_end_is_lost()
     {
         Put(began: 1, ended: 2);
         Assert.Equal((1, 0), Check(version: 0));
@@ -21,7 +21,7 @@ public class DataCheckerTests
     [Theory]
     [InlineData(3, 1)]
     [InlineData(6, 0)]
-    public void A_remove_excuses_what_began_before_its_context_was_read_to_the_end(long read, int lost)
+    public void A_remove_excuses_writes_that_began_before_its_context_read_completed(long read, int lost)
     {
         Put(began: 1, ended: 2);
         Put(began: 4, ended: 5);
@@ -32,7 +32,7 @@ public class DataCheckerTests
     [Theory]
     [InlineData(3, 1)]
     [InlineData(6, 0)]
-    public void One_without_a_context_excuses_what_began_before_it_ended(long ended, int lost)
+    public void A_remove_without_a_context_excuses_writes_that_began_before_it_ended(long ended, int lost)
     {
         Put(began: 1, ended: 2);
         Put(began: 4, ended: 5);
@@ -43,7 +43,7 @@ public class DataCheckerTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 0)]
-    public void A_version_that_a_remove_has_named_does_not_come_back_and_another_may(ulong version, int resurrected)
+    public void Only_a_version_covered_by_a_remove_counts_as_resurrected(ulong version, int resurrected)
     {
         Put(began: 1, ended: 2);
         Remove(began: 4, ended: 5, Seen(at: 3, version: 1));
@@ -53,7 +53,7 @@ public class DataCheckerTests
     [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 0)]
-    public void Where_nothing_goes_wrong_a_remove_sees_all_that_was_there(bool isCalm, int resurrected)
+    public void Without_faults_a_remove_observes_all_earlier_writes(bool isCalm, int resurrected)
     {
         _history.IsCalm = isCalm;
         Put(began: 1, ended: 2);
@@ -66,18 +66,18 @@ public class DataCheckerTests
     [InlineData("forget-remove")]
     [InlineData("remove-unseen")]
     [InlineData("count-field-twice")]
-    public void It_is_this_checker_that_catches_the_bugs_of_sets_and_maps(string bug)
+    public void The_checker_catches_planted_set_and_map_bugs(string bug)
     {
         var name = new SetsAndMapsMerge().Name;
         for (var seed = 1UL; seed <= 200; seed++)
             if (Runs.Of(FaultProfile.Data, seed, mutant: bug).Verdict.Findings.Any(f => f.Checker == name)) return;
-        Assert.Fail($"{bug} was not caught by it.");
+        Assert.Fail($"{bug} was not caught by this checker.");
     }
 
     private void Put(long began, long ended) =>
         Add(began, ended, new DataStep(City, IsRemove: false, "Oslo"), given: null);
 
-    // Of the whole map in which the register lies.
+    // Removes the whole map that contains the register.
     private void Remove(long began, long ended, DataSeen? given) =>
         Add(began, ended, new DataStep(Map.Field(DataKind.Map, "home"u8), IsRemove: true), given);
 

@@ -30,12 +30,12 @@ public class DeterminismTests
     }
 
     [Fact]
-    public void Telling_the_story_changes_nothing()
+    public void Tracing_does_not_change_the_hash()
     {
         using var story = new StringWriter();
         var environment = SimulationEnvironment.Draw(5, FaultProfile.Find("partition")!);
-        var told = SimulationRun.CarryOut(environment, story: story);
-        Assert.Equal(SimulationRun.CarryOut(environment).Hash, told.Hash);
-        Assert.Contains("the network falls apart", story.ToString(), StringComparison.Ordinal);
+        var traced = SimulationRun.CarryOut(environment, story: story);
+        Assert.Equal(SimulationRun.CarryOut(environment).Hash, traced.Hash);
+        Assert.Contains("the network splits", story.ToString(), StringComparison.Ordinal);
     }
 }

@@ -1,6 +1,8 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Programs that were compiled against an earlier release have the numbers of the kinds in them, not their names.</summary>
+/// <summary>
+/// Programs compiled against an earlier release embed the numeric enum values, so these must not change.
+/// </summary>
 public sealed class FaultKindTests
 {
     [Theory]

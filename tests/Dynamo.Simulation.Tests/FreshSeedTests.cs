@@ -1,6 +1,6 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Runs over other seeds each time, so that each day's tests look where nobody has looked. A failure names its seed.</summary>
+/// <summary>Runs new seeds every time, to keep exploring new schedules. A failure reports its seed.</summary>
 public class FreshSeedTests
 {
     [Fact]
@@ -26,7 +26,7 @@ public class FreshSeedTests
     }
 
     [Fact]
-    public void Most_searches_by_index_fields_come_to_their_end_among_faults()
+    public void Most_secondary_index_queries_complete_despite_faults()
     {
         var (first, keys, searches) = ((ulong)DateTime.UtcNow.Ticks % 1_000_000_000, 0, 0);
         for (var i = 0UL; i < 60; i++)
@@ -37,7 +37,7 @@ public class FreshSeedTests
             searches += report.Searches;
         }
 
-        // Two and more are begun for each key.
+        // At least two queries are started per key.
         Assert.True(searches > keys, $"{searches} searches among {keys} keys");
     }
 
@@ -49,7 +49,7 @@ public class FreshSeedTests
     }
 
     [Fact]
-    public void Thirty_fresh_seeds_in_three_places_far_apart_are_clean()
+    public void Thirty_fresh_seeds_across_three_distant_regions_are_clean()
     {
         var first = (ulong)DateTime.UtcNow.Ticks % 1_000_000_000;
         for (var i = 0UL; i < 30; i++) Runs.AssertClean(Runs.Of("swarm", first + i, roundTrip: 80));

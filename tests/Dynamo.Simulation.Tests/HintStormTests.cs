@@ -2,13 +2,13 @@ using System.Text.Json;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>The delivery of many hints, measured in virtual time: paced as it is, clients do not feel it; unpaced, they do.</summary>
+/// <summary>Measures bulk hinted handoff in virtual time: it affects client latency only when pacing is off.</summary>
 public class HintStormTests
 {
     private const int Hints = 4_000;
 
     [Fact]
-    public void Clients_do_not_feel_a_storm_and_every_hint_arrives()
+    public void A_paced_hint_storm_delivers_every_hint_without_affecting_clients()
     {
         var report = Runs.Of(FaultProfile.HintStorm, 1, ops: Hints);
         Runs.AssertClean(report);
@@ -23,7 +23,7 @@ public class HintStormTests
     }
 
     [Fact]
-    public void Without_pacing_the_same_measure_finds_that_they_do()
+    public void An_unpaced_hint_storm_affects_clients()
     {
         var environment = SimulationEnvironment.Draw(1, FaultProfile.Find(FaultProfile.HintStorm)!, operations: Hints);
         var unpaced = NodeSettings.Standard with { HandoffWindow = 10_000, HandoffPerSecond = 1_000_000 };
@@ -34,7 +34,7 @@ public class HintStormTests
     }
 
     [Fact]
-    public void On_nodes_half_as_fast_hints_leave_more_slowly_and_clients_feel_little()
+    public void Pacing_adapts_to_nodes_that_are_half_as_fast()
     {
         var environment = SimulationEnvironment.Draw(1, FaultProfile.Find(FaultProfile.HintStorm)!, operations: Hints);
         var report = SimulationRun.CarryOut(environment with { MessageTime = 2 * environment.MessageTime });

@@ -6,7 +6,7 @@ namespace Dynamo.Simulation.Tests;
 public class JepsenSetTests
 {
     [Fact]
-    public void Siblings_lose_no_add_and_last_write_wins_loses_many_and_says_how_many()
+    public void Siblings_lose_no_adds_and_the_many_lost_to_last_write_wins_are_reported()
     {
         var report = Runs.Of(FaultProfile.JepsenSet, 1);
         Runs.AssertClean(report);

@@ -13,7 +13,7 @@ public sealed partial class LinkTests
     public void Writes_arrive_within_a_second_after_a_node_stops(string cluster, bool isCrash)
     {
         LinkWithDefaults();
-        var side = cluster == "local" ? _here : _there;
+        var side = cluster == "local" ? _local : _remote;
         if (isCrash) side.Kill(side.Nodes[0]);
         else Assert.True(side.Stop(side.Nodes[0]));
 
@@ -21,7 +21,7 @@ public sealed partial class LinkTests
         for (var round = 0; round < 8; round++)
         {
             var keys = PutMany($"round{round}");
-            _here.Run(Second);
+            _local.Run(Second);
             Assert.Empty(NotReplicated(keys));
         }
     }
@@ -30,13 +30,13 @@ public sealed partial class LinkTests
     public void Writes_that_a_crashed_sender_had_queued_are_sent_by_the_next_owner()
     {
         LinkWithDefaults();
-        _crossing.Loses = static message => message is ForwardMerge;
+        _interceptor.Drops = static message => message is ForwardMerge;
         var keys = PutMany("queued");
-        _here.Run(Second);
-        _here.Kill(_here.Nodes[0]);
+        _local.Run(Second);
+        _local.Kill(_local.Nodes[0]);
         // Without Merkle trees, only the standby owner knows of these keys.
-        _crossing.Loses = static message => message is TreeGet;
-        _here.Run(2 * Second);
+        _interceptor.Drops = static message => message is TreeGet;
+        _local.Run(2 * Second);
         Assert.Empty(NotReplicated(keys));
     }
 
@@ -44,12 +44,12 @@ public sealed partial class LinkTests
     public void An_old_backlog_of_a_crashed_sender_is_found_as_soon_as_the_node_is_unreachable()
     {
         LinkWithDefaults();
-        _crossing.Loses = static message => message is ForwardMerge;
+        _interceptor.Drops = static message => message is ForwardMerge;
         var keys = PutMany("backlog");
-        _here.Run(20 * Second);
-        _here.Kill(_here.Nodes[0]);
-        _crossing.Loses = static _ => false;
-        _here.Run(15 * Second);
+        _local.Run(20 * Second);
+        _local.Kill(_local.Nodes[0]);
+        _interceptor.Drops = static _ => false;
+        _local.Run(15 * Second);
         Assert.Empty(NotReplicated(keys));
     }
 
@@ -57,9 +57,9 @@ public sealed partial class LinkTests
     public void Writes_arrive_although_the_store_of_their_sender_fails()
     {
         LinkWithDefaults();
-        _here.Nodes[0].Disk.ReadFails = static () => true;
+        _local.Nodes[0].Disk.ReadFails = static () => true;
         var keys = PutMany("failing");
-        _here.Run(2 * Second);
+        _local.Run(2 * Second);
         Assert.Empty(NotReplicated(keys));
     }
 
@@ -67,14 +67,14 @@ public sealed partial class LinkTests
     public void Standby_owners_send_nothing_while_the_sender_is_healthy()
     {
         LinkWithDefaults();
-        _crossing.Keeps = static message => message is OutlineGet;
+        _interceptor.Captures = static message => message is OutlineGet;
         var keys = PutMany("healthy");
-        _here.Run(10 * Second);
-        var senders = _crossing.Kept
+        _local.Run(10 * Second);
+        var senders = _interceptor.Captured
             .SelectMany(static kept => ((OutlineGet)kept.Message).Keys.Select(key => (kept.From, key)))
             .Where(static asked => asked.From.Name.StartsWith('n')).ToList();
         Assert.Equal(keys.Length, senders.Count);
-        Assert.All(senders, asked => Assert.Equal(_here.Ring.OwnerOf(asked.key.Partition), asked.From));
+        Assert.All(senders, asked => Assert.Equal(_local.Ring.OwnerOf(asked.key.Partition), asked.From));
     }
 
     [Fact]
@@ -82,28 +82,28 @@ public sealed partial class LinkTests
     {
         LinkWithDefaults();
         var key = Key.Of("carts", "unqueued");
-        Put(_here, "milk", key: key);
-        _here.Run(5 * Second);
-        var partition = _here.Ring.PartitionOf(key);
-        var record = _here.Nodes[0].Disk.Read(partition, key).Stored!;
+        Put(_local, "milk", key: key);
+        _local.Run(5 * Second);
+        var partition = _local.Ring.PartitionOf(key);
+        var record = _local.Nodes[0].Disk.Read(partition, key).Stored!;
         // As after a crash: one owner that is not the sender has a write, and the others know nothing of it.
         var hidden = Enumerable.Range(0, 1_000).Select(static i => Key.Of("carts", $"h{i}"))
-            .First(k => _here.Ring.PartitionOf(k) == partition);
-        var last = _here.NodeOf(_here.Ring.PreferenceList(partition, 3)[2]);
-        _here.Kill(last);
+            .First(k => _local.Ring.PartitionOf(k) == partition);
+        var last = _local.NodeOf(_local.Ring.PreferenceList(partition, 3)[2]);
+        _local.Kill(last);
         last.Disk.Durable.SetRecord(partition, hidden, record);
-        _here.Start(last);
-        _crossing.Loses = static message => message is ForwardMerge;
-        _here.Run(10 * Second);
+        _local.Start(last);
+        _interceptor.Drops = static message => message is ForwardMerge;
+        _local.Run(10 * Second);
 
         Assert.All(Barriers(start: true), static state => Assert.Equal(LinkBarrierState.Running, state));
-        _here.Run(5 * Second);
-        Assert.Equal(LinkBarrierState.Running, _here.LinkBarrier(last, start: false)!.State);
-        _crossing.Loses = static _ => false;
+        _local.Run(5 * Second);
+        Assert.Equal(LinkBarrierState.Running, _local.LinkBarrier(last, start: false)!.State);
+        _interceptor.Drops = static _ => false;
         for (var round = 0; !IsBarrierComplete(); round++)
         {
             Assert.InRange(round, 0, 2_000);
-            _here.Run(Second / 100);
+            _local.Run(Second / 100);
         }
 
         Assert.Empty(NotReplicated([hidden]));
@@ -119,7 +119,7 @@ public sealed partial class LinkTests
         {
             Assert.InRange(round, 0, 100);
             PutMany("before");
-            _here.Run(Second / 20);
+            _local.Run(Second / 20);
         }
 
         Assert.Empty(NotReplicated(before));
@@ -133,18 +133,18 @@ public sealed partial class LinkTests
     public void A_barrier_is_cancelled_when_it_can_no_longer_verify_everything(string fault, string reason)
     {
         LinkWithDefaults();
-        _crossing.Loses = static message => message is ForwardMerge;
+        _interceptor.Drops = static message => message is ForwardMerge;
         PutMany("pending");
         Barriers(start: true);
-        if (fault == "local node") _here.Kill(_here.Nodes[0]);
-        if (fault == "remote node") _there.Kill(_there.Nodes[0]);
+        if (fault == "local node") _local.Kill(_local.Nodes[0]);
+        if (fault == "remote node") _remote.Kill(_remote.Nodes[0]);
         if (fault == "bucket")
-            _there.SetProperties(_there.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
-        if (fault == "pause") Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at, isPaused: true)));
-        _here.Run(10 * Second);
+            _remote.SetProperties(_remote.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
+        if (fault == "pause") Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        _local.Run(10 * Second);
         foreach (var start in (bool[])[false, true])
         {
-            var status = _here.LinkBarrier(_here.Nodes[1], start)!;
+            var status = _local.LinkBarrier(_local.Nodes[1], start)!;
             Assert.Equal(LinkBarrierState.None, status.State);
             Assert.Contains(reason, status.Problem);
         }
@@ -152,9 +152,9 @@ public sealed partial class LinkTests
 
     private void LinkWithDefaults()
     {
-        (_here, _there) = Clusters(NodeSettings.Standard, NodeSettings.Standard);
+        (_local, _remote) = Clusters(NodeSettings.Standard, NodeSettings.Standard);
         Link(1);
-        _here.Run(40 * Second);
+        _local.Run(40 * Second);
     }
 
     private Key[] PutMany(string prefix)
@@ -164,18 +164,18 @@ public sealed partial class LinkTests
         foreach (var key in keys)
         {
             var put = new PutRequest(key, default, new Value { Body = "milk"u8.ToArray() }, PutOptions.None);
-            _here.Request(_here.Nodes[1], put, outcome => stored += outcome is Stored ? 1 : 0);
+            _local.Request(_local.Nodes[1], put, outcome => stored += outcome is Stored ? 1 : 0);
         }
 
-        Assert.True(_here.Run(10 * Second, () => stored == keys.Length));
+        Assert.True(_local.Run(10 * Second, () => stored == keys.Length));
         return keys;
     }
 
     private IEnumerable<Key> NotReplicated(Key[] keys) => keys.Where(
-        key => _there.Nodes.Count(node => node.Disk.Durable.Record(_there.Ring.PartitionOf(key), key) is not null) < 2);
+        key => _remote.Nodes.Count(node => node.Disk.Durable.Record(_remote.Ring.PartitionOf(key), key) is not null) < 2);
 
     private List<LinkBarrierState> Barriers(bool start) =>
-        [.. _here.Nodes.Select(node => _here.LinkBarrier(node, start)!.State)];
+        [.. _local.Nodes.Select(node => _local.LinkBarrier(node, start)!.State)];
 
     private bool IsBarrierComplete() => Barriers(start: false).TrueForAll(static s => s == LinkBarrierState.Complete);
 }

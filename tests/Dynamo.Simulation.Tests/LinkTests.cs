@@ -3,17 +3,17 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Two linked clusters, step by step.</summary>
+/// <summary>Cross-cluster replication between two simulated clusters.</summary>
 public sealed partial class LinkTests
 {
     private const long Second = 1_000_000;
     private static readonly Key Cart = Key.Of("carts", "alice");
-    private readonly Crossing _crossing = new();
-    private Simulator _here, _there;
+    private readonly LinkInterceptor _interceptor = new();
+    private Simulator _local, _remote;
 
-    public LinkTests() => (_here, _there) = Clusters(Usual, Usual);
+    public LinkTests() => (_local, _remote) = Clusters(Defaults, Defaults);
 
-    private static NodeSettings Usual => NodeSettings.Standard with
+    private static NodeSettings Defaults => NodeSettings.Standard with
     {
         ReapEvery = TimeSpan.FromSeconds(2),
         ReapAfter = TimeSpan.FromSeconds(5),
@@ -21,362 +21,362 @@ public sealed partial class LinkTests
         SyncAfterReturn = TimeSpan.FromSeconds(1),
     };
 
-    // Where only the link's own doing may bring a key over.
-    private static NodeSettings WithoutRounds => Usual with { SyncEvery = TimeSpan.FromDays(1) };
+    // Disables periodic anti-entropy, so that only the link itself can replicate a key.
+    private static NodeSettings WithoutAntiEntropy => Defaults with { SyncEvery = TimeSpan.FromDays(1) };
 
     [Fact]
-    public void A_write_is_there_within_a_second_and_its_context_replaces_it_on_either_side()
+    public void A_write_replicates_within_a_second_and_its_context_is_valid_in_both_clusters()
     {
         Link(1);
-        var put = Put(_here, "milk");
-        _here.Run(Second);
-        Assert.Equal(["milk"], Texts(Get(_there)));
-        Put(_there, "bread", WorkloadClient.TokenOf(put));
-        _here.Run(Second);
-        Assert.Equal(["bread"], Texts(Get(_here)));
-        // Two who do not know of each other.
-        Put(_here, "tea", WorkloadClient.TokenOf(Get(_here)));
-        Put(_there, "soap", WorkloadClient.TokenOf(Get(_there)));
-        _here.Run(Second);
-        Assert.Equal(["soap", "tea"], Texts(Get(_here)));
-        Assert.Equal(["soap", "tea"], Texts(Get(_there)));
+        var put = Put(_local, "milk");
+        _local.Run(Second);
+        Assert.Equal(["milk"], Texts(Get(_remote)));
+        Put(_remote, "bread", WorkloadClient.TokenOf(put));
+        _local.Run(Second);
+        Assert.Equal(["bread"], Texts(Get(_local)));
+        // Concurrent writes become siblings.
+        Put(_local, "tea", WorkloadClient.TokenOf(Get(_local)));
+        Put(_remote, "soap", WorkloadClient.TokenOf(Get(_remote)));
+        _local.Run(Second);
+        Assert.Equal(["soap", "tea"], Texts(Get(_local)));
+        Assert.Equal(["soap", "tea"], Texts(Get(_remote)));
     }
 
     [Fact]
-    public void Who_moves_over_because_a_cluster_is_silent_brings_its_contexts_along()
+    public void Contexts_remain_valid_after_failover_to_the_other_cluster()
     {
         Link(1);
-        var put = Put(_there, "milk");
-        _here.Run(Second);
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (long.MaxValue, long.MaxValue);
-        _here.Run(60 * Second);
-        var next = Put(_here, "bread", WorkloadClient.TokenOf(put));
-        Assert.Equal(["bread"], Texts(Get(_here)));
-        foreach (var node in _there.Nodes)
+        var put = Put(_remote, "milk");
+        _local.Run(Second);
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (long.MaxValue, long.MaxValue);
+        _local.Run(60 * Second);
+        var next = Put(_local, "bread", WorkloadClient.TokenOf(put));
+        Assert.Equal(["bread"], Texts(Get(_local)));
+        foreach (var node in _remote.Nodes)
         {
-            _there.Kill(node);
-            _there.Start(node);
+            _remote.Kill(node);
+            _remote.Start(node);
         }
 
-        _here.Run(10 * Second);
-        Put(_there, "tea", WorkloadClient.TokenOf(next));
-        Assert.Equal(["tea"], Texts(Get(_there)));
+        _local.Run(10 * Second);
+        Put(_remote, "tea", WorkloadClient.TokenOf(next));
+        Assert.Equal(["tea"], Texts(Get(_remote)));
     }
 
     [Fact]
-    public void What_was_written_before_the_clusters_were_linked_and_while_the_link_was_cut_comes_over()
+    public void Writes_made_before_linking_or_during_a_partition_are_replicated()
     {
-        Put(_here, "milk");
+        Put(_local, "milk");
         Link(1);
-        Assert.True(_here.Run(60 * Second, () => Texts(Get(_there)).Length > 0));
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (long.MaxValue, long.MaxValue);
-        Put(_there, "bread", WorkloadClient.TokenOf(Get(_there)));
-        _here.Run(60 * Second);
-        Assert.Equal(["milk"], Texts(Get(_here)));
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (0, 0);
-        Assert.True(_here.Run(60 * Second, () => Texts(Get(_here)) is ["bread"]));
+        Assert.True(_local.Run(60 * Second, () => Texts(Get(_remote)).Length > 0));
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (long.MaxValue, long.MaxValue);
+        Put(_remote, "bread", WorkloadClient.TokenOf(Get(_remote)));
+        _local.Run(60 * Second);
+        Assert.Equal(["milk"], Texts(Get(_local)));
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (0, 0);
+        Assert.True(_local.Run(60 * Second, () => Texts(Get(_local)) is ["bread"]));
     }
 
     [Fact]
-    public void A_tombstone_waits_for_the_link_and_then_goes_everywhere()
+    public void A_tombstone_is_reaped_in_both_clusters_only_after_it_has_replicated()
     {
         Link(1);
-        Put(_here, "milk");
-        _here.Run(Second);
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (long.MaxValue, long.MaxValue);
-        Delete(_here);
-        _here.Run(1_800 * Second);
-        Assert.Equal(3, Rows(_here));
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (0, 0);
-        Assert.True(_here.Run(300 * Second, () => Rows(_here) + Rows(_there) == 0));
-        Assert.Empty(Texts(Get(_there)));
+        Put(_local, "milk");
+        _local.Run(Second);
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (long.MaxValue, long.MaxValue);
+        Delete(_local);
+        _local.Run(1_800 * Second);
+        Assert.Equal(3, Rows(_local));
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (0, 0);
+        Assert.True(_local.Run(300 * Second, () => Rows(_local) + Rows(_remote) == 0));
+        Assert.Empty(Texts(Get(_remote)));
     }
 
     [Fact]
-    public void A_value_that_was_late_on_the_link_does_not_come_back_when_its_tombstone_has_gone()
+    public void A_delayed_value_is_not_resurrected_after_its_tombstone_is_reaped()
     {
         Link(1);
-        _crossing.Keeps = static message => message is ForwardMerge;
-        Put(_there, "milk");
-        _here.Run(Second);
-        Assert.Equal(["milk"], Texts(Get(_here)));
-        var (from, late) = Assert.Single(_crossing.Kept);
-        Delete(_here);
-        Assert.True(_here.Run(300 * Second, () => Rows(_here) + Rows(_there) == 0));
-        foreach (var node in _here.Nodes) _here.HearAbroad(1, from, node.Name, Bytes(late));
-        _here.Run(60 * Second);
-        Assert.Equal(0, Rows(_here) + Rows(_there));
-        // It is the fence that keeps it out: with today's mark it would be taken.
-        foreach (var node in _here.Nodes) _here.HearAbroad(1, from, node.Name, Bytes(((ForwardMerge)late) with { Fence = node.Machine!.Fence }));
-        _here.Run(Second);
-        Assert.Equal(["milk"], Texts(Get(_here)));
+        _interceptor.Captures = static message => message is ForwardMerge;
+        Put(_remote, "milk");
+        _local.Run(Second);
+        Assert.Equal(["milk"], Texts(Get(_local)));
+        var (from, late) = Assert.Single(_interceptor.Captured);
+        Delete(_local);
+        Assert.True(_local.Run(300 * Second, () => Rows(_local) + Rows(_remote) == 0));
+        foreach (var node in _local.Nodes) _local.HearAbroad(1, from, node.Name, Bytes(late));
+        _local.Run(60 * Second);
+        Assert.Equal(0, Rows(_local) + Rows(_remote));
+        // The fence is what rejects the message: with the current fence it is accepted.
+        foreach (var node in _local.Nodes) _local.HearAbroad(1, from, node.Name, Bytes(((ForwardMerge)late) with { Fence = node.Machine!.Fence }));
+        _local.Run(Second);
+        Assert.Equal(["milk"], Texts(Get(_local)));
     }
 
     [Fact]
-    public void A_link_that_has_ended_holds_nothing_up_and_is_made_again_only_by_who_accepts_that_deletes_return()
+    public void A_removed_link_does_not_block_reaping_and_relinking_requires_force()
     {
         Link(1);
-        Put(_here, "milk");
-        _here.Run(Second);
-        Assert.Equal("", Change(_here, static at => new MembershipChange.Unlink("west", at)));
-        _here.Run(5 * Second);
-        Delete(_here);
-        Assert.True(_here.Run(300 * Second, () => Rows(_here) == 0));
-        Assert.Equal(["milk"], Texts(Get(_there)));
-        // The other side has not heard of the end, and is not listened to.
-        _here.Run(60 * Second);
-        Assert.Equal(0, Rows(_here));
-        Assert.Contains("was linked with west before", Change(_here, at => Linking(_there, "west", 2, at)));
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", 2, at), force: true));
-        _here.Run(30 * Second);
-        Assert.Equal(0, Rows(_here));
-        Assert.Equal("", Change(_there, static at => new MembershipChange.Unlink("east", at)));
-        _here.Run(5 * Second);
-        Assert.Equal("", Change(_there, at => Linking(_here, "east", 2, at), force: true));
-        Assert.True(_here.Run(60 * Second, () => Texts(Get(_here)) is ["milk"]));
+        Put(_local, "milk");
+        _local.Run(Second);
+        Assert.Equal("", Change(_local, static at => new MembershipChange.Unlink("west", at)));
+        _local.Run(5 * Second);
+        Delete(_local);
+        Assert.True(_local.Run(300 * Second, () => Rows(_local) == 0));
+        Assert.Equal(["milk"], Texts(Get(_remote)));
+        // The remote cluster does not know that the link was removed, and its messages are ignored.
+        _local.Run(60 * Second);
+        Assert.Equal(0, Rows(_local));
+        Assert.Contains("was linked with west before", Change(_local, at => Linking(_remote, "west", 2, at)));
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 2, at), force: true));
+        _local.Run(30 * Second);
+        Assert.Equal(0, Rows(_local));
+        Assert.Equal("", Change(_remote, static at => new MembershipChange.Unlink("east", at)));
+        _local.Run(5 * Second);
+        Assert.Equal("", Change(_remote, at => Linking(_local, "east", 2, at), force: true));
+        Assert.True(_local.Run(60 * Second, () => Texts(Get(_local)) is ["milk"]));
     }
 
     [Fact]
-    public void A_bucket_with_another_n_val_and_a_pause_hold_writes_back_with_a_sentence()
+    public void An_n_val_mismatch_is_reported_and_like_a_pause_delays_replication()
     {
-        _here.SetProperties(_here.Nodes[0], "carts", new BucketProperties { NVal = 2 });
-        _here.Run(5 * Second);
+        _local.SetProperties(_local.Nodes[0], "carts", new BucketProperties { NVal = 2 });
+        _local.Run(5 * Second);
         Link(1);
-        Put(_here, "milk");
-        _here.Run(30 * Second);
-        Assert.Empty(Texts(Get(_there)));
-        Assert.All(_here.Nodes, static node => Assert.Contains("The bucket carts has n_val=2", node.Machine!.Link!.Problem));
-        _there.SetProperties(_there.Nodes[0], "carts", new BucketProperties { NVal = 2 });
-        Assert.True(_here.Run(60 * Second, () => Texts(Get(_there)) is ["milk"]));
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at, isPaused: true)));
-        _here.Run(5 * Second);
-        Put(_here, "bread", WorkloadClient.TokenOf(Get(_here)));
-        _here.Run(30 * Second);
-        Assert.Equal(["milk"], Texts(Get(_there)));
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at)));
-        Assert.True(_here.Run(60 * Second, () => Texts(Get(_there)) is ["bread"]));
+        Put(_local, "milk");
+        _local.Run(30 * Second);
+        Assert.Empty(Texts(Get(_remote)));
+        Assert.All(_local.Nodes, static node => Assert.Contains("The bucket carts has n_val=2", node.Machine!.Link!.Problem));
+        _remote.SetProperties(_remote.Nodes[0], "carts", new BucketProperties { NVal = 2 });
+        Assert.True(_local.Run(60 * Second, () => Texts(Get(_remote)) is ["milk"]));
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        _local.Run(5 * Second);
+        Put(_local, "bread", WorkloadClient.TokenOf(Get(_local)));
+        _local.Run(30 * Second);
+        Assert.Equal(["milk"], Texts(Get(_remote)));
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at)));
+        Assert.True(_local.Run(60 * Second, () => Texts(Get(_remote)) is ["bread"]));
     }
 
     [Fact]
-    public void A_bucket_that_stays_at_home_is_two_buckets_and_each_side_reaps_its_own()
+    public void An_unreplicated_bucket_is_stored_and_reaped_independently_in_each_cluster()
     {
-        foreach (var side in (Simulator[])[_here, _there]) side.SetProperties(side.Nodes[0], "carts", new BucketProperties { Replicate = false });
-        _here.Run(5 * Second);
+        foreach (var side in (Simulator[])[_local, _remote]) side.SetProperties(side.Nodes[0], "carts", new BucketProperties { Replicate = false });
+        _local.Run(5 * Second);
         Link(1);
-        Put(_here, "milk");
-        Put(_there, "bread");
-        _here.Run(120 * Second);
-        Assert.Equal(["milk"], Texts(Get(_here)));
-        Assert.Equal(["bread"], Texts(Get(_there)));
-        Delete(_here);
-        Assert.True(_here.Run(300 * Second, () => Rows(_here) == 0));
-        Assert.Equal(["bread"], Texts(Get(_there)));
-        Delete(_there);
-        Assert.True(_here.Run(300 * Second, () => Rows(_there) == 0));
-        // What one side has deleted meanwhile could return.
-        _here.SetProperties(_here.Nodes[0], "carts", new BucketProperties { R = QuorumSize.Of(1) });
-        Put(_here, "milk");
-        _here.Run(120 * Second);
-        Assert.Empty(Texts(Get(_there)));
+        Put(_local, "milk");
+        Put(_remote, "bread");
+        _local.Run(120 * Second);
+        Assert.Equal(["milk"], Texts(Get(_local)));
+        Assert.Equal(["bread"], Texts(Get(_remote)));
+        Delete(_local);
+        Assert.True(_local.Run(300 * Second, () => Rows(_local) == 0));
+        Assert.Equal(["bread"], Texts(Get(_remote)));
+        Delete(_remote);
+        Assert.True(_local.Run(300 * Second, () => Rows(_remote) == 0));
+        // Replication stays off, because enabling it could resurrect keys that one side has deleted.
+        _local.SetProperties(_local.Nodes[0], "carts", new BucketProperties { R = QuorumSize.Of(1) });
+        Put(_local, "milk");
+        _local.Run(120 * Second);
+        Assert.Empty(Texts(Get(_remote)));
     }
 
     [Fact]
-    public void A_cluster_is_linked_with_one_other_and_not_with_its_twin()
+    public void A_cluster_has_at_most_one_link_and_cannot_link_to_an_identical_configuration()
     {
-        Assert.Contains("same configuration", Change(_here, at => Linking(_here, "west", 1, at)));
+        Assert.Contains("same bootstrap configuration", Change(_local, at => Linking(_local, "west", 1, at)));
         Link(1);
-        Assert.Contains("can have one link", Change(_here, at => new MembershipChange.Link(new ClusterLink("south", "another", 5, ""), at)));
-        Assert.Contains("south is not linked", Change(_here, static at => new MembershipChange.Unlink("south", at)));
+        Assert.Contains("can have only one link", Change(_local, at => new MembershipChange.Link(new ClusterLink("south", "another", 5, ""), at)));
+        Assert.Contains("south is not linked", Change(_local, static at => new MembershipChange.Unlink("south", at)));
     }
 
     [Fact]
-    public void A_node_that_begins_while_the_link_is_cut_rests_while_its_keys_wait()
+    public void A_node_started_while_the_link_is_down_does_not_busy_loop()
     {
         Link(1);
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (long.MaxValue, long.MaxValue);
-        foreach (var node in _here.Nodes)
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (long.MaxValue, long.MaxValue);
+        foreach (var node in _local.Nodes)
         {
-            _here.Kill(node);
-            _here.Start(node);
+            _local.Kill(node);
+            _local.Start(node);
         }
 
-        _here.Run(10 * Second);
-        Put(_here, "milk");
-        var before = _here.Events;
-        _here.Run(3 * Second);
-        Assert.InRange(_here.Events - before, 1, 2_000);
+        _local.Run(10 * Second);
+        Put(_local, "milk");
+        var before = _local.Events;
+        _local.Run(3 * Second);
+        Assert.InRange(_local.Events - before, 1, 2_000);
     }
 
     [Fact]
-    public void How_far_the_other_side_is_behind_counts_from_the_write_however_often_it_was_tried()
+    public void Replication_lag_is_measured_from_the_write_regardless_of_retries()
     {
         Link(1);
-        _crossing.Loses = static message => message is ForwardMerge;
-        Put(_here, "milk");
-        _here.Run(45 * Second);
-        Assert.InRange(Behind(_here).TotalSeconds, 44, 46);
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at, isPaused: true)));
-        _here.Run(45 * Second);
-        Assert.InRange(Behind(_here).TotalSeconds, 89, 91);
-        _crossing.Loses = static _ => false;
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at)));
-        _here.Run(20 * Second);
-        Assert.Equal(["milk"], Texts(Get(_there)));
-        Assert.All(_here.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
+        _interceptor.Drops = static message => message is ForwardMerge;
+        Put(_local, "milk");
+        _local.Run(45 * Second);
+        Assert.InRange(Behind(_local).TotalSeconds, 44, 46);
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        _local.Run(45 * Second);
+        Assert.InRange(Behind(_local).TotalSeconds, 89, 91);
+        _interceptor.Drops = static _ => false;
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at)));
+        _local.Run(20 * Second);
+        Assert.Equal(["milk"], Texts(Get(_remote)));
+        Assert.All(_local.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
     }
 
     [Theory]
     [InlineData(100_000, 20)]
     [InlineData(0, 2)]
-    public void Long_values_that_have_waited_leave_at_the_rate_that_is_set_and_few_at_once(long bytesPerSecond, int seconds)
+    public void A_backlog_of_large_values_respects_the_rate_and_in_flight_limits(long bytesPerSecond, int seconds)
     {
         const int Values = 400, Length = 100_000;
-        (_here, _there) = Clusters(WithoutRounds with { LinkBytesPerSecond = bytesPerSecond }, WithoutRounds);
+        (_local, _remote) = Clusters(WithoutAntiEntropy with { LinkBytesPerSecond = bytesPerSecond }, WithoutAntiEntropy);
         Link(1);
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (long.MaxValue, long.MaxValue);
-        _here.Run(10 * Second);
-        for (var i = 0; i < Values; i++) Put(_here, new string('x', Length), key: Key.Of("carts", $"k{i}"));
-        _crossing.Keeps = static message => message is ForwardMerge;
-        // Without a rate it is the answers that set the pace.
-        _crossing.Loses = message => bytesPerSecond == 0 && message is ForwardReply;
-        (_here.LinkCutUntil, _there.LinkCutUntil) = (0, 0);
-        _here.Run(seconds * Second);
-        var most = bytesPerSecond == 0 ? NodeSettings.BackgroundBytes : bytesPerSecond * (seconds + 1);
-        Assert.All(_here.Nodes, node => Assert.InRange(_crossing.Kept.Count(kept => kept.From == node.Name) * Length, most / 2, most + Length));
-        _crossing.Loses = static _ => false;
-        _here.Run(200 * Second);
-        for (var i = 0; i < Values; i++) Assert.IsType<Found>(Get(_there, Key.Of("carts", $"k{i}")));
-        if (bytesPerSecond > 0) Assert.Equal(Values, _crossing.Kept.Count);
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (long.MaxValue, long.MaxValue);
+        _local.Run(10 * Second);
+        for (var i = 0; i < Values; i++) Put(_local, new string('x', Length), key: Key.Of("carts", $"k{i}"));
+        _interceptor.Captures = static message => message is ForwardMerge;
+        // Without a rate limit, the replies provide backpressure.
+        _interceptor.Drops = message => bytesPerSecond == 0 && message is ForwardReply;
+        (_local.LinkCutUntil, _remote.LinkCutUntil) = (0, 0);
+        _local.Run(seconds * Second);
+        var max = bytesPerSecond == 0 ? NodeSettings.BackgroundBytes : bytesPerSecond * (seconds + 1);
+        Assert.All(_local.Nodes, node => Assert.InRange(_interceptor.Captured.Count(kept => kept.From == node.Name) * Length, max / 2, max + Length));
+        _interceptor.Drops = static _ => false;
+        _local.Run(200 * Second);
+        for (var i = 0; i < Values; i++) Assert.IsType<Found>(Get(_remote, Key.Of("carts", $"k{i}")));
+        if (bytesPerSecond > 0) Assert.Equal(Values, _interceptor.Captured.Count);
     }
 
     [Fact]
-    public void A_bucket_that_does_not_agree_waits_alone_and_follows_when_it_does()
+    public void A_bucket_with_mismatched_properties_is_held_back_alone_until_they_match()
     {
-        (_here, _there) = Clusters(WithoutRounds, WithoutRounds);
+        (_local, _remote) = Clusters(WithoutAntiEntropy, WithoutAntiEntropy);
         Link(1);
-        _there.SetProperties(_there.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
-        _here.Run(5 * Second);
+        _remote.SetProperties(_remote.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
+        _local.Run(5 * Second);
         var note = Key.Of("notes", "alice");
-        Put(_here, "milk");
-        Put(_here, "call Bob", key: note);
-        _here.Run(Second);
-        Assert.Equal(["call Bob"], Texts(Get(_there, note)));
-        _here.Run(30 * Second);
-        Assert.Empty(Texts(Get(_there)));
-        Assert.All(_here.Nodes, static node => Assert.Contains("The bucket carts has", node.Machine!.Link!.Problem));
-        _there.SetProperties(_there.Nodes[0], "carts", BucketProperties.Standard);
-        Assert.True(_here.Run(20 * Second, () => Texts(Get(_there)) is ["milk"]));
+        Put(_local, "milk");
+        Put(_local, "call Bob", key: note);
+        _local.Run(Second);
+        Assert.Equal(["call Bob"], Texts(Get(_remote, note)));
+        _local.Run(30 * Second);
+        Assert.Empty(Texts(Get(_remote)));
+        Assert.All(_local.Nodes, static node => Assert.Contains("The bucket carts has", node.Machine!.Link!.Problem));
+        _remote.SetProperties(_remote.Nodes[0], "carts", BucketProperties.Standard);
+        Assert.True(_local.Run(20 * Second, () => Texts(Get(_remote)) is ["milk"]));
     }
 
     [Fact]
-    public void Buckets_agree_by_what_is_in_force_for_them_whoever_has_set_it()
+    public void Buckets_are_compared_by_their_effective_properties()
     {
         var type = TypedBucket.OfType(TypedBucket.Default);
-        foreach (var side in (Simulator[])[_here, _there]) side.SetProperties(side.Nodes[0], type, new BucketProperties { AllowMult = false });
-        // The same as its type in all that must agree; and what stays at home need agree in nothing else.
-        _here.SetProperties(_here.Nodes[0], "carts", new BucketProperties { AllowMult = false, R = QuorumSize.One });
-        _here.SetProperties(_here.Nodes[0], "logs", new BucketProperties { Replicate = false, NVal = 1 });
-        _there.SetProperties(_there.Nodes[0], "logs", new BucketProperties { Replicate = false });
-        _here.Run(5 * Second);
+        foreach (var side in (Simulator[])[_local, _remote]) side.SetProperties(side.Nodes[0], type, new BucketProperties { AllowMult = false });
+        // "carts" matches its type in every property that must agree. Unreplicated buckets need not agree otherwise.
+        _local.SetProperties(_local.Nodes[0], "carts", new BucketProperties { AllowMult = false, R = QuorumSize.One });
+        _local.SetProperties(_local.Nodes[0], "logs", new BucketProperties { Replicate = false, NVal = 1 });
+        _remote.SetProperties(_remote.Nodes[0], "logs", new BucketProperties { Replicate = false });
+        _local.Run(5 * Second);
         Link(1);
-        Assert.All(_here.Nodes, static node => Assert.Equal("", node.Machine!.Link!.Problem));
-        // As buckets usually are, and not as this one is there.
-        _here.SetProperties(_here.Nodes[0], "carts", BucketProperties.Standard);
-        _here.Run(5 * Second);
-        Assert.All(_here.Nodes, static node => Assert.Contains("The bucket carts has n_val=3, allow_mult=true", node.Machine!.Link!.Problem));
+        Assert.All(_local.Nodes, static node => Assert.Equal("", node.Machine!.Link!.Problem));
+        // The standard properties differ from those that the bucket inherits in the remote cluster.
+        _local.SetProperties(_local.Nodes[0], "carts", BucketProperties.Standard);
+        _local.Run(5 * Second);
+        Assert.All(_local.Nodes, static node => Assert.Contains("The bucket carts has n_val=3, allow_mult=true", node.Machine!.Link!.Problem));
     }
 
     [Fact]
-    public void A_bucket_that_stays_at_home_by_its_type_does_not_leave_while_there_is_a_link()
+    public void A_bucket_unreplicated_by_its_type_stays_unreplicated_while_linked()
     {
         var type = TypedBucket.OfType(TypedBucket.Default);
-        foreach (var side in (Simulator[])[_here, _there]) side.SetProperties(side.Nodes[0], type, new BucketProperties { Replicate = false });
-        _here.Run(5 * Second);
+        foreach (var side in (Simulator[])[_local, _remote]) side.SetProperties(side.Nodes[0], type, new BucketProperties { Replicate = false });
+        _local.Run(5 * Second);
         Link(1);
-        _here.SetProperties(_here.Nodes[0], "carts", BucketProperties.Standard);
-        _here.Run(5 * Second);
-        Assert.False(_here.Nodes[0].Machine!.View!.PropertiesOf("carts").Replicate);
+        _local.SetProperties(_local.Nodes[0], "carts", BucketProperties.Standard);
+        _local.Run(5 * Second);
+        Assert.False(_local.Nodes[0].Machine!.View!.PropertiesOf("carts").Replicate);
     }
 
     [Fact]
-    public void A_link_that_is_being_paused_is_a_link_for_contexts_and_for_buckets_at_home()
+    public void A_pending_pause_keeps_remote_contexts_valid_and_local_buckets_unreplicated()
     {
-        foreach (var side in (Simulator[])[_here, _there]) side.SetProperties(side.Nodes[0], "logs", new BucketProperties { Replicate = false });
+        foreach (var side in (Simulator[])[_local, _remote]) side.SetProperties(side.Nodes[0], "logs", new BucketProperties { Replicate = false });
         Link(1);
-        var put = Put(_there, "milk");
-        _here.Run(Second);
-        // The change waits for this one.
-        _here.Kill(_here.Nodes[2]);
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", 1, at, isPaused: true)));
-        _here.Run(10 * Second);
-        Put(_here, "bread", WorkloadClient.TokenOf(put));
-        Assert.Equal(["bread"], Texts(Get(_here)));
-        _here.SetProperties(_here.Nodes[0], "logs", BucketProperties.Standard);
-        _here.Run(5 * Second);
-        Assert.False(_here.Nodes[0].Machine!.View!.PropertiesOf("logs").Replicate);
+        var put = Put(_remote, "milk");
+        _local.Run(Second);
+        // The membership change stays pending while this node is down.
+        _local.Kill(_local.Nodes[2]);
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        _local.Run(10 * Second);
+        Put(_local, "bread", WorkloadClient.TokenOf(put));
+        Assert.Equal(["bread"], Texts(Get(_local)));
+        _local.SetProperties(_local.Nodes[0], "logs", BucketProperties.Standard);
+        _local.Run(5 * Second);
+        Assert.False(_local.Nodes[0].Machine!.View!.PropertiesOf("logs").Replicate);
     }
 
     [Fact]
-    public void A_value_that_the_other_side_refuses_is_told_of_and_not_sent_again_and_again()
+    public void A_value_rejected_by_the_remote_cluster_is_reported_and_not_retried_continuously()
     {
-        (_here, _there) = Clusters(WithoutRounds, WithoutRounds with { MaxValueBytes = 10 });
+        (_local, _remote) = Clusters(WithoutAntiEntropy, WithoutAntiEntropy with { MaxValueBytes = 10 });
         Link(1);
-        _crossing.Keeps = static message => message is ForwardMerge;
-        var put = Put(_here, "milk, bread and butter");
-        _here.Run(50 * Second);
-        Assert.Single(_crossing.Kept);
-        Assert.Contains(_here.Nodes, static node => node.Machine!.Link!.Problem
-            == "west does not take a key of the bucket carts: The value has 22 bytes; at most 10 are allowed.");
-        Put(_here, "milk", WorkloadClient.TokenOf(put));
-        _here.Run(Second);
-        Assert.Equal(["milk"], Texts(Get(_there)));
-        Assert.All(_here.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
+        _interceptor.Captures = static message => message is ForwardMerge;
+        var put = Put(_local, "milk, bread and butter");
+        _local.Run(50 * Second);
+        Assert.Single(_interceptor.Captured);
+        Assert.Contains(_local.Nodes, static node => node.Machine!.Link!.Problem
+            == "west does not accept a key of the bucket carts: The value has 22 bytes; at most 10 are allowed.");
+        Put(_local, "milk", WorkloadClient.TokenOf(put));
+        _local.Run(Second);
+        Assert.Equal(["milk"], Texts(Get(_remote)));
+        Assert.All(_local.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
     }
 
     [Fact]
-    public void A_side_that_is_heard_and_cannot_store_is_told_of_until_it_can()
+    public void A_reachable_cluster_that_cannot_store_writes_is_reported_until_it_recovers()
     {
-        (_here, _there) = Clusters(WithoutRounds, WithoutRounds);
+        (_local, _remote) = Clusters(WithoutAntiEntropy, WithoutAntiEntropy);
         Link(1);
-        foreach (var node in _there.Nodes.Skip(1)) _there.Kill(node);
-        _here.Run(20 * Second);
-        Put(_here, "milk");
-        _here.Run(20 * Second);
-        Assert.Contains(_here.Nodes, static node => node.Machine!.Link!.Problem.StartsWith("west does not take a key of the bucket carts", StringComparison.Ordinal));
-        foreach (var node in _there.Nodes) _there.Start(node);
-        _here.Run(30 * Second);
-        Assert.Equal(["milk"], Texts(Get(_there)));
-        Assert.All(_here.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
+        foreach (var node in _remote.Nodes.Skip(1)) _remote.Kill(node);
+        _local.Run(20 * Second);
+        Put(_local, "milk");
+        _local.Run(20 * Second);
+        Assert.Contains(_local.Nodes, static node => node.Machine!.Link!.Problem.StartsWith("west does not accept a key of the bucket carts", StringComparison.Ordinal));
+        foreach (var node in _remote.Nodes) _remote.Start(node);
+        _local.Run(30 * Second);
+        Assert.Equal(["milk"], Texts(Get(_remote)));
+        Assert.All(_local.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
     }
 
     [Fact]
     public void Keys_of_a_type_wait_until_the_other_side_has_it()
     {
-        (_here, _there) = Clusters(WithoutRounds, WithoutRounds);
+        (_local, _remote) = Clusters(WithoutAntiEntropy, WithoutAntiEntropy);
         Link(1);
         var key = Key.Of("kv", "carts", "alice");
-        Create(_here);
-        Put(_here, "milk", key: key);
-        _here.Run(5 * Second);
-        Assert.All(_here.Nodes, static node => Assert.StartsWith("The type kv is not active in west", node.Machine!.Link!.Problem));
-        Create(_there);
-        Assert.True(_here.Run(20 * Second, () => Texts(Get(_there, key)) is ["milk"]));
+        Create(_local);
+        Put(_local, "milk", key: key);
+        _local.Run(5 * Second);
+        Assert.All(_local.Nodes, static node => Assert.StartsWith("The type kv is not active in west", node.Machine!.Link!.Problem));
+        Create(_remote);
+        Assert.True(_local.Run(20 * Second, () => Texts(Get(_remote, key)) is ["milk"]));
 
         void Create(Simulator side)
         {
             foreach (var name in (string[])[TypedBucket.OfType("kv"), TypedBucket.ActivationOf("kv")])
             {
                 side.SetProperties(side.Nodes[0], name, BucketProperties.Standard);
-                _here.Run(2 * Second);
+                _local.Run(2 * Second);
             }
         }
     }
 
-    private (Simulator Here, Simulator There) Clusters(NodeSettings settings, NodeSettings settingsThere)
+    private (Simulator Here, Simulator There) Clusters(NodeSettings settings, NodeSettings remoteSettings)
     {
         var environment = SimulationEnvironment.Draw(7, FaultProfile.Find("calm")!, nodes: 3) with { Partitions = 16 };
-        var there = new Simulator(environment with { Settings = settingsThere }, _crossing, new Trace(null), "w") { LinkDelay = 40_000 };
-        var here = new Simulator(environment with { Settings = settings }, _crossing, new Trace(null)) { LinkDelay = 40_000, Linked = there };
+        var there = new Simulator(environment with { Settings = remoteSettings }, _interceptor, new Trace(null), "w") { LinkDelay = 40_000 };
+        var here = new Simulator(environment with { Settings = settings }, _interceptor, new Trace(null)) { LinkDelay = 40_000, Linked = there };
         foreach (var side in (Simulator[])[here, there]) side.StartAll();
         here.Run(5 * Second);
         return (here, there);
@@ -386,9 +386,9 @@ public sealed partial class LinkTests
 
     private void Link(ulong number)
     {
-        Assert.Equal("", Change(_here, at => Linking(_there, "west", number, at)));
-        Assert.Equal("", Change(_there, at => Linking(_here, "east", number, at)));
-        _here.Run(5 * Second);
+        Assert.Equal("", Change(_local, at => Linking(_remote, "west", number, at)));
+        Assert.Equal("", Change(_remote, at => Linking(_local, "east", number, at)));
+        _local.Run(5 * Second);
     }
 
     private static MembershipChange.Link Linking(Simulator with, string name, ulong number, ChangeOrigin at, bool isPaused = false) =>
@@ -408,7 +408,7 @@ public sealed partial class LinkTests
     {
         Outcome? outcome = null;
         side.Request(side.Nodes[1], request, answer => outcome = answer);
-        _here.Run(10 * Second, () => outcome is not null);
+        _local.Run(10 * Second, () => outcome is not null);
         return outcome!;
     }
 
@@ -424,18 +424,18 @@ public sealed partial class LinkTests
         return writer.ToArray();
     }
 
-    private sealed class Crossing : Mutant
+    private sealed class LinkInterceptor : Mutant
     {
-        public Func<Message, bool> Keeps { get; set; } = static _ => false;
+        public Func<Message, bool> Captures { get; set; } = static _ => false;
 
-        public Func<Message, bool> Loses { get; set; } = static _ => false;
+        public Func<Message, bool> Drops { get; set; } = static _ => false;
 
-        public List<(NodeId From, Message Message)> Kept { get; } = [];
+        public List<(NodeId From, Message Message)> Captured { get; } = [];
 
         public override Message? OnCross(NodeId from, Message message)
         {
-            if (Keeps(message)) Kept.Add((from, message));
-            return Loses(message) ? null : message;
+            if (Captures(message)) Captured.Add((from, message));
+            return Drops(message) ? null : message;
         }
     }
 }

@@ -1,6 +1,9 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>What the simulator found in Core, each in the smallest world that shows it: seeds drift when the code changes, these do not.</summary>
+/// <summary>
+/// Minimal regression tests for Core bugs that the simulator found. Unlike seeds, they keep reproducing the bug when
+/// the code changes.
+/// </summary>
 public class MachinesOverDiskTests
 {
     private static readonly NodeId Self = new("n1"), Owner = new("n2");
@@ -46,7 +49,7 @@ public class MachinesOverDiskTests
     [Theory]
     [InlineData(1)]
     [InlineData(1_000)]
-    public void A_row_that_takes_a_damaged_ones_place_brings_the_lease_of_its_generation(int leaseBlock)
+    public void A_row_that_replaces_a_corrupt_one_is_written_with_a_new_generation_lease(int leaseBlock)
     {
         Enqueue(
             new StoreChange.PutLease(Partition, new GenerationLease(5, 10, IsSealed: true)),
@@ -65,9 +68,9 @@ public class MachinesOverDiskTests
     }
 
     [Fact]
-    public void A_floor_above_the_lease_that_survived_makes_no_backward_claim()
+    public void A_floor_above_the_surviving_lease_yields_a_valid_clock()
     {
-        // The write that took the lease further and issued dot 11 failed; the row made after it names 11 as its floor.
+        // The write that extended the lease and issued dot 11 failed; the row written after it has 11 as its floor.
         Enqueue(
             new StoreChange.PutLease(Partition, new GenerationLease(5, 10, IsSealed: true)),
             new StoreChange.PutRecord(Partition, Cart, HintOf(1).Stored with { Generation = 5, Floor = 11 }));
@@ -82,7 +85,7 @@ public class MachinesOverDiskTests
     }
 
     [Fact]
-    public void Two_writes_of_one_key_that_fall_due_together_do_not_build_on_one_row()
+    public void Two_puts_of_one_key_that_are_due_together_do_not_overwrite_each_other()
     {
         var founding = Cluster.Founding(nodes: 6, partitions: 16);
         var key = Enumerable.Range(0, 1000).Select(static i => Key.Of("carts", $"k{i}"))
@@ -91,10 +94,10 @@ public class MachinesOverDiskTests
         Step(() => node.Start(Now, _effects), node, Now);
         foreach (var member in founding.Members)
             if (member.Node != Self) Step(() => node.OnMessage(member.Node, new Ping(1), Now, _effects), node, Now);
-        // It remembers nothing, so it serves only when somebody has told it how the membership stands.
-        var said = new MembershipState(MembershipHistory.Of(founding), [], WantsReply: false);
-        Step(() => node.OnMessage(founding.Members.First(static m => m.Node != Self).Node, said, Now, _effects), node, Now);
-        // Nobody answers, so both are coordinated here in the end, and both at the same moment.
+        // The node has no stored membership, so it serves requests only after a peer has sent it the state.
+        var state = new MembershipState(MembershipHistory.Of(founding), [], WantsReply: false);
+        Step(() => node.OnMessage(founding.Members.First(static m => m.Node != Self).Node, state, Now, _effects), node, Now);
+        // No owner responds, so both puts end up being coordinated locally at the same instant.
         for (var id = 1; id <= 2; id++)
         {
             var put = new PutRequest(key, default, Operation.ValueOf(id), new PutOptions { W = QuorumSize.One });
@@ -112,7 +115,7 @@ public class MachinesOverDiskTests
         Assert.Equal([1, 2], held.Distinct().Order());
     }
 
-    // Carries out what a driver would, and goes on at once when the node asks for it.
+    // Executes effects like a runtime would, and repeats while the node's deadline is due.
     private void Step(Action input, DynamoNode node, Instant now)
     {
         for (input(); ; node.OnTime(now, _effects))

@@ -3,11 +3,11 @@ namespace Dynamo.Simulation.Tests;
 /// <summary>A checker that never caught a planted bug is not known to work.</summary>
 public class MutantTests
 {
-    private const ulong MostSeeds = 200;
+    private const ulong MaxSeeds = 200;
 
-    // Where the search begins, for bugs that few seeds catch or whose runs take long: seeds that caught them. When one does not any more, those
-    // behind it follow.
-    private static readonly Dictionary<string, ulong> First = new()
+    // First seed to try for bugs that are rarely caught or slow to run. If that seed no longer catches the bug, the
+    // search continues with the following ones.
+    private static readonly Dictionary<string, ulong> FirstSeeds = new()
     {
         ["forget-membership"] = 140, ["count-repairs"] = 441, ["fence-in-word-only"] = 19, ["keep-generation"] = 37, ["conceal-emptiness"] = 38,
         ["conceal-hints"] = 138, ["index-first-owner"] = 9, ["conceal-failures"] = 79, ["drop-rows-early"] = 4, ["lose-commit"] = 15,
@@ -21,18 +21,18 @@ public class MutantTests
     public void Every_planted_bug_is_caught_in_its_profile(string name)
     {
         var bug = PlantedBug.Find(name)!;
-        for (var i = 0UL; i < MostSeeds; i++)
+        for (var i = 0UL; i < MaxSeeds; i++)
         {
-            var seed = First.GetValueOrDefault(name, 1UL) + i;
+            var seed = FirstSeeds.GetValueOrDefault(name, 1UL) + i;
             var exit = Runs.Of(bug.Profile, seed, mutant: name).ExitCode;
-            // A seed that is not clean by itself shows nothing.
+            // A seed that also fails without the planted bug proves nothing.
             if (exit is SimulationReport.Wrong or SimulationReport.NotAlive
                 && Runs.Of(bug.Profile, seed).ExitCode != SimulationReport.Clean) continue;
             if (exit is SimulationReport.Wrong or SimulationReport.NotAlive) return;
             Assert.Equal(SimulationReport.Clean, exit);
         }
 
-        Assert.Fail($"{name} survived {MostSeeds} seeds of {bug.Profile}.");
+        Assert.Fail($"{name} survived {MaxSeeds} seeds of {bug.Profile}.");
     }
 
     [Fact]

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>A history of one key, written by hand: every write has a dot of its own, every answer the context it should have.</summary>
+/// <summary>
+/// Builds a history of one key in which every write has a unique dot and every response a correct context.
+/// </summary>
 public sealed class PlantedHistory
 {
     private static readonly ReplicaId Writer = new(new NodeId("n1"), 1);
@@ -15,7 +17,7 @@ public sealed class PlantedHistory
 
     public RunHistory History { get; } = new();
 
-    // Two apart, so that no range of one touches another's dot.
+    // Dots are two apart so that their ranges never merge.
     public Dot NextDot() => new(Writer, _counter += 2);
 
     public Operation Put(VersionVector? given = null, bool acknowledged = true, int durableAt = 2) =>
@@ -23,7 +25,9 @@ public sealed class PlantedHistory
 
     public Operation Delete(VersionVector? given) => Write(OperationKind.Delete, given, acknowledged: true, durableAt: 2);
 
-    /// <summary>A delete without a context that returns what it has read and replaced, and whose tombstone no disk has ever had.</summary>
+    /// <summary>
+    /// Adds a blind delete that returns the context it replaced, but whose tombstone never reached a disk.
+    /// </summary>
     public Operation LostDelete(Operation read)
     {
         var delete = Begin(OperationKind.BlindDelete, VersionVector.Empty, durableAt: 0, atTheEnd: false, returnsBody: true);
@@ -34,7 +38,7 @@ public sealed class PlantedHistory
 
     public VersionSeen VersionOf(Operation write) => _written[write.Id];
 
-    /// <summary>A get that shows what one put wrote, with the context that belongs to it.</summary>
+    /// <summary>Adds a get that returns the value of one put with the matching context.</summary>
     public Operation Get(Operation put, bool atTheEnd = false)
     {
         var get = Begin(OperationKind.Get, VersionVector.Empty, 0, atTheEnd);
@@ -44,14 +48,14 @@ public sealed class PlantedHistory
         return get;
     }
 
-    /// <summary>Shows a client a version.</summary>
+    /// <summary>Records that an operation returned a version to the client.</summary>
     public void Show(Operation operation, Sibling sibling)
     {
         operation.Shown = [.. operation.Shown, sibling];
         History.See(Key, sibling, _now).WasShown = true;
     }
 
-    /// <summary>All owners hold exactly what these writes wrote.</summary>
+    /// <summary>Ends the history with all owners holding exactly the versions of these writes.</summary>
     public void End(params Operation[] writes) => End([.. writes.Select(write => VersionOf(write).Sibling)], writes);
 
     public void End(Operation write, Sibling added) => End([VersionOf(write).Sibling, added], [write]);
@@ -63,11 +67,11 @@ public sealed class PlantedHistory
         return stay;
     }
 
-    /// <summary>How a node of five sees the cluster.</summary>
+    /// <summary>Returns one node's view of a five-node cluster.</summary>
     /// <param name="self">The node.</param>
-    /// <param name="unreachable">A node that it takes for dead.</param>
-    /// <param name="turned">Whether its partitions belong to one node further than they should.</param>
-    /// <param name="lamport">The time at which it believes the bucket to have been set.</param>
+    /// <param name="unreachable">A node that it considers unreachable.</param>
+    /// <param name="turned">Whether partition ownership is wrongly rotated by one.</param>
+    /// <param name="lamport">The Lamport time of the bucket's properties in this view.</param>
     public ClusterView View(NodeId self, NodeId unreachable = default, bool turned = false, ulong lamport = 1)
     {
         var ring = Cluster.RingOf(Cluster.Founding(nodes: 5, partitions: 16));

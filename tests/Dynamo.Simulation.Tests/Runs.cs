@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Runs by name and seed, as the tests want them.</summary>
+/// <summary>Helpers that run a simulation by profile name and seed.</summary>
 public static class Runs
 {
-    // A report does not tell a number that was given from the same number drawn, and those are different runs.
+    // A report does not distinguish an explicit option from the same value chosen at random, but the runs differ.
     private static readonly ConditionalWeakTable<SimulationReport, string> Commands = [];
 
     public static SimulationReport Of(string profile, ulong seed, int? nodes = null, int? ops = null, string? mutant = null, int longValues = 0, int roundTrip = 0)
@@ -20,7 +20,7 @@ public static class Runs
         return report;
     }
 
-    /// <summary>Fails with what a person needs in order to see it happen again.</summary>
+    /// <summary>Asserts that a run is clean; on failure, prints the command that reproduces it.</summary>
     public static void AssertClean(SimulationReport report) => Assert.True(
         report.ExitCode == SimulationReport.Clean,
         string.Join('\n', [Commands.TryGetValue(report, out var command) ? command : $"seed {report.Environment.Seed}", .. report.Findings.Take(10)]));

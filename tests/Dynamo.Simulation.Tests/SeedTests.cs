@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Runs over seeds that stay the same: the first of each profile, and those that once found something.</summary>
+/// <summary>Runs fixed seeds: the first few of each profile, and the regression corpus.</summary>
 public class SeedTests
 {
     public static TheoryData<string> Profiles => 
@@ -12,24 +12,24 @@ public class SeedTests
     [MemberData(nameof(Profiles))]
     public void Each_profile_is_clean(string profile)
     {
-        var troubled = 0;
-        var isOneStory = profile is FaultProfile.JepsenSet or FaultProfile.HintStorm;
-        for (var seed = 1UL; seed <= (isOneStory ? 1UL : 15UL); seed++)
+        var mostlyRejected = 0;
+        var isScripted = profile is FaultProfile.JepsenSet or FaultProfile.HintStorm;
+        for (var seed = 1UL; seed <= (isScripted ? 1UL : 15UL); seed++)
         {
             var report = Runs.Of(profile, seed, ops: profile == FaultProfile.HintStorm ? 4_000 : null);
             Runs.AssertClean(report);
-            if (report.Acknowledged < report.Environment.Operations / 2) troubled++;
+            if (report.Acknowledged < report.Environment.Operations / 2) mostlyRejected++;
             Assert.True(report.Acknowledged > 0, "nothing was acknowledged");
         }
 
-        // A run in which nearly everything is refused proves little; some such runs are the price of real trouble.
-        Assert.True(troubled < 15, "every run of the profile refused most of its writes");
+        // A run that rejects most writes proves little, but severe faults inevitably produce some.
+        Assert.True(mostlyRejected < 15, "every run of the profile refused most of its writes");
     }
 
     // Section 4.4: "this truncation scheme can lead to inefficiencies in reconciliation as the descendant relationships cannot
     // be derived accurately".
     [Fact]
-    public void Clocks_cut_as_in_the_paper_lose_nothing_and_bring_back_what_was_replaced()
+    public void Vector_clock_truncation_loses_nothing_but_resurrects_replaced_values()
     {
         int lost = 0, resurrected = 0;
         for (var seed = 1UL; seed <= 20; seed++)
@@ -41,7 +41,7 @@ public class SeedTests
         }
 
         Assert.Equal(0, lost);
-        Assert.True(resurrected > 0, "nothing came back: the profile does not show what it is for");
+        Assert.True(resurrected > 0, "nothing was resurrected, so the profile does not demonstrate truncation");
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public class SeedTests
         Assert.NotEmpty(lines);
         foreach (var words in lines.Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
         {
-            // A word that is passed over would make it another run.
+            // An ignored option would silently select a different run.
             Assert.All(words.Skip(2), static word => Assert.Matches("^(nodes|ops|long|trip)=[0-9]+$", word));
             Runs.AssertClean(Runs.Of(
                 words[0], ulong.Parse(words[1], CultureInfo.InvariantCulture), Number(words, "nodes="), Number(words, "ops="),
@@ -68,7 +68,7 @@ public class SeedTests
     }
 
     [Fact]
-    public void Swarm_draws_every_trouble_but_lying_disks_and_backups()
+    public void Swarm_uses_every_fault_except_lying_disks_and_restores()
     {
         var drawn = Enumerable.Range(1, 200)
             .Select(static seed => SimulationEnvironment.Draw((ulong)seed, FaultProfile.Find("swarm")!).Troubles)

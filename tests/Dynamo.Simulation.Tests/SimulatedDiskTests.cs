@@ -1,6 +1,6 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>The simulated disk keeps the contract of the real one, and breaks it only as it is told.</summary>
+/// <summary>Checks that the simulated disk follows the storage contract except for injected faults.</summary>
 public class SimulatedDiskTests
 {
     private static readonly PartitionId Partition = new(3);
@@ -9,7 +9,7 @@ public class SimulatedDiskTests
     private ulong _writes;
 
     [Fact]
-    public void A_write_is_seen_at_once_and_durable_after_the_sync()
+    public void A_write_is_visible_immediately_and_durable_after_the_sync()
     {
         Write(1);
         Assert.True(_disk.Read(Partition, Alice) is { Queued: true, Stored.Floor: 1 });
@@ -18,7 +18,7 @@ public class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_crash_forgets_what_no_sync_had_begun_to_carry()
+    public void A_crash_loses_writes_whose_sync_had_not_started()
     {
         Write(1);
         Sync();
@@ -28,7 +28,7 @@ public class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_failed_sync_takes_with_it_what_was_handed_over_meanwhile()
+    public void A_failed_sync_also_fails_writes_queued_during_it()
     {
         Write(1);
         Sync();
@@ -43,7 +43,7 @@ public class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_question_asked_before_a_failure_gets_no_for_an_answer()
+    public void A_barrier_queued_before_a_failed_sync_fails()
     {
         Write(1);
         _disk.BeginSync();
@@ -58,7 +58,7 @@ public class SimulatedDiskTests
         Sync();
         Write(2);
         _disk.BeginSync();
-        // Of one write under way none survives for some seed, and then it is torn.
+        // Pick a seed for which the single in-flight write does not survive, so that it is torn.
         var random = Enumerable.Range(1, 100).Select(static seed => (ulong)seed).First(static seed => new Prng(seed).Below(2) == 0);
         var (survivors, lost) = _disk.Crash(new Prng(random), torn: true);
         Assert.Empty(survivors);
@@ -67,7 +67,7 @@ public class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_lying_disk_loses_what_it_said_is_durable()
+    public void A_lying_disk_loses_writes_that_it_reported_as_durable()
     {
         Write(1);
         Sync();
@@ -80,7 +80,7 @@ public class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_hint_goes_only_under_the_stamp_that_was_seen()
+    public void A_hint_is_removed_only_if_its_stamp_matches()
     {
         var owner = new NodeId("n2");
         _disk.Enqueue(new WriteId(++_writes), [new StoreChange.PutHint(new Hint(owner, Partition, Alice, Stored(1), 1))]);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>A history of one key, written by hand as clients could write it: contexts are any words that answers come with.</summary>
+/// <summary>Builds a history of one key as clients observe it. Contexts are arbitrary strings.</summary>
 public sealed class ToldHistory
 {
     private long _now = 100;
@@ -17,24 +17,27 @@ public sealed class ToldHistory
 
     public RunHistory History { get; } = new();
 
-    /// <summary>A put with the context of an earlier answer; it is answered with one of its own, or never when that is null.</summary>
+    /// <summary>
+    /// Adds a put with the context <c>given</c>. It returns the context <c>answer</c>, or never completes if that is
+    /// null.
+    /// </summary>
     public Operation Put(string given = "", string? answer = "", int needed = 2, TimeSpan? ttl = null) =>
         Write(OperationKind.Put, given, answer, needed, ttl);
 
     public Operation Delete(string given = "", string? answer = "") =>
         Write(given.Length == 0 ? OperationKind.BlindDelete : OperationKind.Delete, given, answer, needed: 2, ttl: null);
 
-    /// <summary>A get that shows what these puts wrote, with a context.</summary>
+    /// <summary>Adds a get that returns the values of these puts and the context <c>answer</c>.</summary>
     public Operation Get(string answer, params Operation[] shown) => Read(answer, atTheEnd: false, shown);
 
-    /// <summary>A list of the key's bucket that says it is complete.</summary>
+    /// <summary>Adds a listing of the key's bucket that claims to be complete.</summary>
     public void List(params string[] names) =>
         History.Lists.Add(new ListSeen(Key.Bucket, ++_now, ++_now, names.ToHashSet(StringComparer.Ordinal)));
 
-    /// <summary>What everybody sees when all has healed.</summary>
+    /// <summary>Adds the final read, made after all faults have healed.</summary>
     public void End(params Operation[] shown) => Read("end", atTheEnd: true, shown);
 
-    /// <summary>A fault takes a node's copy of the key.</summary>
+    /// <summary>Records that a fault destroyed a node's copy of the key.</summary>
     public void Lose(string node, bool byLie = false) =>
         History.Of(Key).CopiesLost.Add(new CopyLost(new NodeId(node), ++_now, byLie));
 
@@ -60,7 +63,7 @@ public sealed class ToldHistory
         return get;
     }
 
-    // Clocks show the time, and none is wrong.
+    // All clocks are accurate.
     private Operation Begin(OperationKind kind, string given, int needed, TimeSpan? ttl, bool atTheEnd = false)
     {
         var operation = new Operation

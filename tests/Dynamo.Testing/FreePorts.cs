@@ -3,23 +3,24 @@ using System.Net.Sockets;
 
 namespace Dynamo.Testing;
 
-/// <summary>Ports of 127.0.0.1 on which nobody listens.</summary>
+/// <summary>Allocates unused ports on 127.0.0.1.</summary>
 /// <remarks>
-/// They lie below the range from which the system gives out ports of its own: a program that calls another would now and then
-/// be handed one before the test's node has it.
+/// The ports are below the ephemeral range; otherwise an outgoing connection could take one before the node binds it.
 /// </remarks>
 public static class FreePorts
 {
-    /// <summary>How far above a node's port for HTTP the one for other nodes lies.</summary>
+    /// <summary>The offset from a node's HTTP port to its remoting port.</summary>
     public const int Between = 10_000;
 
     private const int First = 12_000;
-    private static readonly SortedSet<int> s_given = [];
+    private static readonly SortedSet<int> s_allocated = [];
 
-    /// <summary>Some ports, each of them given out once in this process.</summary>
+    /// <summary>Returns free ports. No port is returned twice in one process.</summary>
     public static int[] Next(int count) => [.. Enumerable.Range(0, count).Select(static _ => Find(1, [0]))];
 
-    /// <summary>The first of some in a row, whose partners <see cref="Between"/> above are free as well.</summary>
+    /// <summary>
+    /// Returns the first of several consecutive free ports that are also free at an offset of <see cref="Between"/>.
+    /// </summary>
     public static int NextRow(int count) => Find(count, [0, Between]);
 
     private static int Find(int count, int[] offsets)
@@ -28,10 +29,10 @@ public static class FreePorts
         {
             var first = Random.Shared.Next(First, First + (2 * Between) - offsets[^1] - count);
             var ports = Enumerable.Range(first, count).SelectMany(port => offsets.Select(offset => port + offset)).ToList();
-            lock (s_given)
+            lock (s_allocated)
             {
-                if (ports.Exists(s_given.Contains) || !ports.TrueForAll(IsFree)) continue;
-                s_given.UnionWith(ports);
+                if (ports.Exists(s_allocated.Contains) || !ports.TrueForAll(IsFree)) continue;
+                s_allocated.UnionWith(ports);
                 return first;
             }
         }

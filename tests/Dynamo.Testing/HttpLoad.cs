@@ -7,15 +7,15 @@ using System.Text.Json;
 
 namespace Dynamo.Testing;
 
-/// <summary>A steady load of puts and gets over HTTP that knows, key by key, what was acknowledged, and checks every get against it.</summary>
+/// <summary>A steady load of HTTP puts and gets that checks every get against the acknowledged writes.</summary>
 /// <remarks>
-/// Each key has one writer, which numbers its writes and gives back the context of its last answer. A get that shows no
-/// number as high as the last one acknowledged before it began is stale; a request that gets no success is a failure.
-/// A worker rests between two requests: workers that do not take all of the processor from the nodes whose change they watch.
+/// Each key has one writer, which numbers its writes and sends the context of its last response. A get is stale if it
+/// returns only numbers below the last one acknowledged before it began. Workers pause between requests so that they do
+/// not starve the nodes of CPU.
 /// </remarks>
 public sealed class HttpLoad : IAsyncDisposable
 {
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(20);
     private readonly HttpClient _http;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _workers = [];
@@ -24,12 +24,13 @@ public sealed class HttpLoad : IAsyncDisposable
     private IReadOnlyList<string> _urls;
     private LoadPhase _phase = new("");
 
-    /// <summary>A load that has not begun.</summary>
+    /// <summary>Creates a load without starting it.</summary>
     /// <param name="bucket">The bucket to use.</param>
-    /// <param name="keys">How many keys.</param>
-    /// <param name="urls">The nodes to talk to.</param>
-    /// <param name="query">Query of every request, such as "w=1&amp;r=1"; empty for the bucket's own numbers.</param>
-    /// <param name="handler">How requests are sent, where they need a token or certificates that are not trusted here; null for plainly.</param>
+    /// <param name="keys">The number of keys.</param>
+    /// <param name="urls">The nodes to send requests to.</param>
+    /// <param name="query">The query string of every request, such as "w=1&amp;r=1"; empty for the bucket's
+    /// defaults.</param>
+    /// <param name="handler">A handler that adds a token or trusts a private CA; null for the default.</param>
     public HttpLoad(string bucket, int keys, IReadOnlyList<string> urls, string query = "", HttpMessageHandler? handler = null)
     {
         _http = new HttpClient(handler ?? new SocketsHttpHandler()) { Timeout = TimeSpan.FromSeconds(30) };
@@ -49,24 +50,24 @@ public sealed class HttpLoad : IAsyncDisposable
     /// <summary>How many keys have at least one acknowledged write.</summary>
     public int KeysWritten => _keys.Values.Count(static k => k.Acknowledged > 0);
 
-    /// <summary>What was counted since the last switch; it goes on counting.</summary>
+    /// <summary>The live counters of the current phase.</summary>
     public LoadPhase Now => _phase;
 
-    /// <summary>Begins with this many workers.</summary>
+    /// <summary>Starts the given number of workers.</summary>
     public void Start(int workers)
     {
         var shares = _keys.Values.Chunk((_keys.Count + workers - 1) / workers);
         _workers.AddRange(shares.Select((share, i) => Task.Run(() => Work(share, i))));
     }
 
-    /// <summary>From now on talk to these nodes, and count under this name; returns what was counted before.</summary>
+    /// <summary>Starts a new phase, optionally against other nodes, and returns the previous phase.</summary>
     public LoadPhase Switch(string phase, IReadOnlyList<string>? urls = null)
     {
         if (urls is not null) Volatile.Write(ref _urls, urls);
         return Interlocked.Exchange(ref _phase, new LoadPhase(phase)).Ended();
     }
 
-    /// <summary>Stops, and says what was counted since the last switch.</summary>
+    /// <summary>Stops the load and returns the last phase.</summary>
     public async Task<LoadPhase> Stop()
     {
         await _stop.CancelAsync();
@@ -74,7 +75,7 @@ public sealed class HttpLoad : IAsyncDisposable
         return _phase.Ended();
     }
 
-    /// <summary>The numbers a node shows for a key: those of its siblings.</summary>
+    /// <summary>Reads a key and returns the write numbers of its siblings.</summary>
     public async Task<(HttpStatusCode Status, int[] Numbers, string Context)> Read(string url, string key, string query = "")
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"{url}/buckets/{Bucket}/keys/{key}{query}");
@@ -90,7 +91,7 @@ public sealed class HttpLoad : IAsyncDisposable
         return (response.StatusCode, numbers, context);
     }
 
-    /// <summary>The numbers in one node's own store, as an owner, asked of nobody else.</summary>
+    /// <summary>Returns the write numbers in one node's local store, without contacting other replicas.</summary>
     public async Task<int[]> ReadLocal(string url, string key)
     {
         using var response = await _http.GetAsync(new Uri($"{url}/admin/local/{Bucket}/{key}"));
@@ -104,7 +105,7 @@ public sealed class HttpLoad : IAsyncDisposable
         return [.. numbers];
     }
 
-    /// <summary>JSON of an administration path.</summary>
+    /// <summary>Gets the JSON of an admin endpoint.</summary>
     public async Task<JsonElement> Admin(string url, string path)
     {
         using var json = JsonDocument.Parse(await _http.GetStringAsync(new Uri(url + path)));
@@ -138,7 +139,7 @@ public sealed class HttpLoad : IAsyncDisposable
                 phase.Failures.Enqueue($"{url} {key.Name}: {fault.Message}");
             }
 
-            await Task.Delay(Rest);
+            await Task.Delay(RequestPause);
         }
     }
 
@@ -190,7 +191,7 @@ public sealed class HttpLoad : IAsyncDisposable
     }
 }
 
-/// <summary>What a load counted between two switches.</summary>
+/// <summary>The counters of one phase of a load.</summary>
 public sealed class LoadPhase(string name)
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();
@@ -205,7 +206,7 @@ public sealed class LoadPhase(string name)
     /// <summary>Gets that showed a value.</summary>
     public int Found => FoundField;
 
-    /// <summary>Gets that showed none though a write of the key was acknowledged before; they are stale as well.</summary>
+    /// <summary>Gets that found nothing although a write had been acknowledged. They also count as stale.</summary>
     public int NotFound => NotFoundField;
 
     /// <summary>Requests without success, a line each.</summary>
@@ -214,7 +215,7 @@ public sealed class LoadPhase(string name)
     /// <summary>Gets that missed an acknowledged write, a line each.</summary>
     public ConcurrentQueue<string> Stale { get; } = new();
 
-    /// <summary>Requests that were answered as they should be.</summary>
+    /// <summary>The number of successful requests.</summary>
     public int Done => Puts + Gets;
 
     /// <summary>Whether every request was answered, and no get missed what was acknowledged.</summary>

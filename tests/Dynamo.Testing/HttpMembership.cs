@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Dynamo.Testing;
 
-/// <summary>Changes a cluster's membership over HTTP as an administrator does, and remembers what the plans promised.</summary>
+/// <summary>Changes a cluster's membership through the admin API and keeps the plans for later verification.</summary>
 public sealed class HttpMembership : IDisposable
 {
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(15) };
@@ -21,9 +21,7 @@ public sealed class HttpMembership : IDisposable
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
-    /// <summary>Stages changes, looks at the plan, and commits exactly that; returns what it promised.</summary>
-    /// <param name="url">The node to ask.</param>
-    /// <param name="changes">Changes as in <see cref="Stage"/>.</param>
+    /// <summary>Stages changes, commits the resulting plan and returns it.</summary>
     public async Task<PlanPromise> Change(string url, params (string Kind, string Body)[] changes)
     {
         await StageAll(url, changes);
@@ -34,9 +32,7 @@ public sealed class HttpMembership : IDisposable
         return new PlanPromise(before, plan);
     }
 
-    /// <summary>Looks at what changes would do, and leaves the cluster as it is.</summary>
-    /// <param name="url">The node to ask.</param>
-    /// <param name="changes">Changes as in <see cref="Stage"/>.</param>
+    /// <summary>Stages and plans changes, then clears them without committing.</summary>
     public async Task Preview(string url, params (string Kind, string Body)[] changes)
     {
         await StageAll(url, changes);
@@ -44,14 +40,14 @@ public sealed class HttpMembership : IDisposable
         await Post($"{url}/admin/cluster/clear", "");
     }
 
-    /// <summary>The owners of all partitions, as a node reads by them.</summary>
+    /// <summary>Returns the owner of each partition in a node's current ring.</summary>
     public async Task<string[]> Owners(string url)
     {
         using var json = JsonDocument.Parse(await _http.GetStringAsync(new Uri(url + "/admin/ring")));
         return [.. json.RootElement.GetProperty("owners").EnumerateArray().Select(static o => o.GetString()!)];
     }
 
-    /// <summary>How far a node has come with the membership; null when it does not answer.</summary>
+    /// <summary>Returns a node's view of the membership, or null if it is unavailable.</summary>
     public async Task<MembershipSeen?> Seen(string url)
     {
         try
@@ -74,7 +70,7 @@ public sealed class HttpMembership : IDisposable
         }
     }
 
-    /// <summary>How many records a node's store holds.</summary>
+    /// <summary>Returns the number of records in a node's store.</summary>
     public async Task<long> Keys(string url)
     {
         using var json = JsonDocument.Parse(await _http.GetStringAsync(new Uri(url + "/admin/node")));
@@ -105,12 +101,12 @@ public sealed class HttpMembership : IDisposable
     }
 }
 
-/// <summary>The membership as one node shows it.</summary>
-/// <param name="Digest">The digest of everything committed.</param>
-/// <param name="Commits">How many commits that is.</param>
-/// <param name="IsChanging">Whether a ring is coming.</param>
-/// <param name="TransfersLeft">Comparisons that the change still asks of this node.</param>
-/// <param name="Members">The members of the ring it reads by.</param>
-/// <param name="Reachable">The nodes of either ring that it can reach, itself among them.</param>
+/// <summary>One node's view of the membership.</summary>
+/// <param name="Digest">The digest of all commits.</param>
+/// <param name="Commits">The number of commits.</param>
+/// <param name="IsChanging">Whether a ring change is pending.</param>
+/// <param name="TransfersLeft">The transfers that this node still has to complete.</param>
+/// <param name="Members">The members of the current ring.</param>
+/// <param name="Reachable">The reachable nodes of the current and pending rings, including this one.</param>
 public sealed record MembershipSeen(
     string Digest, int Commits, bool IsChanging, int TransfersLeft, string[] Members, string[] Reachable);

@@ -4,15 +4,15 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Runs a readable script against a <see cref="VirtualCluster"/> and writes down what comes of each command.</summary>
+/// <summary>Runs a script against a <see cref="VirtualCluster"/> and records the result of each command.</summary>
 /// <remarks>
 /// <code>
 ///   # Text for the reader.
 ///   put o1 "milk" as=c            a command, one a line
-///       stored {(o1,1)}           what came of it, indented: compared, or written anew
+///       stored {(o1,1)}           its result, indented: compared or regenerated
 /// </code>
-/// <c>use bucket/key</c> chooses the key that all commands speak of; <c>o1 o2 o3</c> are its owners in the order of its
-/// preference list, <c>f1 f2 …</c> its fallbacks. A version is told by who coordinated it and that store's counter.
+/// <c>use bucket/key</c> selects the key for later commands; <c>o1 o2 o3</c> are its owners in the order of its
+/// preference list, <c>f1 f2 …</c> its fallbacks. A version is shown as its coordinator and counter.
 /// </remarks>
 public sealed class Scenario
 {
@@ -24,24 +24,24 @@ public sealed class Scenario
     private IReadOnlyList<StoreChange> _backup = [];
     private int _observed;
 
-    /// <summary>Runs a whole script; the result is the script with the answers it got.</summary>
+    /// <summary>Runs a script and returns it with the results inserted.</summary>
     public static string Run(string script)
     {
         var scenario = new Scenario();
         var output = new StringBuilder();
         foreach (var line in script.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n'))
         {
-            // Indented lines are answers of an earlier run.
+            // Indented lines are results of an earlier run.
             if (line.StartsWith(Indent, StringComparison.Ordinal)) continue;
             output.Append(line).Append('\n');
             if (line.Length == 0 || line[0] == '#') continue;
-            foreach (var answer in scenario.Carry(line)) output.Append(Indent).Append(answer).Append('\n');
+            foreach (var answer in scenario.Execute(line)) output.Append(Indent).Append(answer).Append('\n');
         }
 
         return output.ToString();
     }
 
-    private IEnumerable<string> Carry(string line)
+    private IEnumerable<string> Execute(string line)
     {
         var (words, options) = Parse(line);
         switch (words[0])
@@ -55,12 +55,12 @@ public sealed class Scenario
                 _key = Key.Of(words[1].Split('/')[0], words[1].Split('/')[1]);
                 return [];
             case "put":
-                return Answer(options, _cluster.Execute(Node(words[1]), Put(words[2], options)));
+                return RecordResult(options, _cluster.Execute(Node(words[1]), Put(words[2], options)));
             case "begin-put":
                 _pending[options["as"]] = _cluster.Begin(Node(words[1]), Put(words[2], options));
                 return [];
             case "add":
-                return Answer(options, _cluster.Execute(Node(words[1]), Add(words[2], options)));
+                return RecordResult(options, _cluster.Execute(Node(words[1]), Add(words[2], options)));
             case "begin-add":
                 _pending[options["as"]] = _cluster.Begin(Node(words[1]), Add(words[2], options));
                 return [];
@@ -70,13 +70,13 @@ public sealed class Scenario
                 _cluster.RunUntil(() => _pending[words[1]].Count > 0, TimeSpan.FromMinutes(1));
                 return [Text(_pending[words[1]].Single())];
             case "get":
-                return Answer(options, _cluster.Get(Node(words[1]), _key, new GetOptions
+                return RecordResult(options, _cluster.Get(Node(words[1]), _key, new GetOptions
                 {
                     R = Size(options, "r"), PR = Size(options, "pr"),
                     NotFoundOk = options.TryGetValue("notfound_ok", out var ok) ? bool.Parse(ok) : null,
                 }));
             case "delete":
-                return Answer(options, _cluster.Delete(Node(words[1]), _key, Context(options)));
+                return RecordResult(options, _cluster.Delete(Node(words[1]), _key, Context(options)));
             case "props":
                 return [Text(_cluster.SetProperties(Node(words[1]), _key.Bucket, new BucketProperties
                 {
@@ -127,7 +127,7 @@ public sealed class Scenario
                 _cluster.Start(Node(words[1]));
                 return [];
             case "stores":
-                return [.. Everybody().Select(Store).OfType<string>()];
+                return [.. AllNodes().Select(Store).OfType<string>()];
             case "observed":
                 return Observed();
             default:
@@ -151,16 +151,16 @@ public sealed class Scenario
             ReturnBody = options.ContainsKey("returnbody"),
         });
 
-    private string[] Answer(Dictionary<string, string> options, Outcome outcome)
+    private string[] RecordResult(Dictionary<string, string> options, Outcome outcome)
     {
         if (options.TryGetValue("as", out var name)) _contexts[name] = VirtualCluster.ContextOf(outcome);
         return [Text(outcome)];
     }
 
     private string Text(Outcome outcome) =>
-        Words(outcome) + (outcome is Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } ? ", no owner could be asked" : "");
+        Describe(outcome) + (outcome is Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } ? ", no owner could be asked" : "");
 
-    private string Words(Outcome outcome) => outcome switch
+    private string Describe(Outcome outcome) => outcome switch
     {
         Found found => $"found {Siblings(found.Siblings)} {Vector(found.Context)}",
         Stored { Siblings.IsEmpty: false } stored => $"stored {Siblings(stored.Siblings)} {Vector(stored.Context)}",
@@ -209,7 +209,7 @@ public sealed class Scenario
     private string Vector(ReadOnlyMemory<byte> token) =>
         token.IsEmpty ? "" : _cluster.Contexts.TryDecode(_key, token.Span, out var context, out var error) ? Vector(context.Vector) : error;
 
-    // Generations are told apart by ticks: o1, o1', o1'' in the order in which they are met.
+    // Generations are distinguished by primes (o1, o1', o1'') in order of appearance.
     private string Vector(VersionVector vector)
     {
         var ranges = new List<string>();
@@ -226,18 +226,18 @@ public sealed class Scenario
         return $"{{{string.Join(" ", ranges)}}}";
     }
 
-    private NodeId[] Everybody() => [.. _cluster.Ring.PreferenceList(_cluster.Ring.PartitionOf(_key), _cluster.Nodes.Count)];
+    private NodeId[] AllNodes() => [.. _cluster.Ring.PreferenceList(_cluster.Ring.PartitionOf(_key), _cluster.Nodes.Count)];
 
     private string Role(NodeId node)
     {
-        var at = Array.IndexOf(Everybody(), node);
+        var at = Array.IndexOf(AllNodes(), node);
         return at < 3 ? $"o{at + 1}" : $"f{at - 2}";
     }
 
     private NodeId Node(string role)
     {
         var index = int.Parse(role.AsSpan(1), CultureInfo.InvariantCulture);
-        return Everybody()[role[0] == 'o' ? index - 1 : index + 2];
+        return AllNodes()[role[0] == 'o' ? index - 1 : index + 2];
     }
 
     private ReadOnlyMemory<byte> Context(Dictionary<string, string> options) =>

@@ -5,7 +5,9 @@ using Dynamo.Storage;
 
 namespace Dynamo.Testing;
 
-/// <summary>The SQLite stores of nodes that have stopped, opened side by side: what is in them no get has repaired.</summary>
+/// <summary>
+/// Opens the SQLite stores of stopped nodes, so that they can be inspected without triggering read repair.
+/// </summary>
 public sealed class StoppedStores : IDisposable
 {
     private const int NVal = 3;
@@ -19,16 +21,16 @@ public sealed class StoppedStores : IDisposable
     }
 
     /// <summary>
-    /// Every key that was written and lies in the stores otherwise than it must: missing or old at one of its N owners, or
-    /// present where it does not belong. A line each.
+    /// Returns one line for each copy of a written key that is missing or stale at an owner, or present at another
+    /// node.
     /// </summary>
-    /// <param name="load">Who wrote.</param>
+    /// <param name="load">The load that wrote the keys.</param>
     /// <param name="owners">The owner of each partition.</param>
-    /// <param name="compared">How many copies were looked for and found.</param>
+    /// <param name="compared">The number of correct copies found.</param>
     public IReadOnlyList<string> Wrong(HttpLoad load, string[] owners, out int compared)
     {
         compared = 0;
-        var wrong = new List<string>();
+        var problems = new List<string>();
         foreach (var name in load.Keys.Where(k => load.Acknowledged(k) > 0))
         {
             var key = Key.Of(load.Bucket, name);
@@ -42,12 +44,12 @@ public sealed class StoppedStores : IDisposable
                 var isHolder = holders.Contains(node);
                 if (isHolder && numbers.DefaultIfEmpty().Max() >= load.Acknowledged(name)) compared++;
                 else if (isHolder || read.Status != StoreReadStatus.Missing)
-                    wrong.Add($"{name} at {node}, {(isHolder ? "an owner" : "no owner")}: "
-                        + $"{load.Acknowledged(name)} was acknowledged, {read.Status} [{string.Join(",", numbers)}] lies there");
+                    problems.Add($"{name} at {node}, {(isHolder ? "an owner" : "not an owner")}: "
+                        + $"{load.Acknowledged(name)} was acknowledged, {read.Status} [{string.Join(",", numbers)}] is stored");
             }
         }
 
-        return wrong;
+        return problems;
     }
 
     public void Dispose()

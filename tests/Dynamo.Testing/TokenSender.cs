@@ -4,14 +4,14 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Dynamo.Testing;
 
-/// <summary>Sends requests with the token of the time, to nodes that an authority vouches for.</summary>
+/// <summary>An HTTP handler that adds a replaceable bearer token and can trust a private CA.</summary>
 /// <param name="token">The first token.</param>
 public sealed class TokenSender(string token) : DelegatingHandler(new SocketsHttpHandler())
 {
-    /// <summary>What requests show from now on.</summary>
+    /// <summary>The token sent with subsequent requests.</summary>
     public string Token { get; set; } = token;
 
-    /// <summary>Takes certificates of this authority, and of no other; before the first request.</summary>
+    /// <summary>Trusts only the CA in the given PEM file. Call before the first request.</summary>
     public void Trust(string authority)
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };

@@ -3,10 +3,10 @@ using Dynamo.Storage;
 
 namespace Dynamo.Testing;
 
-// Copies of stores, by hand and as the runtimes take them.
+// File-level copies and online backups of node stores.
 public sealed partial class VirtualCluster
 {
-    /// <summary>Everything a node's store holds of the records, leases and refill state, as a copy of its folder would.</summary>
+    /// <summary>Returns a store's records, leases and refill state, like a copy of its data directory.</summary>
     public IReadOnlyList<StoreChange> Backup(NodeId node)
     {
         var changes = new List<StoreChange>();
@@ -25,7 +25,9 @@ public sealed partial class VirtualCluster
     /// <summary>Puts a <see cref="Backup"/> into the store of a node that is down.</summary>
     public void PutBack(NodeId node, IReadOnlyList<StoreChange> backup) => _nodes[node].Store.Enqueue(backup, static _ => { });
 
-    /// <summary>A backup of a running node, as the runtimes take one: rows, hints and cells, and a mark; no leases.</summary>
+    /// <summary>
+    /// Takes an online backup as the runtimes do: records, hints, metadata and a backup marker, but no leases.
+    /// </summary>
     public MemoryEngine TakeBackup(NodeId node)
     {
         var (copy, store) = (new MemoryEngine(), _nodes[node].Store);

@@ -8,9 +8,9 @@ public sealed partial class VirtualCluster
     private Instant _now = new(1_000_000_000_000_000);
     private TimeSpan _ahead;
 
-    /// <summary>The time; while a node acts, what its clock shows.</summary>
+    /// <summary>The virtual time or, while a node is executing, that node's clock.</summary>
     public Instant Now => _now + _ahead;
 
-    /// <summary>By how much nodes' clocks are ahead; to be set while a node does not run.</summary>
+    /// <summary>Each node's clock offset. Set it only while the node is stopped.</summary>
     public Dictionary<NodeId, TimeSpan> Clocks { get; } = [];
 }

@@ -3,7 +3,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Testing;
 
-/// <summary>A cluster of Core's nodes in virtual time, over memory stores: for tests that want every step in their hands.</summary>
+/// <summary>A cluster of Core nodes with in-memory stores in virtual time, for tests that control every step.</summary>
 /// <remarks>Deterministic: the same seed and the same calls give the same run. Messages take 1 ms unless a link is cut.</remarks>
 public sealed partial class VirtualCluster
 {
@@ -15,8 +15,8 @@ public sealed partial class VirtualCluster
     private readonly NodeSettings _settings;
     private long _order;
 
-    /// <summary>A started cluster in which everybody has heard of everybody.</summary>
-    /// <remarks>With zones, node i stands in zone "z" + i modulo their number; with 0 in none.</remarks>
+    /// <summary>Starts a cluster and runs it until all nodes have contacted each other.</summary>
+    /// <remarks>Node i is in zone "z" + (i modulo <c>zones</c>), or in no zone if that is 0.</remarks>
     public VirtualCluster(
         int nodes, ulong seed = 1, int partitions = 64, NodeSettings? settings = null, int targetN = 3, int zones = 0)
     {
@@ -43,16 +43,16 @@ public sealed partial class VirtualCluster
 
     public IReadOnlyList<NodeId> Nodes => [.. _nodes.Keys];
 
-    /// <summary>Sees every message as it is sent; returning false loses it.</summary>
+    /// <summary>A filter called for every message sent; returning false drops the message.</summary>
     public Func<NodeId, NodeId, Message, bool> Wire { get; set; } = static (_, _, _) => true;
 
-    /// <summary>The format level that a node knows from its next start on, where it is not that of the settings.</summary>
+    /// <summary>Per-node overrides of the format level, applied at the node's next start.</summary>
     public Dictionary<NodeId, int> FormatLevels { get; } = [];
 
-    /// <summary>Draws whose mail a node's machines take next, from each node's next start on, see <see cref="DynamoNode.Next"/>.</summary>
+    /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Next"/>.</summary>
     internal Func<NodeId, IReadOnlyList<MailboxInput>, int> Mail { get; set; } = static (_, _) => 0;
 
-    /// <summary>Everything machines observed, oldest first.</summary>
+    /// <summary>All events reported by the nodes, oldest first.</summary>
     public List<(NodeId Node, Observation Observation)> Observations { get; } = [];
 
     public bool IsUp(NodeId node) => _nodes[node].Machine is not null;
@@ -79,7 +79,7 @@ public sealed partial class VirtualCluster
         return (id, pages);
     }
 
-    /// <summary>The last page of a listing was read.</summary>
+    /// <summary>Signals that the last page of a listing was consumed, which requests the next one.</summary>
     public void ReadOn(NodeId at, RequestId listing) => Step(at, (machine, effects) => machine.ReadOn(listing, Now, effects));
 
     /// <summary>Carries out a request, running the cluster until it is answered.</summary>
@@ -106,7 +106,7 @@ public sealed partial class VirtualCluster
     public Outcome Increment(NodeId at, Key key, long delta = 1, PutOptions? options = null) =>
         Execute(at, new IncrementRequest(key, delta, options ?? PutOptions.None));
 
-    /// <summary>What a counter comes to, asked of all replicas; null when there is none.</summary>
+    /// <summary>Returns a counter's value read from all replicas, or null if it does not exist.</summary>
     public Int128? Count(NodeId at, Key key) =>
         Get(at, key, new GetOptions { R = QuorumSize.All }) is Found found ? Counter.ValueOf(found.Siblings) : null;
 
@@ -130,14 +130,14 @@ public sealed partial class VirtualCluster
         DeliverAsSent(from, to, message);
     }
 
-    /// <summary>The same, with whatever mark the message bears: as one that was long under way.</summary>
+    /// <summary>Delivers a message with its fence unchanged, like a long-delayed one.</summary>
     public void DeliverAsSent(NodeId from, NodeId to, Message message)
     {
         Step(to, (machine, effects) => machine.OnMessage(from, message, Now, effects));
         Run(TimeSpan.FromMilliseconds(10));
     }
 
-    /// <summary>Has a node compare its replicas with all others now, and runs until it has.</summary>
+    /// <summary>Starts anti-entropy repair on a node and runs until it completes.</summary>
     public bool Repair(NodeId node)
     {
         Step(node, (machine, _) => machine.Repair(Now));
@@ -164,7 +164,7 @@ public sealed partial class VirtualCluster
         if (wipe) _nodes[node].Store = new MemoryEngine();
     }
 
-    /// <summary>Stops a node in order: everything it asked for is in its store, and the store is sealed.</summary>
+    /// <summary>Stops a node gracefully, flushing and sealing its store.</summary>
     public void Stop(NodeId node)
     {
         var effects = new Effects();
@@ -174,14 +174,14 @@ public sealed partial class VirtualCluster
         Kill(node);
     }
 
-    /// <summary>Starts a node that is no member yet.</summary>
+    /// <summary>Starts a node that is not yet a member.</summary>
     public void Add(NodeId node)
     {
         _nodes.Add(node, new VirtualNode { Store = new MemoryEngine() });
         Start(node);
     }
 
-    /// <summary>Stages changes at a node and commits what the plan shows; the sentence is "" when it is on its way.</summary>
+    /// <summary>Stages and commits membership changes at a node. Returns an error message, or "" on success.</summary>
     public string Change(NodeId at, bool force, params MembershipChange[] changes)
     {
         var error = "";
@@ -194,12 +194,14 @@ public sealed partial class VirtualCluster
         return error;
     }
 
-    /// <summary>Whether every node that runs works by one ring alone, and the same, and who has left has handed over all.</summary>
+    /// <summary>
+    /// Whether all running nodes have settled on the given ring version, with no transfers or leaving nodes left.
+    /// </summary>
     public bool IsSettled(int version) => _nodes.All(n => n.Value.Machine is not { } machine
         || machine.Membership.State is { Next: null } state && state.Settled.Number == version && machine.TransfersLeft == 0
             && state.Leaving.IsEmpty);
 
-    /// <summary>Starts a node, with a backup to restore what it holds from when one is given.</summary>
+    /// <summary>Starts a node, optionally restoring it from a backup.</summary>
     public void Start(NodeId self, INodeStore? backup = null)
     {
         var node = _nodes[self];
@@ -228,7 +230,7 @@ public sealed partial class VirtualCluster
         return true;
     }
 
-    /// <summary>What a node's own store holds for a key, asked of nobody.</summary>
+    /// <summary>Returns a key's record in a node's local store.</summary>
     public Record Local(NodeId node, Key key) =>
         _nodes[node].Store.Read(Ring.PartitionOf(key), key).Stored?.Record ?? Record.Empty;
 
@@ -322,7 +324,7 @@ public sealed partial class VirtualCluster
 
     private void Schedule(NodeId self, VirtualNode node, DynamoNode machine)
     {
-        // What is left waiting is looked at again after a while.
+        // Inputs left in the queue are retried after a pause.
         var isLeft = machine.Waiting.Count > 0 && Mail(self, machine.Waiting) < 0;
         var deadline = (isLeft ? Instant.Min(machine.NextDue, Now + MailPause) : machine.Deadline) + -Clocks.GetValueOrDefault(self);
         if (deadline == Instant.Never || (deadline >= node.WakeAt && node.WakeAt > Now)) return;

@@ -11,7 +11,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
     private readonly Process _process;
     private readonly StreamWriter _log;
-    private readonly Channel<string> _said = Channel.CreateUnbounded<string>();
+    private readonly Channel<string> _output = Channel.CreateUnbounded<string>();
     private readonly string _logPath;
     private bool _isEnding, _isClosed;
 
@@ -67,18 +67,18 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     /// <summary>The next line that it prints and that is wanted.</summary>
     /// <exception cref="BenchException">It ended before, or let one wait too long.</exception>
-    public async Task<string> Line(Func<string, bool> isWanted, TimeSpan patience, CancellationToken cancel)
+    public async Task<string> Line(Func<string, bool> isWanted, TimeSpan timeout, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(patience);
+        limit.CancelAfter(timeout);
         try
         {
             while (true)
-                if (await _said.Reader.ReadAsync(limit.Token) is var line && isWanted(line)) return line;
+                if (await _output.Reader.ReadAsync(limit.Token) is var line && isWanted(line)) return line;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new BenchException($"{Name} let one wait longer than {patience.TotalMinutes:0} minutes; what it said is in {_logPath}.");
+            throw new BenchException($"{Name} did not print the expected line within {timeout.TotalMinutes:0} minutes; its output is in {_logPath}.");
         }
         catch (ChannelClosedException)
         {
@@ -87,7 +87,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     }
 
     /// <summary>The sentence about its unwanted end.</summary>
-    public BenchException Lost() => new($"{Name} has ended by itself, with exit code {_process.ExitCode}; what it said is in {_logPath}.");
+    public BenchException Lost() => new($"{Name} exited unexpectedly with code {_process.ExitCode}; its output is in {_logPath}.");
 
     /// <summary>Ends it as a crash does.</summary>
     public async Task Kill()
@@ -125,13 +125,13 @@ internal sealed class ChildProcess : IAsyncDisposable
         if (line is null) return;
         lock (_log)
             if (!_isClosed) _log.WriteLine(line);
-        if (isKept) _said.Writer.TryWrite(line);
+        if (isKept) _output.Writer.TryWrite(line);
     }
 
     // Ends only when everything that it printed has been read.
     private async Task End()
     {
         await _process.WaitForExitAsync();
-        _said.Writer.TryComplete();
+        _output.Writer.TryComplete();
     }
 }

@@ -38,7 +38,7 @@ internal sealed record Scenario(
         new("engines-recovery", false, "restart of a killed node with 1,000,000 keys, and conversion between engines", EnginesScenario.Recovery),
         new("latency", false, "five nodes on SQLite, 500 requests a second", RateScenarios.Calm),
         new("kill", false, "the same, with a node killed half way", RateScenarios.Kill),
-        new("idle", false, "processors that three nodes take that nobody asks anything", RateScenarios.Idle),
+        new("idle", false, "CPU usage of three idle nodes", RateScenarios.Idle),
         new("background", false, "500 requests a second with and without a join, a repair and a replay of 100,000 hints", BackgroundScenario.Round),
         new("growth", false, "latency at 10,000 and 1,000,000 keys, memory of an idle key, messages for each operation at 3 and 9 nodes", GrowthScenario.Round),
         new("sizes-values", false, "gets and puts of 100 bytes to 1 MiB on SQLite, beside what the disk alone writes and syncs", SizesScenario.Round),
@@ -56,7 +56,7 @@ internal sealed record Scenario(
         {
             IsPossible = LinksScenario.WhyNot,
         },
-        new("places-patience", false, "the same with 20 ms of jitter and 1 % of packets lost: who is called unreachable", PlacesScenario.Patience)
+        new("places-patience", false, "the same with 20 ms of jitter and 1 % of packets lost: false unreachability reports", PlacesScenario.Patience)
         {
             IsPossible = LinksScenario.WhyNot,
         },
@@ -64,7 +64,7 @@ internal sealed record Scenario(
         {
             IsPossible = LinksScenario.WhyNot,
         },
-        new("linked", false, "two linked clusters of three, 80 ms from each other: what the link costs, and a place that is lost and comes back", LinkedScenario.Round)
+        new("linked", false, "two linked clusters of three, 80 ms from each other: what the link costs, and the loss and recovery of one cluster", LinkedScenario.Round)
         {
             IsPossible = LinksScenario.WhyNot,
         },

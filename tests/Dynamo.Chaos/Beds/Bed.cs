@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>Where the nodes of a run live: their addresses, their network and how a process gets there.</summary>
+/// <summary>The network environment of a run: node addresses, fault injection and process placement.</summary>
 internal abstract class Bed : IDisposable
 {
     /// <summary>What it is, in a few words.</summary>

@@ -2,7 +2,9 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>Owners hold the same at the end, gets show it, and nobody ever sees what nobody wrote.</summary>
+/// <summary>
+/// Checks that owners converge, that final reads match them, and that no read returns an unwritten value.
+/// </summary>
 internal static class Agreement
 {
     /// <summary>A sentence when the owners of a key differ or one cannot read its row.</summary>
@@ -46,8 +48,8 @@ internal static class Agreement
         foreach (var line in lines)
             foreach (var shown in line.Shown ?? [])
                 if (began.GetValueOrDefault(shown, long.MaxValue) > line.Ended)
-                    yield return $"{line.Kind} {line.Id} of {line.Key} was shown {shown}, which nobody had written.";
+                    yield return $"{line.Kind} {line.Id} of {line.Key} returned {shown}, which had not been written.";
         foreach (var one in there)
-            if (!began.ContainsKey(one)) yield return $"{one} is there under {lines[0].Key}, and nobody had written it.";
+            if (!began.ContainsKey(one)) yield return $"{one} is stored under {lines[0].Key} but was never written.";
     }
 }

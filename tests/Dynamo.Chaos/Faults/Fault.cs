@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos.Faults;
 
-/// <summary>Something that goes wrong for a while, and heals.</summary>
+/// <summary>A temporary fault that can be injected and healed.</summary>
 internal abstract class Fault
 {
     /// <summary>Every kind, by the name it has on the command line.</summary>
@@ -10,25 +10,27 @@ internal abstract class Fault
     [
         new("kill", "one node is killed (SIGKILL) and started again", (fleet, random) => new KillFault(Some(fleet, random, 1))),
         new("kill-all", "all nodes of a cluster are killed at once and started again", static (fleet, random) => new KillFault(Cluster(fleet, random))),
-        new("pause", "one node stands still (SIGSTOP) for 0.6 to 60 s and goes on", (fleet, random) => new PauseFault(Some(fleet, random, 1)[0], PauseFault.Draw(random)), Times: 3),
-        new("wipe", "one node is killed and started over an empty folder", (fleet, random) => new WipeFault(Some(fleet, random, 1)[0])),
-        new("restart", "one node is stopped in order (SIGTERM) and started again", (fleet, random) => new RestartFault(Some(fleet, random, 1)[0])),
-        new("partition", "two nodes are cut from the others", (fleet, random) => new CutFault(Some(fleet, random, 2), bothWays: true), Network: true),
-        new("one-way", "one node hears the others and is not heard", (fleet, random) => new CutFault(Some(fleet, random, 1), bothWays: false), Network: true),
+        new("pause", "one node is paused (SIGSTOP) for 0.6 to 60 s", (fleet, random) => new PauseFault(Some(fleet, random, 1)[0], PauseFault.Draw(random)), Times: 3),
+        new("wipe", "one node is killed and restarted with an empty data directory", (fleet, random) => new WipeFault(Some(fleet, random, 1)[0])),
+        new("restart", "one node is stopped gracefully (SIGTERM) and started again", (fleet, random) => new RestartFault(Some(fleet, random, 1)[0])),
+        new("partition", "two nodes are partitioned from the others", (fleet, random) => new CutFault(Some(fleet, random, 2), bothWays: true), Network: true),
+        new("one-way", "one node receives packets but cannot send any", (fleet, random) => new CutFault(Some(fleet, random, 1), bothWays: false), Network: true),
         new("loss", "one packet in ten to or from two nodes is lost", (fleet, random) => new SlowFault(Some(fleet, random, 2), 0.1, 0, 0), Network: true),
         new("delay", "packets to or from two nodes take 40 to 80 ms", (fleet, random) => new SlowFault(Some(fleet, random, 2), 0, 40, 40), Network: true),
         new("full-disk", "one node's disk is full", (fleet, random) => new FullDiskFault(Some(fleet, random, 1)[0]), Disk: true),
         new("link", "no packet passes between two linked clusters", static (fleet, _) => new CutFault(fleet.Clusters[1], bothWays: true), Network: true, Link: true, Times: 2),
-        new("link-pause", "the link of two clusters is paused, and goes on", static (_, _) => new LinkPauseFault(), Link: true),
+        new("link-pause", "the link of two clusters is paused and resumed", static (_, _) => new LinkPauseFault(), Link: true),
     ];
 
     /// <summary>What happens, for the report.</summary>
     public abstract string Description { get; }
 
-    /// <summary>The nodes of which nothing can be asked while it lasts; requests sent to them count for nothing.</summary>
+    /// <summary>
+    /// The nodes that cannot serve requests during the fault. Requests to them do not count against availability.
+    /// </summary>
     public abstract IReadOnlyList<int> Silenced { get; }
 
-    /// <summary>Nodes that run and are cut from the others.</summary>
+    /// <summary>Nodes that run and are partitioned from the others.</summary>
     public virtual IReadOnlyList<int> Apart => [];
 
     /// <summary>Whether a disk is lost.</summary>
@@ -58,7 +60,7 @@ internal abstract class Fault
         return [.. nodes];
     }
 
-    // Nothing is drawn where there is one: a seed's faults are the same in every version.
+    // Uses no random number for a single cluster, so that a seed gives the same faults in every version.
     private static int[] Cluster(Fleet fleet, Prng random) => fleet.Clusters[fleet.Clusters.Count == 1 ? 0 : random.Below(fleet.Clusters.Count)];
 
     protected static string Names(IEnumerable<int> nodes) => string.Join(", ", nodes.Select(Beds.Bed.NameOf));

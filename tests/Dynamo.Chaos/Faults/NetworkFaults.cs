@@ -7,7 +7,7 @@ internal sealed class CutFault(IReadOnlyList<int> nodes, bool bothWays) : Fault
 {
     private int[] _silenced = [];
 
-    public override string Description => bothWays ? $"{Names(nodes)} cut from the others" : $"{Names(nodes)} hears the others and is not heard";
+    public override string Description => bothWays ? $"{Names(nodes)} cut from the others" : $"{Names(nodes)} receives packets but cannot send any";
 
     public override IReadOnlyList<int> Silenced => _silenced;
 
@@ -15,7 +15,7 @@ internal sealed class CutFault(IReadOnlyList<int> nodes, bool bothWays) : Fault
 
     public override Task Begin(Fleet fleet, CancellationToken cancel)
     {
-        // Who is alone has no quorum; and who is not heard has nobody who answers.
+        // A side smaller than a quorum cannot serve requests, and neither can a node that cannot send.
         int[] others = [.. fleet.ClusterOf(nodes[0]).Except(nodes)];
         _silenced = [.. bothWays && nodes.Count >= Fleet.Quorum ? [] : nodes, .. others.Length >= Fleet.Quorum ? [] : others];
         foreach (var node in nodes)

@@ -52,7 +52,7 @@ internal sealed class PauseFault(int node, TimeSpan lasting) : Fault
 /// <summary>A node's disk is lost: it is killed, and started over an empty folder.</summary>
 internal sealed class WipeFault(int node) : Fault
 {
-    public override string Description => $"{Names([node])} killed, and started over an empty folder";
+    public override string Description => $"{Names([node])} killed, and restarted with an empty data directory";
 
     public override IReadOnlyList<int> Silenced => [node];
 
@@ -70,7 +70,7 @@ internal sealed class WipeFault(int node) : Fault
         return Task.CompletedTask;
     }
 
-    // Another disk may be lost only when this one is full again.
+    // Wiping another disk is safe only after this node has been repaired.
     public override Task Recover(Fleet fleet, CancellationToken cancel) => fleet.Fill(node, cancel);
 }
 
@@ -84,7 +84,7 @@ internal sealed class RestartFault(int node) : Fault
     public override IReadOnlyList<int> Silenced => [node];
 
     public override IReadOnlyList<string> Findings =>
-        _exitCode == 0 ? [] : [$"{Names([node])} was told to stop in order and ended with exit code {_exitCode}."];
+        _exitCode == 0 ? [] : [$"{Names([node])} received SIGTERM and exited with code {_exitCode}."];
 
     public override async Task Begin(Fleet fleet, CancellationToken cancel) => _exitCode = await fleet.Terminate(node);
 

@@ -1,6 +1,6 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>The paper's measurements at small sizes: what is claimed of them is so, and the same seed gives the same figures.</summary>
+/// <summary>Runs the paper's experiments at small sizes and checks that the claims hold and are reproducible.</summary>
 public class PaperExperimentTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public class PaperExperimentTests
     }
 
     [Fact]
-    public void Figure_5_a_buffer_takes_the_disks_out_of_the_slowest_writes()
+    public void Figure_5_a_write_buffer_removes_disk_latency_from_the_slowest_writes()
     {
         var report = new WriteBuffer { Seed = 1, Writes = 1_000 }.Run();
         Assert.True(report.Holds, report.Sentence);
@@ -48,7 +48,7 @@ public class PaperExperimentTests
     }
 
     [Fact]
-    public void Table_2_the_clients_end_is_faster_in_all_four_figures()
+    public void Table_2_client_driven_coordination_is_faster_in_all_four_measurements()
     {
         var report = new CoordinationCost { Seed = 1, Nodes = 20, Requests = 20_000 }.Run();
         Assert.True(report.Holds, report.Sentence);
@@ -72,7 +72,7 @@ public class PaperExperimentTests
     }
 
     [Fact]
-    public void A_model_of_other_latencies_is_found_out()
+    public void A_model_with_wrong_latencies_mispredicts_staleness()
     {
         var scene = StalenessScene.All[1];
         var race = new StalenessRace(scene, 5, seed: 1);

@@ -1,6 +1,6 @@
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Strategies 1 and 2 of the paper's section 6.2 against a model that looks at every token each time.</summary>
+/// <summary>Compares strategies 1 and 2 of the paper's section 6.2 with a brute-force model.</summary>
 public class TokenRingTests
 {
     private const int N = 3;
@@ -34,7 +34,7 @@ public class TokenRingTests
     }
 
     [Fact]
-    public void What_each_node_serves_is_what_the_model_counts_slot_by_slot()
+    public void The_share_served_by_each_node_matches_the_model()
     {
         var random = new Prng(2);
         for (var round = 0; round < 300; round++)

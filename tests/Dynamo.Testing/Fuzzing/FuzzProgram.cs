@@ -14,7 +14,7 @@ public static class FuzzProgram
         """;
 
     /// <summary>Runs targets.</summary>
-    /// <returns>The exit code: 1 when one of them did not survive an input, 2 when the command line is not understood.</returns>
+    /// <returns>The exit code: 1 if a target failed on an input, 2 for a usage error.</returns>
     public static int Run(string[] args, params FuzzTarget[] targets)
     {
         ArgumentNullException.ThrowIfNull(args);
@@ -44,7 +44,7 @@ public static class FuzzProgram
             return 2;
         }
 
-        // All of them run, whatever becomes of one.
+        // Run every target even if one fails.
         var survived = chosen.ConvertAll(target => input is null ? Survives(target, seed, count) : Replays(target, input));
         return survived.TrueForAll(static s => s) ? 0 : 1;
     }

@@ -3,27 +3,26 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Feeds many inputs to one target, counts what came of them, and stops at the first that it does not survive.</summary>
+/// <summary>Feeds generated inputs to one target, counts the results and stops at the first failure.</summary>
 /// <param name="target">The target.</param>
-/// <param name="seed">Decides every input.</param>
+/// <param name="seed">The seed that determines every input.</param>
 public sealed class FuzzRun(FuzzTarget target, ulong seed)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan HangTimeout = TimeSpan.FromSeconds(20);
     private readonly SortedDictionary<string, long> _seen = new(StringComparer.Ordinal);
     private volatile byte[] _input = [];
     private long _number;
 
-    /// <summary>How many inputs there were of each class, and what came of them.</summary>
+    /// <summary>The number of inputs by class and result.</summary>
     public IReadOnlyDictionary<string, long> Seen => _seen;
 
-    /// <summary>What went wrong, with the input; "" when nothing did.</summary>
+    /// <summary>A description of the failure, including the input, or "" if there was none.</summary>
     public string Failure { get; private set; } = "";
 
-    /// <summary>Runs.</summary>
-    /// <param name="count">How many inputs.</param>
+    /// <summary>Runs the given number of inputs.</summary>
     public void Run(long count)
     {
-        // A thread of its own: one that hangs can be told of and left behind.
+        // Use a separate thread so that a hang can be reported and abandoned.
         var worker = new Thread(() => Feed(count)) { IsBackground = true, Name = target.Name };
         worker.Start();
         var (last, since) = (-1L, Stopwatch.StartNew());
@@ -31,9 +30,9 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
         {
             var now = Interlocked.Read(ref _number);
             if (now != last) (last, since) = (now, Stopwatch.StartNew());
-            else if (since.Elapsed > Patience)
+            else if (since.Elapsed > HangTimeout)
             {
-                Failure = Describe(_input, $"It has not come back for {Patience.TotalSeconds:0} s.");
+                Failure = Describe(_input, $"The target did not return within {HangTimeout.TotalSeconds:0} s.");
                 return;
             }
         }
@@ -43,8 +42,8 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
         if (missing.Count > 0) Failure = $"{target.Name}: no input was of the class {string.Join(", ", missing)}.";
     }
 
-    /// <summary>Feeds one input: what came of it.</summary>
-    public string Replay(byte[] input) => Once(input, out var what) ? what : Failure;
+    /// <summary>Runs one input and returns its result or failure.</summary>
+    public string Replay(byte[] input) => Once(input, out var result) ? result : Failure;
 
     private void Feed(long count)
     {
@@ -54,22 +53,22 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
             var input = target.Make(random, out var kind);
             _input = input;
             Interlocked.Increment(ref _number);
-            if (!Once(input, out var what)) return;
-            var seen = $"{kind}: {what}";
+            if (!Once(input, out var result)) return;
+            var seen = $"{kind}: {result}";
             _seen[seen] = _seen.GetValueOrDefault(seen) + 1;
         }
     }
 
-    private bool Once(byte[] input, out string what)
+    private bool Once(byte[] input, out string result)
     {
-        what = "";
+        result = "";
         try
         {
-            what = Measured(input, out var allocated);
-            if (target.MostAllocated(input.Length) is not { } most || allocated <= most) return true;
-            // What is made once in a process, as static fields are by whoever comes first, is no input's doing, and not made again.
-            what = Measured(input, out allocated);
-            if (allocated <= most) return true;
+            result = Measured(input, out var allocated);
+            if (target.MostAllocated(input.Length) is not { } max || allocated <= max) return true;
+            // Measure again to exclude one-time allocations such as static initialization.
+            result = Measured(input, out allocated);
+            if (allocated <= max) return true;
             Failure = Describe(input, $"{input.Length} bytes made it allocate {allocated}.");
         }
         catch (Exception fault)
@@ -83,11 +82,11 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
     private string Measured(byte[] input, out long allocated)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
-        var what = target.Try(input);
+        var result = target.Try(input);
         allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        return what;
+        return result;
     }
 
-    private string Describe(byte[] input, string what) =>
-        $"{target.Name}, seed {seed}, input {_number}: {what}\n--target {target.Name} --input {Convert.ToHexString(input)}";
+    private string Describe(byte[] input, string result) =>
+        $"{target.Name}, seed {seed}, input {_number}: {result}\n--target {target.Name} --input {Convert.ToHexString(input)}";
 }

@@ -4,33 +4,34 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>A decoder that bytes from outside reach, with what makes such bytes.</summary>
+/// <summary>A decoder of untrusted bytes, together with a generator of inputs for it.</summary>
 public abstract partial class FuzzTarget
 {
-    /// <summary>The word that --target names it by.</summary>
+    /// <summary>The name used with --target.</summary>
     public abstract string Name { get; }
 
-    /// <summary>The classes of inputs and answers that a run of 10,000 or more must have seen, else it was too tame or too wild.</summary>
+    /// <summary>
+    /// The input classes and results that a run of 10,000 or more inputs must produce to show adequate coverage.
+    /// </summary>
     public abstract IReadOnlyList<string> Expected { get; }
 
-    /// <summary>The most bytes that may be allocated for an input, or nothing when somebody else sees to that.</summary>
+    /// <summary>Returns the allocation limit in bytes for an input, or null for no check.</summary>
     public virtual long? MostAllocated(int inputBytes) => null;
 
-    /// <summary>Makes an input.</summary>
-    /// <param name="random">Decides everything.</param>
+    /// <summary>Generates an input.</summary> <param name="random">The only source of randomness.</param>
     /// <param name="kind">Its class, such as "mutated".</param>
     public abstract byte[] Make(Prng random, out string kind);
 
     /// <summary>Feeds an input to the decoder.</summary>
-    /// <returns>What came of it, such as "read" or "refused".</returns>
-    /// <exception cref="FuzzException">The decoder has returned what it must not.</exception>
+    /// <returns>The result, such as "read" or "refused".</returns> <exception cref="FuzzException">The decoder returned
+    /// an invalid result.</exception>
     public abstract string Try(ReadOnlyMemory<byte> input);
 
-    /// <summary>Fails unless a refusal is a sentence that can be shown.</summary>
-    protected static string Refused(string? sentence) =>
-        sentence is not null && Sentence().IsMatch(sentence) ? "refused" : throw new FuzzException($"'{sentence}' is no sentence.");
+    /// <summary>Checks that a rejection has a readable error message.</summary>
+    protected static string Refused(string? message) =>
+        message is not null && MessagePattern().IsMatch(message) ? "refused" : throw new FuzzException($"'{message}' is not a readable error message.");
 
-    /// <summary>Random bytes, small ones more often.</summary>
+    /// <summary>Returns random bytes, usually fewer than 100.</summary>
     protected static byte[] Noise(Prng random)
     {
         var bytes = new byte[random.Below(random.Chance(0.1) ? 2000 : 100)];
@@ -38,7 +39,7 @@ public abstract partial class FuzzTarget
         return bytes;
     }
 
-    /// <summary>Valid bytes, as they are or damaged in one of the ways that a decoder should survive.</summary>
+    /// <summary>Returns valid bytes, either unchanged or corrupted in one of several ways.</summary>
     protected static byte[] Damage(Prng random, byte[] valid, byte[] other, out string kind)
     {
         switch (random.Below(8))
@@ -64,7 +65,7 @@ public abstract partial class FuzzTarget
         }
     }
 
-    // A number that promises more than there is: 2^14 to 2^64.
+    // Inserts a varint of 2^14 to 2^64, which as a length exceeds the input.
     private static byte[] Bomb(Prng random, byte[] valid)
     {
         if (valid.Length == 0) return [0xFF, 0xFF, 0xFF, 0xFF, 0x0F];
@@ -76,7 +77,7 @@ public abstract partial class FuzzTarget
         return [.. valid[..at], .. bomb, .. valid[Math.Min(valid.Length, at + 1)..]];
     }
 
-    /// <summary>Words in a row, a stray character among them here and there.</summary>
+    /// <summary>Returns a random sequence of words with occasional stray characters.</summary>
     protected static string Words(Prng random, string[] words, int most)
     {
         var text = new StringBuilder();
@@ -87,8 +88,8 @@ public abstract partial class FuzzTarget
     }
 
     [GeneratedRegex(@"^\S.{3,}", RegexOptions.Singleline)]
-    private static partial Regex Sentence();
+    private static partial Regex MessagePattern();
 }
 
-/// <summary>A decoder has returned what it must not; one sentence.</summary>
+/// <summary>Thrown when a decoder returns an invalid result.</summary>
 public sealed class FuzzException(string message) : Exception(message);

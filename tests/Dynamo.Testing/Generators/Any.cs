@@ -4,7 +4,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Random values of Core's types, out of a seeded generator: the same seed makes the same test.</summary>
+/// <summary>Seeded random generators for Core's types.</summary>
 internal static class Any
 {
     private static readonly string[] Letters = ["a", "Z", "0", " ", "-", "é", "€", "\U0001F600"];
@@ -69,7 +69,7 @@ internal static class Any
     public static VersionVector Vector(Prng random, int maxRanges = 12) =>
         VersionVector.Of([.. Many(random, maxRanges, Range)]);
 
-    /// <summary>A sound record of any shape; it need not be one that a history could have led to.</summary>
+    /// <summary>Returns a well-formed record, which need not be reachable by a real history.</summary>
     public static Record Record(Prng random)
     {
         var clock = Vector(random);

@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Random data types: their keys, rows and updates.</summary>
+/// <summary>Random generators for CRDT keys, rows and updates.</summary>
 internal static class AnyData
 {
     private static readonly DataKind[] Roots = [DataKind.Set, DataKind.Map, DataKind.GrowOnlySet, DataKind.HyperLogLog];
@@ -18,7 +18,7 @@ internal static class AnyData
         return random.Chance(0.5) ? key : key.At(Path(random));
     }
 
-    /// <summary>A place where something can be, of any kind and up to four maps deep.</summary>
+    /// <summary>Returns a path of any kind, up to four maps deep.</summary>
     public static DataPath Path(Prng random)
     {
         var path = DataPath.Root(Roots[random.Below(Roots.Length)]);
@@ -33,7 +33,7 @@ internal static class AnyData
         };
     }
 
-    /// <summary>What coordinators and replicas say to each other of a data type.</summary>
+    /// <summary>Returns a CRDT record as exchanged between coordinators and replicas.</summary>
     public static Record Record(Prng random)
     {
         var order = Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y));

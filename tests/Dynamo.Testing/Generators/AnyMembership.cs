@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Foundings, changes and histories for the membership tests, some of them random.</summary>
+/// <summary>Builders and random generators for bootstrap configurations, membership changes and histories.</summary>
 internal static class AnyMembership
 {
     public static readonly ChangeOrigin Origin = new(new NodeId("a"), "root", new Instant(1_700_000_000_000_000));
@@ -12,7 +12,7 @@ internal static class AnyMembership
 
     public static NodeId Node(string name) => new(name);
 
-    /// <summary>A founding out of texts such as "a b:2 c:1:west": name, weight, zone.</summary>
+    /// <summary>Parses a bootstrap configuration such as "a b:2 c:1:west" (name:weight:zone).</summary>
     public static Founding Founding(string members, int q = 64, int n = 3)
     {
         Assert.True(Core.Founding.TryCreate(
@@ -63,7 +63,7 @@ internal static class AnyMembership
     public static MembershipHistory Then(this MembershipHistory history, params string[] changes) =>
         history.Add(Commit(history, "a", changes));
 
-    /// <summary>The same history as a node gets it off the network: it shares nothing, no fold either.</summary>
+    /// <summary>Returns a deep copy made through the wire format, so that no cached state is shared.</summary>
     public static MembershipHistory Afresh(MembershipHistory history)
     {
         var writer = new WireWriter();
@@ -85,7 +85,7 @@ internal static class AnyMembership
         return History(string.Join(' ', members), 8 << random.Below(3), 1 + random.Below(4));
     }
 
-    /// <summary>Any change of any of eight nodes, most of them senseless where they come to stand.</summary>
+    /// <summary>Returns a random change to one of eight nodes. Most are invalid for any given history.</summary>
     public static MembershipChange Change(Prng random)
     {
         var node = Node(Names[random.Below(Names.Length)]);
@@ -104,7 +104,7 @@ internal static class AnyMembership
         };
     }
 
-    /// <summary>A commit that follows a history, or one that a node behind it might have made.</summary>
+    /// <summary>Returns a commit that follows the history, or one that a lagging node might have made.</summary>
     public static MembershipCommit Commit(Prng random, MembershipHistory on)
     {
         var lamport = random.Chance(0.7) ? on.Lamport + 1 : 1 + (ulong)random.Below((int)on.Lamport + 2);

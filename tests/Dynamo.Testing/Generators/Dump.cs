@@ -5,7 +5,9 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>A value as text, down to its last byte: record equality does not look into arrays and memory.</summary>
+/// <summary>
+/// Renders a value in full for comparison, because record equality ignores the contents of arrays and memory.
+/// </summary>
 internal static class Dump
 {
     public static string Of(object? value)

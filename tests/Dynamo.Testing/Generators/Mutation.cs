@@ -2,10 +2,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Small damage to valid bytes: what a bug, a bad disk or a bored attacker makes of them.</summary>
+/// <summary>Applies small random corruptions to valid bytes.</summary>
 internal static class Mutation
 {
-    private static readonly byte[] Telling = [0x00, 0x01, 0x7F, 0x80, 0xFF];
+    private static readonly byte[] BoundaryBytes = [0x00, 0x01, 0x7F, 0x80, 0xFF];
 
     public static byte[] Of(Prng random, byte[] valid)
     {
@@ -19,7 +19,7 @@ internal static class Mutation
                     bytes[at] ^= (byte)(1 << random.Below(8));
                     break;
                 case 1:
-                    bytes[at] = Telling[random.Below(Telling.Length)];
+                    bytes[at] = BoundaryBytes[random.Below(BoundaryBytes.Length)];
                     break;
                 case 2:
                     bytes.Insert(at, (byte)random.Next());

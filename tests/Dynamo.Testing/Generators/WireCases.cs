@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>How to make a random instance of each case that travels. A new case needs an entry here.</summary>
+/// <summary>Random generators for every message, request and outcome in the wire format. Add new cases here.</summary>
 internal static class WireCases
 {
     public static readonly ImmutableArray<Func<Prng, Message>> Messages =
@@ -170,7 +170,7 @@ internal static class WireCases
 
     private static Key? MaybeKey(Prng r) => r.Chance(0.3) ? null : Any.Key(r);
 
-    // One that leaves room for a mark.
+    // Leaves the top bit free, because some messages encode a flag with the ID.
     private static RequestId SmallId(Prng random) => new(random.Next() >> random.Below(64) >> 1);
 
     private static ImmutableSortedDictionary<string, PropertyEntry> Properties(Prng r)

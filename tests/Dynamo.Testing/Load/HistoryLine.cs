@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Dynamo.Testing.Load;
 
-/// <summary>What a client asked for.</summary>
+/// <summary>The kind of a client operation.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LoadKind>))]
 public enum LoadKind
 {
@@ -31,13 +31,13 @@ public sealed record HistoryLine
     /// <summary>The number, 1 or more; no two operations of a run have the same.</summary>
     public required long Id { get; init; }
 
-    /// <summary>Who asked.</summary>
+    /// <summary>The client's name.</summary>
     public required string Client { get; init; }
 
-    /// <summary>The node that was asked, from 0; null when a client library chose one.</summary>
+    /// <summary>The zero-based index of the target node, or null if the client library chose it.</summary>
     public int? Node { get; init; }
 
-    /// <summary>What was asked for.</summary>
+    /// <summary>The kind of operation.</summary>
     public required LoadKind Kind { get; init; }
 
     /// <summary>The key's name.</summary>
@@ -49,38 +49,38 @@ public sealed record HistoryLine
     /// <summary>When it ended, in microseconds since 1970.</summary>
     public required long Ended { get; init; }
 
-    /// <summary>Whether it did what it was asked; a get that finds nothing has.</summary>
+    /// <summary>Whether the operation succeeded. A get that finds nothing counts as successful.</summary>
     public required bool Succeeded { get; init; }
 
     /// <summary>Whether a delete found nothing to delete.</summary>
     public bool? Nothing { get; init; }
 
-    /// <summary>Whether it began after everything had healed, to see what is there.</summary>
+    /// <summary>Whether this is a final read, made after all faults had healed.</summary>
     public bool? AtTheEnd { get; init; }
 
-    /// <summary>What the node said instead of doing it; null when it succeeded.</summary>
+    /// <summary>The error, or null on success.</summary>
     public string? Error { get; init; }
 
-    /// <summary>The puts whose values the context given had been read with; null for none.</summary>
+    /// <summary>The IDs of the puts that were read with the supplied context, or null for none.</summary>
     public IReadOnlyList<long>? Given { get; init; }
 
     /// <summary>The context given, in base64; null for none.</summary>
     public string? Context { get; init; }
 
-    /// <summary>The puts whose values the answer showed; null for none.</summary>
+    /// <summary>The IDs of the puts whose values were returned, or null for none.</summary>
     public IReadOnlyList<long>? Shown { get; init; }
 
     /// <summary>Whether it is a put or delete that was acknowledged.</summary>
     [JsonIgnore]
     public bool IsAcknowledgedWrite => Succeeded && Kind != LoadKind.Get;
 
-    /// <summary>The time now, as histories count it.</summary>
+    /// <summary>The current time in microseconds since 1970.</summary>
     public static long Now => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>The line, without its end.</summary>
+    /// <summary>Serializes the line, without a line terminator.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Format);
 
-    /// <summary>Reads a line; null when it is none.</summary>
+    /// <summary>Parses a line, or returns null if it is invalid.</summary>
     public static HistoryLine? Parse(string line)
     {
         try

@@ -4,12 +4,13 @@ using System.Text;
 
 namespace Dynamo.Testing.Load;
 
-/// <summary>A node, asked over HTTP in Riak's dialect.</summary>
-/// <param name="http">The connection; its time limit is the client's patience.</param>
-/// <param name="url">The node's URL, without a slash at its end.</param>
-/// <param name="node">Its number, from 0.</param>
-/// <param name="query">Parameters of every request, such as <c>?r=1</c>; empty for none.</param>
-/// <param name="longValues">Bytes of the longest of those values that are long, one in sixteen: zeros stand before the number. 0 when all are short.</param>
+/// <summary>Sends load to one node through the Riak-compatible HTTP API.</summary>
+/// <param name="http">The HTTP client, whose timeout applies to every request.</param>
+/// <param name="url">The node's URL, without a trailing slash.</param>
+/// <param name="node">The node's zero-based index.</param>
+/// <param name="query">The query string of every request, such as <c>?r=1</c>; empty for none.</param>
+/// <param name="longValues">The maximum size in bytes to which one value in sixteen is zero-padded; 0 for no
+/// padding.</param>
 public sealed class HttpTarget(HttpClient http, string url, int? node, string query = "", int longValues = 0) : ILoadTarget
 {
     /// <inheritdoc/>
@@ -46,11 +47,11 @@ public sealed class HttpTarget(HttpClient http, string url, int? node, string qu
         }
         catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
         {
-            return LoadAnswer.Failed(fault is TaskCanceledException ? "no answer in time" : fault.Message);
+            return LoadAnswer.Failed(fault is TaskCanceledException ? "request timed out" : fault.Message);
         }
     }
 
-    // A value alone is a number; between the headers of several parts the bodies are the lines that are nothing but one.
+    // Every value is a number, so in a multipart response the bodies are the purely numeric lines.
     private static IEnumerable<long> Numbers(string body)
     {
         foreach (var line in body.Split('\n'))

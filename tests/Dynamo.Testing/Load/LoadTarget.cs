@@ -1,19 +1,22 @@
 namespace Dynamo.Testing.Load;
 
-/// <summary>What came back to a client.</summary>
-/// <param name="Succeeded">Whether it did what it was asked; a get that finds nothing has.</param>
-/// <param name="Error">What was said instead; null when it succeeded.</param>
-/// <param name="Context">The context that came along; empty for none.</param>
-/// <param name="Shown">The puts whose values were shown.</param>
-/// <param name="Nothing">Whether there was nothing to delete.</param>
+/// <summary>The response to a load client's request.</summary>
+/// <param name="Succeeded">Whether it succeeded. A get that finds nothing counts as successful.</param>
+/// <param name="Error">The error, or null on success.</param>
+/// <param name="Context">The returned context; empty for none.</param>
+/// <param name="Shown">The puts whose values were returned.</param>
+/// <param name="Nothing">Whether a delete found nothing to delete.</param>
 public sealed record LoadAnswer(
     bool Succeeded, string? Error, ReadOnlyMemory<byte> Context, IReadOnlyList<long> Shown, bool Nothing = false)
 {
-    /// <summary>A failure with its sentence.</summary>
-    public static LoadAnswer Failed(string sentence) => new(false, sentence, default, []);
+    /// <summary>Creates a failed response.</summary>
+    public static LoadAnswer Failed(string error) => new(false, error, default, []);
 }
 
-/// <summary>Where a client sends what it asks: a node over HTTP, or a client library. It never throws for what a fault can do.</summary>
+/// <summary>
+/// The destination of a client's requests: a node over HTTP, or the client library. Failures caused by faults are
+/// returned, not thrown.
+/// </summary>
 public interface ILoadTarget
 {
     /// <summary>The node, from 0; null when the library chooses.</summary>
