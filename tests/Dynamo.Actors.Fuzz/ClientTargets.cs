@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Fuzz;
 
-/// <summary>Batches between clients and nodes, in either direction: each is made whole and then damaged.</summary>
+/// <summary>Client protocol batches in either direction, generated as valid batches and then corrupted.</summary>
 public abstract class ClientBatchTarget : FuzzTarget
 {
     private byte[] _batch = [1], _other = [1];
-    private long _made;
+    private long _generated;
 
     public sealed override IReadOnlyList<string> Expected =>
         ["valid: read", "mutated: read", "mutated: refused", "cut: refused", "length bomb: refused", "spliced: refused", "random: refused"];
@@ -16,7 +16,7 @@ public abstract class ClientBatchTarget : FuzzTarget
 
     public sealed override byte[] Make(Prng random, out string kind)
     {
-        if (_made++ % 16 == 0)
+        if (_generated++ % 16 == 0)
         {
             var writer = new WireWriter();
             Write(writer, random, 1 + random.Below(4));
@@ -26,10 +26,10 @@ public abstract class ClientBatchTarget : FuzzTarget
         return Damage(random, _batch, _other, out kind);
     }
 
-    /// <summary>A place in an index.</summary>
+    /// <summary>Generates a random position in a secondary index.</summary>
     private protected static IndexPlace Place(Prng random) => new(Any.Bytes(random, random.Below(9)), Any.Bytes(random, random.Below(9)));
 
-    /// <summary>Writes a batch of so many entries.</summary>
+    /// <summary>Writes a batch with the given number of entries.</summary>
     protected abstract void Write(WireWriter writer, Prng random, int count);
 }
 
@@ -45,8 +45,8 @@ public sealed class ClientRequestsTarget : ClientBatchTarget
         ClientCodec.WriteHead(writer, requests.Count);
         foreach (var (correlation, request) in requests) ClientCodec.Write(writer, correlation, request);
         if (!ClientCodec.TryRead(writer.Written, out List<(ulong Correlation, ClientRequest Request)> again, out error))
-            throw new FuzzException($"Written anew it is refused: {error}");
-        return again.Count == requests.Count ? "read" : throw new FuzzException("Written anew it means something else.");
+            throw new FuzzException($"The batch is rejected after a round trip: {error}");
+        return again.Count == requests.Count ? "read" : throw new FuzzException("A round trip changed the batch.");
     }
 
     protected override void Write(WireWriter writer, Prng random, int count)
@@ -73,7 +73,7 @@ public sealed class ClientRequestsTarget : ClientBatchTarget
         };
 }
 
-/// <summary>Batches of answers that reach a client from nodes.</summary>
+/// <summary>Batches of responses that reach a client from nodes.</summary>
 public sealed class ClientRepliesTarget : ClientBatchTarget
 {
     public override string Name => "client-replies";
@@ -86,17 +86,17 @@ public sealed class ClientRepliesTarget : ClientBatchTarget
         ClientCodec.WriteReplyHead(writer, version, outcomes.Count);
         foreach (var (correlation, outcome) in outcomes) ClientCodec.Write(writer, correlation, outcome);
         if (!ClientCodec.TryRead(writer.Written, out List<(ulong Correlation, Outcome Outcome)> again, out _, out error))
-            throw new FuzzException($"Written anew it is refused: {error}");
-        return again.Count == outcomes.Count ? "read" : throw new FuzzException("Written anew it means something else.");
+            throw new FuzzException($"The batch is rejected after a round trip: {error}");
+        return again.Count == outcomes.Count ? "read" : throw new FuzzException("A round trip changed the batch.");
     }
 
     protected override void Write(WireWriter writer, Prng random, int count)
     {
         ClientCodec.WriteReplyHead(writer, random.Next(), count);
-        for (var i = 0; i < count; i++) ClientCodec.Write(writer, random.Next(), Answer(random));
+        for (var i = 0; i < count; i++) ClientCodec.Write(writer, random.Next(), RandomOutcome(random));
     }
 
-    private static Outcome Answer(Prng random) => random.Below(5) switch
+    private static Outcome RandomOutcome(Prng random) => random.Below(5) switch
     {
         0 => Found(random),
         1 => new NotFound(Any.Bytes(random, random.Below(40)), (long)random.Next()),

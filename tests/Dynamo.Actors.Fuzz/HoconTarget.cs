@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Fuzz;
 
-/// <summary>Files of configuration, up to Akka's model of them.</summary>
+/// <summary>Configuration files, parsed and converted to Akka's Config.</summary>
 public sealed class HoconTarget : FuzzTarget
 {
     private static readonly string[] Parts =
@@ -39,13 +39,13 @@ public sealed class HoconTarget : FuzzTarget
         reader.Add(new HoconSource("fuzz.conf", Encoding.UTF8.GetString(input.Span)));
         if (reader.ToConfig() is { } config)
         {
-            // Whoever reads a setting walks all of it.
+            // Traverse the whole tree, as reading a setting would.
             _ = config.ToString();
             return "read";
         }
 
         foreach (var error in errors) Refused(error);
-        return errors.Count > 0 ? "refused" : throw new FuzzException("It was refused without a sentence.");
+        return errors.Count > 0 ? "refused" : throw new FuzzException("Rejected without an error message.");
     }
 }
 
@@ -89,7 +89,7 @@ public sealed class SettingsTarget : FuzzTarget
         catch (ConfigException fault)
         {
             foreach (var error in fault.Errors) Refused(error);
-            return fault.Errors.Count > 0 ? "refused" : throw new FuzzException("It was refused without a sentence.");
+            return fault.Errors.Count > 0 ? "refused" : throw new FuzzException("Rejected without an error message.");
         }
     }
 }

@@ -6,15 +6,13 @@ using Dynamo.Storage;
 
 namespace Dynamo.Actors.Testing;
 
-/// <summary>
-/// Nodes in this process, each an actor system of its own, with Akka.Remote over loopback between them.
-/// </summary>
+/// <summary>In-process nodes, each with its own actor system, connected by Akka.Remote over loopback.</summary>
 public sealed class LoopbackCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    // A node of a test ends as a killed process does: at once, and without a word to the others.
-    private const string DieAtOnce = "akka.coordinated-shutdown.run-by-actor-system-terminate = off\n";
+    // A test node stops like a killed process: immediately, and without notifying its peers.
+    private const string NoGracefulShutdown = "akka.coordinated-shutdown.run-by-actor-system-terminate = off\n";
 
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeId, DynamoSystem> _nodes = [];
@@ -40,7 +38,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>HOCON that an operator adds for nodes that are started from now on.</summary>
     public string Hocon { get; set; } = "";
 
-    /// <summary>By how much the machine's clock is ahead for nodes that are started from now on.</summary>
+    /// <summary>The wall clock offset of nodes that are started from now on.</summary>
     public TimeSpan Ahead { get; set; }
 
     /// <summary>Changes the options of nodes that are started from now on.</summary>
@@ -50,7 +48,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     public ImmutableSortedDictionary<NodeId, NodeEndpoint> Endpoints { get; set; }
 
-    /// <summary>Whom nodes that are started from now on turn to beside the founding members.</summary>
+    /// <summary>The nodes that a node started from now on contacts in addition to the initial members.</summary>
     public ImmutableArray<NodeId> Contacts { get; set; } = [];
 
     public DynamoSystem this[int number] => _nodes[Name(number)];
@@ -64,15 +62,15 @@ public sealed class LoopbackCluster : IAsyncDisposable
         return founding;
     }
 
-    /// <summary>A cluster of which no node is running yet.</summary>
+    /// <summary>Creates a cluster without starting any node.</summary>
     public static LoopbackCluster Of(int count, string name = "test") =>
         new(Found(name, count), FreePorts([.. Enumerable.Range(1, count).Select(Name)]));
 
-    /// <summary>The same, with addresses for nodes that are no members yet.</summary>
+    /// <summary>Creates a cluster with additional addresses for nodes that can join later.</summary>
     public static LoopbackCluster OfAndMore(int count, int more) =>
         new(Found("test", count), FreePorts([.. Enumerable.Range(1, count + more).Select(Name)]));
 
-    /// <summary>Addresses at which nobody listens.</summary>
+    /// <summary>Assigns an unused loopback port to each node.</summary>
     public static ImmutableSortedDictionary<NodeId, NodeEndpoint> FreePorts(params NodeId[] names) =>
         names.Zip(Dynamo.Testing.FreePorts.Next(names.Length)).ToImmutableSortedDictionary(pair => pair.First, pair => new NodeEndpoint("127.0.0.1", pair.Second));
 
@@ -89,13 +87,15 @@ public sealed class LoopbackCluster : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Starts a process under a node's name that this class then forgets.</summary>
+    /// <summary>
+    /// Starts an instance under a node's name. The cluster does not track it, so the caller stops it.
+    /// </summary>
     public Task<DynamoSystem> Start(int number, IStorageEngine store, NodeEndpoint endpoint)
     {
         var self = Name(number);
         var akka = new AkkaSettings { Self = self, Host = endpoint.Host, Port = endpoint.Port, Settings = Settings };
-        var system = ActorSystem.Create(AkkaSettings.SystemName, akka.ToConfig(ConfigurationFactory.ParseString(DieAtOnce + Hocon)));
-        // Where a node is that joins later, the members learn from itself.
+        var system = ActorSystem.Create(AkkaSettings.SystemName, akka.ToConfig(ConfigurationFactory.ParseString(NoGracefulShutdown + Hocon)));
+        // Members learn the address of a joining node from that node, not from their configuration.
         var known = Endpoints.Where(e => Founding.Members.Any(m => m.Node == e.Key) || Contacts.Contains(e.Key))
             .ToImmutableSortedDictionary().SetItem(self, endpoint);
         var options = new DynamoActorOptions
@@ -106,7 +106,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         return DynamoSystem.StartAsync(system, Options(options), store);
     }
 
-    /// <summary>A node's store, also while it does not run.</summary>
+    /// <summary>Returns a node's store, whether or not the node is running.</summary>
     public MemoryEngine StoreOf(int number)
     {
         lock (_lock)
@@ -116,14 +116,14 @@ public sealed class LoopbackCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives a node that does not run an empty store.</summary>
+    /// <summary>Replaces the store of a stopped node with an empty one.</summary>
     public void Wipe(int number)
     {
         lock (_lock)
             if (_stores.Remove(Name(number), out var store)) store.Dispose();
     }
 
-    /// <summary>Ends a node; its store stays for the next start.</summary>
+    /// <summary>Stops a node and keeps its store for the next start.</summary>
     public async Task Kill(int number)
     {
         DynamoSystem? node;
@@ -133,16 +133,16 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     public Task UntilTheLivingSeeEachOther() => Until(
         () => _nodes.Values.All(n => n.Ring.Members.All(m => n.View.IsReachable(m.Node) == _nodes.ContainsKey(m.Node))),
-        "every node reaches the living and no others");
+        "exactly the running nodes are reachable");
 
-    /// <summary>Waits for a condition; fails with its words.</summary>
-    public static async Task Until(Func<bool> condition, string words)
+    /// <summary>Waits for a condition, and fails with its description on timeout.</summary>
+    public static async Task Until(Func<bool> condition, string description)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         while (!condition())
         {
-            if (deadline.IsCancellationRequested) Assert.Fail($"Not so within {Patience.TotalSeconds:0} s: {words}.");
+            if (deadline.IsCancellationRequested) Assert.Fail($"Timed out after {WaitTimeout.TotalSeconds:0} s waiting until {description}.");
             await poll.WaitForNextTickAsync(CancellationToken.None);
         }
     }

@@ -1,8 +1,7 @@
 namespace Dynamo.Actors.Testing;
 
-/// <summary>The clocks of a machine that shows the wrong time.</summary>
-/// <param name="ahead">By how much it is ahead.</param>
-public sealed class ShiftedTime(TimeSpan ahead) : TimeProvider
+/// <summary>A time provider whose wall clock is skewed by a fixed offset.</summary>
+public sealed class ShiftedTime(TimeSpan offset) : TimeProvider
 {
-    public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + ahead;
+    public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + offset;
 }

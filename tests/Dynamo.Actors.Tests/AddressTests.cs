@@ -10,15 +10,15 @@ using static Dynamo.Actors.Tests.Requests;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Nodes whose configurations write each other's addresses as people do.</summary>
+/// <summary>Peer addresses that are spelled differently on each node, or that point to the wrong service.</summary>
 public sealed class AddressTests
 {
     [Fact]
-    public async Task Nodes_that_spell_their_hosts_differently_are_one_cluster_and_take_in_another_one()
+    public async Task Nodes_that_spell_their_hosts_differently_form_one_cluster_and_accept_a_new_member()
     {
         await using var cluster = LoopbackCluster.OfAndMore(3, 1);
         var ports = cluster.Endpoints;
-        // How each writes node1 to node4: itself as the others do not.
+        // Each node's spelling of node1 to node4. Its own host is spelled differently from how the peers spell it.
         string[][] lists =
         [
             ["127.0.0.1", "127.0.0.1", "localhost"], ["localhost", "localhost", "127.0.0.1"], ["LocalHost", "127.0.0.1", "127.0.0.1"],
@@ -36,7 +36,7 @@ public sealed class AddressTests
         await cluster.Start(4);
         var origin = new ChangeOrigin(LoopbackCluster.Name(1), "test", default);
         await MembershipTests.Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), origin));
-        await LoopbackCluster.Until(() => cluster[4].View.Rings is { Next: null, Settled.Number: 1 }, "node4 works by the new ring");
+        await LoopbackCluster.Until(() => cluster[4].View.Rings is { Next: null, Settled.Number: 1 }, "node4 uses the new ring");
         await cluster.UntilTheLivingSeeEachOther();
         Assert.IsType<Found>(await cluster[4].Execute(Get(Key.Of("b", "k"))));
 
@@ -44,7 +44,7 @@ public sealed class AddressTests
     }
 
     [Fact]
-    public async Task Nodes_on_addresses_of_IPv6_are_a_cluster()
+    public async Task Nodes_with_IPv6_addresses_form_a_cluster()
     {
         if (!Socket.OSSupportsIPv6) return;
         await using var cluster = LoopbackCluster.Of(2);
@@ -58,24 +58,24 @@ public sealed class AddressTests
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "HTTP is spoken there")]
     [InlineData("SSH-2.0-OpenSSH_9.2\r\n", "something else than Akka.Remote is spoken there")]
-    public async Task A_port_at_which_something_else_is_spoken_is_named(string words, string sentence)
+    public async Task A_peer_port_that_speaks_another_protocol_is_reported(string response, string expected)
     {
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
-        var answering = Answer(other, System.Text.Encoding.ASCII.GetBytes(words));
-        var sentenceSaid = await Warning(_ => new NodeEndpoint("localhost", ((IPEndPoint)other.LocalEndpoint).Port));
-        Assert.Contains(sentence, sentenceSaid, StringComparison.Ordinal);
+        var responding = Respond(other, System.Text.Encoding.ASCII.GetBytes(response));
+        var logged = await Warning(_ => new NodeEndpoint("localhost", ((IPEndPoint)other.LocalEndpoint).Port));
+        Assert.Contains(expected, logged, StringComparison.Ordinal);
         other.Stop();
-        await answering;
+        await responding;
     }
 
     [Fact]
-    public async Task A_peer_that_is_said_to_be_where_another_node_is_is_named()
+    public async Task A_peer_address_that_points_to_the_local_node_is_reported()
     {
         Assert.Contains("this node itself", await Warning(static own => own with { Host = "localhost" }), StringComparison.Ordinal);
     }
 
-    private static async Task Answer(TcpListener listener, byte[] words)
+    private static async Task Respond(TcpListener listener, byte[] response)
     {
         try
         {
@@ -83,7 +83,7 @@ public sealed class AddressTests
             {
                 using var socket = await listener.AcceptSocketAsync();
                 await socket.ReceiveAsync(new byte[1024]);
-                await socket.SendAsync(words);
+                await socket.SendAsync(response);
             }
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
@@ -92,7 +92,7 @@ public sealed class AddressTests
         }
     }
 
-    // What node1 says of the address that node2 is said to be at.
+    // Returns the warning that node1 logs about the address configured for node2.
     private static async Task<string> Warning(Func<NodeEndpoint, NodeEndpoint> other)
     {
         var (node1, node2) = (LoopbackCluster.Name(1), LoopbackCluster.Name(2));
@@ -102,11 +102,11 @@ public sealed class AddressTests
         using var store = new MemoryEngine();
         try
         {
-            var said = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-            system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(said))), typeof(Warning));
+            var message = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+            system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(message))), typeof(Warning));
             await DynamoSystem.StartAsync(
                 system, new DynamoActorOptions { Self = node1, Founding = LoopbackCluster.Found("test", 2), Endpoints = endpoints.Add(node2, other(own)) }, store);
-            return await said.Task.WaitAsync(TimeSpan.FromSeconds(60));
+            return await message.Task.WaitAsync(TimeSpan.FromSeconds(60));
         }
         finally
         {
@@ -116,9 +116,9 @@ public sealed class AddressTests
 
     private sealed class Listener : ReceiveActor
     {
-        public Listener(TaskCompletionSource<string> said) => Receive<Warning>(warning =>
+        public Listener(TaskCompletionSource<string> message) => Receive<Warning>(warning =>
         {
-            if (warning.Message is NodeEvent { Name: EventNames.WrongAddress } happened) said.TrySetResult(happened.Sentence);
+            if (warning.Message is NodeEvent { Name: EventNames.WrongAddress } nodeEvent) message.TrySetResult(nodeEvent.Sentence);
         });
     }
 }

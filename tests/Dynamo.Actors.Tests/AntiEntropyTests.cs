@@ -4,13 +4,15 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>What the shells around the trees and the exchanges must not lose: views, deadlines, and all of it in a restart.</summary>
+/// <summary>
+/// The actors that host Merkle trees and anti-entropy exchanges: cluster views, deadlines and restarts.
+/// </summary>
 public sealed class AntiEntropyTests : NodeTestKit
 {
-    private static readonly Key Some = Key.Of("b", "k");
+    private static readonly Key TestKey = Key.Of("b", "k");
 
     [Fact]
-    public async Task A_repair_asks_both_replicas_of_a_pair_for_their_trees()
+    public async Task A_repair_requests_the_Merkle_trees_of_both_replicas_of_a_pair()
     {
         Wiring.View = ViewOf(Wiring, Node2);
         var replicas = CreateTestProbe();
@@ -34,7 +36,7 @@ public sealed class AntiEntropyTests : NodeTestKit
     }
 
     [Fact]
-    public async Task A_worker_that_failed_knows_the_cluster_again_and_that_it_has_forgotten_the_repair()
+    public async Task A_restarted_worker_recovers_the_cluster_view_and_reports_no_repair_in_progress()
     {
         Wiring.View = ViewOf(Wiring, Node2, Node3);
         var worker = Sys.ActorOf(Props.Create(() => new MerkleSyncWorker(Wiring)));
@@ -46,7 +48,7 @@ public sealed class AntiEntropyTests : NodeTestKit
     }
 
     [Fact]
-    public void A_replica_builds_its_tree_by_itself_also_after_it_has_failed()
+    public void A_replica_builds_its_tree_automatically_and_again_after_a_restart()
     {
         Wiring.View = ViewOf(Wiring, Node2);
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
@@ -80,22 +82,22 @@ public sealed class AntiEntropyTests : NodeTestKit
 
     private static ReplicaInput Input(Message message) => new(new PartitionId(0), Node2, message);
 
-    private static async Task<SyncProgress> Ask(IActorRef worker, Func<ProgressAnswer, object> question)
+    private static async Task<SyncProgress> Ask(IActorRef worker, Func<ProgressAnswer, object> createQuery)
     {
-        var answer = new ProgressAnswer();
-        worker.Tell(question(answer));
-        return await answer.Task.WaitAsync(TimeSpan.FromSeconds(60));
+        var response = new ProgressAnswer();
+        worker.Tell(createQuery(response));
+        return await response.Task.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
     private void Write(Action<ReplicaInput> tell)
     {
         var dot = new Dot(new ReplicaId(Node2, 1), 1);
         var record = Core.Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 1, new Value()), new DotRange(dot.Replica, 1, 1));
-        tell(Input(new ReplicaPut(new RequestId(1), new PartitionId(0), Some, record, default, PutReason.Write)));
+        tell(Input(new ReplicaPut(new RequestId(1), new PartitionId(0), TestKey, record, default, PutReason.Write)));
         Probe(Wiring.Link).FishForMessage<ToNodes>(static m => m.Messages[0].Message is ReplicaPutReply { Durable: true });
     }
 
-    // Asks until the tree is built.
+    // Polls until the tree is built.
     private ulong RootOf(Action<ReplicaInput> tell, int nVal)
     {
         while (true)

@@ -3,13 +3,13 @@ using Dynamo.Testing;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Batches between clients and nodes that nobody would send are refused with sentences; Dynamo.Actors.Fuzz runs more of them.</summary>
+/// <summary>Malformed client batches are rejected with an error message. Dynamo.Actors.Fuzz runs more inputs.</summary>
 public sealed class ClientFuzzTests
 {
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Nothing_in_a_batch_is_an_unhandled_fault(bool requests)
+    public void No_batch_causes_an_unhandled_exception(bool requests)
     {
         var run = new FuzzRun(requests ? new ClientRequestsTarget() : new ClientRepliesTarget(), 7);
         run.Run(20_000);

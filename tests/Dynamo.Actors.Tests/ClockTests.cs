@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Real nodes notice whose clock is wrong.</summary>
+/// <summary>Clock skew detection between real nodes.</summary>
 public sealed class ClockTests
 {
     [Fact]
-    public async Task A_node_an_hour_ahead_takes_no_requests_until_it_starts_with_the_right_time()
+    public async Task A_node_an_hour_ahead_rejects_requests_until_it_restarts_with_the_correct_time()
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
@@ -18,9 +18,9 @@ public sealed class ClockTests
         cluster.Ahead = TimeSpan.FromHours(1);
         await cluster.Start(3);
         await LoopbackCluster.Until(() => cluster[3].View.Clock.IsWrong && cluster[1].View.Clock.Doubt.Length > 0, "node3 and node1 notice it");
-        var refused = Assert.IsType<NotReady>(await cluster[3].Execute(new GetRequest(key, GetOptions.None)));
-        Assert.Equal("node3's clock is 60 min ahead of most members'.", refused.Sentence);
-        Assert.Equal(refused.Sentence, cluster[1].View.Clock.Doubt);
+        var rejected = Assert.IsType<NotReady>(await cluster[3].Execute(new GetRequest(key, GetOptions.None)));
+        Assert.Equal("node3's clock is 60 min ahead of most members'.", rejected.Sentence);
+        Assert.Equal(rejected.Sentence, cluster[1].View.Clock.Doubt);
         Assert.InRange(cluster[1].Reading().ClocksAhead["node3"], 3_590, 3_610);
         Assert.False(cluster[3].Reading().IsServing);
         Assert.IsType<Found>(await cluster[1].Execute(new GetRequest(key, new GetOptions { R = QuorumSize.All })));

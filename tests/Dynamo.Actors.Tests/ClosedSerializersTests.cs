@@ -9,26 +9,26 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>No serializer of a node or of a client makes an object of a type that the sender names.</summary>
+/// <summary>No serializer on a node or a client instantiates a type that the sender chooses.</summary>
 public sealed class ClosedSerializersTests : IAsyncLifetime
 {
-    // What Akka has by default, and what a stranger sends with.
-    private const string Stock = "akka { loglevel = ERROR, actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 } }";
+    // Akka's default configuration, which an untrusted sender uses.
+    private const string DefaultConfig = "akka { loglevel = ERROR, actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 } }";
     private readonly ActorSystem _node = ActorSystem.Create(
         "dynamo", new AkkaSettings { Self = new NodeId("node1"), Host = "127.0.0.1", Port = 0 }.ToConfig(ConfigurationFactory.ParseString("akka.loglevel = ERROR")));
     private readonly ActorSystem _client = ActorSystem.Create("shop", OwnSystem.Settings("127.0.0.1"));
-    private readonly ActorSystem _stranger = ActorSystem.Create("stranger", Stock);
+    private readonly ActorSystem _untrusted = ActorSystem.Create("stranger", DefaultConfig);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => Task.WhenAll(_node.Terminate(), _client.Terminate(), _stranger.Terminate());
+    public Task DisposeAsync() => Task.WhenAll(_node.Terminate(), _client.Terminate(), _untrusted.Terminate());
 
-    private static class Made
+    private static class Instances
     {
         public static int Exceptions, Messages;
     }
 
-    /// <summary>Notices that somebody has made one from bytes.</summary>
+    /// <summary>An exception that counts how often it is deserialized.</summary>
     [Serializable]
     public sealed class PlantedException : Exception
     {
@@ -36,16 +36,16 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
         {
         }
 
-#pragma warning disable SYSLIB0051 // The constructor that Akka's exceptions come to life by.
+#pragma warning disable SYSLIB0051 // The constructor that Akka uses to deserialize exceptions.
         private PlantedException(SerializationInfo info, StreamingContext context)
-            : base(info, context) => Interlocked.Increment(ref Made.Exceptions);
+            : base(info, context) => Interlocked.Increment(ref Instances.Exceptions);
 #pragma warning restore SYSLIB0051
     }
 
-    /// <summary>The same, for a serializer that calls a constructor without parameters.</summary>
+    /// <summary>A message that counts calls of its parameterless constructor.</summary>
     public sealed class PlantedMessage
     {
-        public PlantedMessage() => Interlocked.Increment(ref Made.Messages);
+        public PlantedMessage() => Interlocked.Increment(ref Instances.Messages);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
             "9 AkkaPublications", "15 ClusterClientMessageSerializer", "16 AkkaMiscMessages", "17 PrimitiveSerializers",
             "7301 DynamoSerializer", "7302 ClientSerializer", "7303 CommandSerializer",
         ],
-        In(_node));
+        SerializersOf(_node));
 
     [Fact]
     public void A_client_has_these_serializers_and_no_others() => Assert.Equal(
@@ -64,17 +64,17 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
             "15 ClusterClientMessageSerializer", "16 AkkaMiscMessages", "17 PrimitiveSerializers", "22 WatchMessages", "7302 ClientSerializer",
             "7303 CommandSerializer",
         ],
-        In(_client));
+        SerializersOf(_client));
 
     [Fact]
-    public void Every_type_is_bound_to_one_of_them_and_any_other_type_to_the_one_that_refuses()
+    public void Every_binding_uses_an_allowed_serializer_and_unbound_types_are_rejected()
     {
         foreach (var system in new[] { _node, _client })
         {
             Assert.IsType<RefusingSerializer>(system.Serialization.FindSerializerForType(typeof(object)));
-            var allowed = In(system);
+            var allowed = SerializersOf(system);
             var bindings = system.Settings.Config.GetConfig("akka.actor.serialization-bindings").AsEnumerable().ToList();
-            Assert.True(bindings.Count > 20, "Hardly any binding was looked at.");
+            Assert.True(bindings.Count > 20, "Too few bindings were found.");
             foreach (var (type, _) in bindings)
             {
                 if (Type.GetType(type) is not { } bound) continue;
@@ -85,50 +85,50 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_failure_makes_an_exception_with_Akkas_own_serializers_and_none_with_these()
+    public void Exceptions_are_deserialized_by_Akkas_default_serializers_but_not_by_ours()
     {
-        Made.Exceptions = 0;
+        Instances.Exceptions = 0;
         foreach (object message in (object[])[new Status.Failure(new PlantedException()), new Recreate(new PlantedException())])
         {
-            var (id, manifest, bytes) = Sent(message);
-            _stranger.Serialization.Deserialize(bytes, id, manifest);
-            Assert.Equal(1, Interlocked.Exchange(ref Made.Exceptions, 0));
+            var (id, manifest, bytes) = Serialize(message);
+            _untrusted.Serialization.Deserialize(bytes, id, manifest);
+            Assert.Equal(1, Interlocked.Exchange(ref Instances.Exceptions, 0));
             foreach (var system in new[] { _node, _client })
                 Assert.Throws<SerializationException>(() => system.Serialization.Deserialize(bytes, id, manifest));
-            // Nor inside an envelope.
-            var (outerId, outerManifest, outer) = Sent(new ActorSelectionMessage(message is Status.Failure ? message : new Identify(message), []));
+            // Wrapping the message in an envelope makes no difference.
+            var (outerId, outerManifest, outer) = Serialize(new ActorSelectionMessage(message is Status.Failure ? message : new Identify(message), []));
             foreach (var system in new[] { _node, _client })
                 Assert.Throws<SerializationException>(() => system.Serialization.Deserialize(outer, outerId, outerManifest));
         }
 
-        Assert.Equal(0, Made.Exceptions);
+        Assert.Equal(0, Instances.Exceptions);
     }
 
     [Fact]
-    public void Protobuf_makes_any_type_with_Akkas_own_serializers_and_none_with_these()
+    public void Arbitrary_types_are_instantiated_by_Akkas_protobuf_serializer_but_not_by_ours()
     {
-        Made.Messages = 0;
+        Instances.Messages = 0;
         var manifest = typeof(PlantedMessage).AssemblyQualifiedName!;
-        Assert.Throws<ArgumentException>(() => _stranger.Serialization.Deserialize([], 2, manifest));
-        Assert.Equal(1, Made.Messages);
+        Assert.Throws<ArgumentException>(() => _untrusted.Serialization.Deserialize([], 2, manifest));
+        Assert.Equal(1, Instances.Messages);
         foreach (var system in new[] { _node, _client })
             Assert.Throws<SerializationException>(() => system.Serialization.Deserialize([], 2, manifest));
-        Assert.Equal(1, Made.Messages);
+        Assert.Equal(1, Instances.Messages);
     }
 
     [Fact]
-    public void Nobody_tells_an_actor_from_afar_to_stop_suspend_or_begin_anew()
+    public void Remote_stop_suspend_and_resume_messages_are_rejected()
     {
         foreach (object message in (object[])[new Suspend(), new Terminate(), new Resume(null), Kill.Instance, PoisonPill.Instance])
         {
-            var (id, manifest, bytes) = Sent(message);
+            var (id, manifest, bytes) = Serialize(message);
             foreach (var system in new[] { _node, _client })
                 Assert.Throws<SerializationException>(() => system.Serialization.Deserialize(bytes, id, manifest));
         }
     }
 
     [Fact]
-    public void Envelopes_inside_one_another_end_before_the_stack_does()
+    public void Deeply_nested_envelopes_are_rejected_before_the_stack_overflows()
     {
         foreach (var depth in (int[])[2, 8])
         {
@@ -146,7 +146,7 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
             }
         }
 
-        // And a refusal leaves nothing behind that would make the next honest message too deep.
+        // A rejection resets the depth counter, so the next valid message is accepted.
         var (again, name, good) = Nested(8);
         Assert.NotNull(_node.Serialization.Deserialize(good, again, name));
     }
@@ -155,18 +155,18 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
     {
         object message = "hello";
         for (var i = 0; i < depth; i++) message = new ActorSelectionMessage(message, []);
-        return Sent(message);
+        return Serialize(message);
     }
 
-    // As a stranger's Akka would put it on the wire.
-    private (int Id, string Manifest, byte[] Bytes) Sent(object message)
+    // Serializes a message as a default Akka system would.
+    private (int Id, string Manifest, byte[] Bytes) Serialize(object message)
     {
-        var serializer = _stranger.Serialization.FindSerializerFor(message);
+        var serializer = _untrusted.Serialization.FindSerializerFor(message);
         return (serializer.Identifier, Akka.Serialization.Serialization.ManifestFor(serializer, message), serializer.ToBinary(message));
     }
 
-    // Akka shows its table to nobody; a release that names it otherwise fails here and not in silence.
-    private static List<string> In(ActorSystem system)
+    // Akka's serializer table is private. If a release renames the field, this throws instead of passing silently.
+    private static List<string> SerializersOf(ActorSystem system)
     {
         var table = typeof(Akka.Serialization.Serialization)
             .GetField("_serializersById", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(system.Serialization);

@@ -5,11 +5,11 @@ using static Dynamo.Actors.Tests.Requests;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Whole nodes over real Akka.Remote connections: what the shell must not lose on the way.</summary>
+/// <summary>End-to-end behavior of nodes connected by Akka.Remote.</summary>
 public sealed class ClusterTests
 {
     [Fact]
-    public async Task What_one_node_stores_another_one_reads()
+    public async Task A_value_written_through_one_node_is_read_through_another()
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
@@ -29,7 +29,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_value_larger_than_a_frame_travels_whole()
+    public async Task A_value_larger_than_a_frame_is_transferred_intact()
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
@@ -46,7 +46,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_counter_counts_at_whatever_node_it_is_added_to()
+    public async Task A_counter_can_be_incremented_through_any_node()
     {
         await using var cluster = LoopbackCluster.Of(5);
         await cluster.StartAll();
@@ -107,7 +107,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Nodes_of_another_founding_are_strangers()
+    public async Task Nodes_with_a_different_bootstrap_configuration_are_rejected()
     {
         await using var cluster = LoopbackCluster.Of(2);
         await cluster.StartAll();
@@ -116,13 +116,13 @@ public sealed class ClusterTests
         await other.Start(1);
         await LoopbackCluster.Until(
             () => cluster[2].Counters()[CounterNames.InputsRefused] > 2,
-            "the stranger's pings have been refused");
+            "the other cluster's pings have been rejected");
         Assert.True(cluster[2].View.IsReachable(LoopbackCluster.Name(1)));
         Assert.False(other[1].View.IsReachable(LoopbackCluster.Name(2)));
     }
 
     [Fact]
-    public async Task Who_asks_a_node_that_has_stopped_is_told()
+    public async Task A_stopped_node_responds_with_NotReady()
     {
         await using var cluster = LoopbackCluster.Of(1);
         await cluster.StartAll();

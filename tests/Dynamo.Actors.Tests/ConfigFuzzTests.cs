@@ -4,13 +4,15 @@ using Dynamo.Testing;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Configurations that nobody would write are read or refused with sentences; Dynamo.Actors.Fuzz runs more of them.</summary>
+/// <summary>
+/// Malformed configurations are parsed or rejected with an error. Dynamo.Actors.Fuzz runs more inputs.
+/// </summary>
 public sealed class ConfigFuzzTests
 {
     [Theory]
     [InlineData("hocon", 20_000)]
     [InlineData("settings", 1_000)]
-    public void Nothing_in_a_configuration_is_an_unhandled_fault(string name, int count)
+    public void No_configuration_causes_an_unhandled_exception(string name, int count)
     {
         var run = new FuzzRun(name == "hocon" ? new HoconTarget() : new SettingsTarget(), 7);
         run.Run(count);
@@ -19,7 +21,7 @@ public sealed class ConfigFuzzTests
         Assert.True(run.Seen.Keys.Any(static k => k.EndsWith(": read", StringComparison.Ordinal)) && run.Seen.Keys.Any(static k => k.EndsWith(": refused", StringComparison.Ordinal)));
     }
 
-    // Akka's parser waits for the end of the first five for ever, and whoever reads the others overflows the stack or the memory.
+    // Akka's parser loops forever on the first five inputs. Resolving the others exhausts the stack or the memory.
     [Theory]
     [InlineData("a = [=]", "= cannot stand in a text without quotes")]
     [InlineData("a = [b: c]", ": cannot stand in a text without quotes")]
@@ -29,17 +31,17 @@ public sealed class ConfigFuzzTests
     [InlineData("a = ${a}", "there is no")]
     [InlineData("a = ${b}\nb = [1, { c = ${a} }]", "leads back to itself")]
     [InlineData("a { b = ${a} }", "leads back to itself")]
-    public void What_would_never_end_is_refused_in_a_sentence(string text, string says)
+    public void Input_that_would_hang_the_parser_is_rejected_with_an_error(string text, string expected)
     {
         var errors = new List<string>();
         var reader = new HoconReader(errors);
         reader.Add(new HoconSource("x.conf", text));
         Assert.Null(reader.ToConfig());
-        Assert.Contains(says, errors[0], StringComparison.Ordinal);
+        Assert.Contains(expected, errors[0], StringComparison.Ordinal);
     }
 
     [Fact]
-    public void References_that_double_each_other_do_not_fill_the_memory()
+    public void Exponentially_growing_substitutions_do_not_exhaust_memory()
     {
         foreach (var first in (string[])["a0 = x", "a0 = [x]"])
         {
@@ -52,7 +54,7 @@ public sealed class ConfigFuzzTests
     }
 
     [Fact]
-    public void Brackets_a_hundred_deep_are_enough()
+    public void Nesting_is_limited_to_100_levels()
     {
         var target = new HoconTarget();
         Assert.Equal("read", target.Try(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("a {", 100)) + new string('}', 100))));

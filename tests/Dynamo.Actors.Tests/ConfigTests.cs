@@ -6,13 +6,13 @@ using Dynamo.Storage;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Every setting has one documented default, and everything that is wrong is said at once.</summary>
+/// <summary>Every setting has one documented default, and all configuration errors are reported together.</summary>
 public sealed class ConfigTests : IDisposable
 {
     private const string Members = """dynamo.cluster.members=["node1@127.0.0.1:9001", "node2@127.0.0.1:9002", "node3@10.0.0.3:9003"]""";
 
-    // The only default that the machine decides.
-    private static readonly SqliteOptions OfThisMachine = new()
+    // The row cache size is the only default that depends on the machine.
+    private static readonly SqliteOptions DefaultStorage = new()
     {
         Folder = "./data",
         RowCacheBytes = SqliteOptions.RowCacheFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
@@ -30,7 +30,7 @@ public sealed class ConfigTests : IDisposable
         Assert.Equal((new NodeId("node1"), "dynamo", 256, 3), (
             config.Node.Self, config.Node.Founding.ClusterName, config.Node.Founding.PartitionCount, config.Node.Founding.TargetNVal));
         Assert.Equal(new NodeEndpoint("10.0.0.3", 9003), config.Node.Endpoints[new NodeId("node3")]);
-        Assert.Equal(OfThisMachine, config.Storage);
+        Assert.Equal(DefaultStorage, config.Storage);
         Assert.Equal(("127.0.0.1", 8098, null, 1024), (config.HttpHost, config.HttpPort, config.HttpToken, config.HttpMaxConcurrent));
         Assert.Equal(("127.0.0.1", 9001), (config.Akka.Host, config.Akka.Port));
         Assert.Equal("", config.Exposure());
@@ -39,9 +39,9 @@ public sealed class ConfigTests : IDisposable
     [Fact]
     public void Every_setting_of_the_reference_is_read()
     {
-        // A group where a value belongs: whoever reads the setting complains, and a setting that nobody reads is found.
+        // Replacing a value with an object causes an error only if the setting is read, which exposes unused settings.
         var leaves = Leaves("dynamo", ConfigurationFactory.ParseString(NodeConfig.Reference).GetValue("dynamo")).ToList();
-        Assert.True(leaves.Count > 35, "The reference has been read.");
+        Assert.True(leaves.Count > 35, "Too few settings were found in reference.conf.");
         foreach (var leaf in leaves)
             Assert.Contains(Errors($"{leaf}={{ x = 1 }}"), e => e.StartsWith(leaf, StringComparison.Ordinal));
     }
@@ -68,7 +68,7 @@ public sealed class ConfigTests : IDisposable
     [InlineData("ftp://db1.example.org")]
     [InlineData("http://0.0.0.0:8098")]
     [InlineData("http://db1.example.org/?a=b")]
-    public void What_is_no_address_is_not_announced(string url) =>
+    public void An_invalid_HTTP_URL_is_rejected(string url) =>
         Assert.Equal([$"dynamo.http.url is \"{url}\"; it must be an address such as https://db1.example.org:8098, of at most 400 characters."], Errors($"dynamo.http.url=\"{url}\""));
 
     [Theory]
@@ -100,27 +100,27 @@ public sealed class ConfigTests : IDisposable
     [InlineData("dynamo.cluster.members=[{name=node1, host=h, port=1, wieght=2}]", "dynamo.cluster.members has an entry with wieght, which is not a setting; there are name, host, port, weight, zone.")]
     [InlineData("dynamo.siblings.max-record-bytes=1KiB", "dynamo.siblings.max-record-bytes is below dynamo.requests.max-value-bytes, so that the largest value could not be put.")]
     [InlineData("nonsense", "-D nonsense is not of the form key=value.")]
-    public void A_wrong_setting_is_named_in_one_sentence(string assignment, string sentence) =>
-        Assert.Equal([sentence], Errors(assignment));
+    public void An_invalid_setting_produces_one_error_that_names_it(string assignment, string expected) =>
+        Assert.Equal([expected], Errors(assignment));
 
     [Fact]
-    public void The_engine_buffered_is_sqlite_with_a_buffer_of_the_size_that_is_set()
+    public void The_buffered_engine_is_SQLite_with_the_configured_buffer_limits()
     {
-        Assert.Equal(OfThisMachine with { Buffer = new BufferLimits() }, Load("dynamo.storage.engine=buffered").Storage);
+        Assert.Equal(DefaultStorage with { Buffer = new BufferLimits() }, Load("dynamo.storage.engine=buffered").Storage);
         Assert.Equal(
             new BufferLimits { MaxWrites = 7, MaxBytes = 1 << 20 },
             Load("dynamo.storage={ engine = buffered, buffer { max-writes = 7, max-bytes = 1MiB } }").Storage!.Buffer);
     }
 
     [Fact]
-    public void The_row_cache_is_a_share_of_the_memory_or_what_is_set()
+    public void The_row_cache_defaults_to_a_share_of_memory_and_can_be_configured()
     {
         Assert.Equal([16L << 20, 128L << 20, 1L << 30], new[] { 128L << 20, 2L << 30, 256L << 30 }.Select(SqliteOptions.RowCacheFor));
         Assert.Equal(3L << 20, Load("dynamo.storage.row-cache=3MiB").Storage!.RowCacheBytes);
     }
 
     [Fact]
-    public void Anti_entropy_is_slowed_down_hurried_or_left_to_administrators()
+    public void Anti_entropy_can_be_tuned_or_turned_off()
     {
         var settings = Load(
             "dynamo.anti-entropy={ round = off, after-return = 0s, pause = 1m, window = 7, keys-per-second = 9, tree-expiry = 365d }")
@@ -140,7 +140,7 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void Everything_that_is_wrong_is_said_at_once() =>
+    public void All_errors_are_reported_together() =>
         Assert.Equal(4, Errors("dynamo.htp.port=1", "dynamo.http.port=x", "dynamo.gossip.every=1", "dynamo.storage.sync=never").Count);
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void Files_include_files_and_variables_fill_in_what_is_set()
+    public void Includes_and_environment_variables_are_resolved()
     {
         var set = $"DYNAMO_TEST_{Guid.NewGuid():N}".ToUpperInvariant();
         Environment.SetEnvironmentVariable(set, "node2");
@@ -183,14 +183,14 @@ public sealed class ConfigTests : IDisposable
     [InlineData("a = 1\ndynamo.x = ]", "line 2, column 12: ] ")]
     [InlineData("dynamo.x = \"y", "line 1, column 12: a text in quotes is never closed.")]
     [InlineData("include \"no-such.conf\"", "no-such.conf cannot be read")]
-    public void A_file_that_is_not_sound_is_refused_with_the_line(string text, string part)
+    public void A_malformed_file_is_rejected_with_the_line_number(string text, string part)
     {
         var file = Write("bad.conf", text);
         Assert.Contains(part, Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(file, [])).Errors), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void What_is_below_akka_reaches_Akka()
+    public void Akka_settings_are_passed_to_Akka()
     {
         var config = Load("akka.remote.retry-gate-closed-for=2s");
         Assert.Equal(TimeSpan.FromSeconds(2), config.Akka.ToConfig(config.Hocon).GetTimeSpan("akka.remote.retry-gate-closed-for"));
@@ -198,7 +198,7 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void Actors_of_an_application_are_trusted_beside_those_that_nodes_need()
+    public void Trusted_selection_paths_are_added_to_the_built_in_ones()
     {
         const string setting = "akka.remote.trusted-selection-paths";
         var (usual, config) = (Load().Akka.ToConfig(Load().Hocon).GetStringList(setting), Load($"{setting}=[\"/user/basket\"]"));
@@ -207,7 +207,7 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void What_is_wrong_below_akka_is_one_sentence_too()
+    public void An_invalid_Akka_setting_produces_one_error()
     {
         var config = Load("akka.actor.provider=nonsense");
         var fault = Assert.Throws<ConfigException>(() => config.Akka.CreateSystem(config.Hocon));
@@ -241,7 +241,7 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void A_node_open_to_the_outside_says_so()
+    public void A_node_that_is_exposed_to_the_network_warns_about_it()
     {
         Assert.Equal("", Load().Exposure());
         Assert.Equal("", Load("dynamo.remote.bind-host=\"::1\"").Exposure());
@@ -253,16 +253,16 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void The_token_may_stand_in_a_file_and_is_never_in_a_sentence()
+    public void The_token_can_be_read_from_a_file_and_never_appears_in_errors()
     {
         var file = Write("token", "s3cret\n").Replace('\\', '/');
         Assert.Equal("s3cret", Load($"dynamo.http.token-file={file}").HttpToken);
         Assert.Equal("s3cret", Load("dynamo.http.token=s3cret").HttpToken);
         Assert.Null(Load().HttpToken);
-        var wrong = Write("wrong", "s3cret words").Replace('\\', '/');
+        var invalid = Write("wrong", "s3cret words").Replace('\\', '/');
         foreach (var errors in new[]
         {
-            Errors($"dynamo.http.token-file={_folder}/none"), Errors($"dynamo.http.token-file={wrong}"),
+            Errors($"dynamo.http.token-file={_folder}/none"), Errors($"dynamo.http.token-file={invalid}"),
             Errors($"dynamo.http.token-file={file}", "dynamo.http.token=s3cret2"), Errors($"dynamo.http.token-file={Write("empty", "")}"),
         })
         {
@@ -271,7 +271,7 @@ public sealed class ConfigTests : IDisposable
         }
     }
 
-    // Certificates and secrets are not on this machine.
+    // The certificates and secrets that the shipped files refer to do not exist on the test machine.
     private static readonly string[] NoFiles =
         ["dynamo.remote.tls.enabled=off", "dynamo.http.tls.enabled=off", "dynamo.cluster.key-file=", "dynamo.http.token-file="];
 
@@ -287,7 +287,7 @@ public sealed class ConfigTests : IDisposable
     [InlineData("cluster-5.conf", "node5")]
     [InlineData("production.conf", "node1")]
     [InlineData("tls.conf", "node3")]
-    public void The_files_in_config_are_good(string file, string node)
+    public void The_shipped_configuration_files_are_valid(string file, string node)
     {
         var path = Path.Combine(AppContext.BaseDirectory, "config", file);
         Environment.SetEnvironmentVariable("DYNAMO_HTTP_TOKEN", "secret");
@@ -295,7 +295,7 @@ public sealed class ConfigTests : IDisposable
     }
 
     [Fact]
-    public void The_file_for_production_needs_no_other_beside_it()
+    public void The_production_configuration_is_self_contained()
     {
         Environment.SetEnvironmentVariable("NODE_NAME", "node2");
         var alone = Write("alone.conf", File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "config", "production.conf")));

@@ -11,14 +11,14 @@ public sealed partial class DeploymentTests
     private static readonly string Yaml = Read("kubernetes.yaml");
 
     [Fact]
-    public void The_configuration_of_the_pods_is_sound_and_its_ports_are_those_of_the_services()
+    public void The_pod_configuration_is_valid_and_its_ports_match_the_services()
     {
         var folder = Directory.CreateTempSubdirectory("dynamo-pods-").FullName;
         var file = Path.Combine(folder, "node.conf");
         var before = Environment.GetEnvironmentVariable("POD_NAME");
         try
         {
-            // The secret has what the command at the file's head puts there.
+            // Recreate the secret as the command at the top of kubernetes.yaml does.
             File.WriteAllText(file, Config().Replace("/etc/dynamo-tls", folder.Replace('\\', '/'), StringComparison.Ordinal));
             foreach (var secret in (string[])["key", "token"])
             {
@@ -27,7 +27,7 @@ public sealed partial class DeploymentTests
             }
 
             DevelopmentCertificates.Create(new CertificateOptions { Folder = folder, Hosts = ["dynamo-http"] }, DateTimeOffset.UtcNow);
-            // What the file asks the environment for, the pod must give.
+            // The pod must define the environment variables that the configuration uses.
             Assert.Contains("- name: POD_NAME", Yaml);
             Environment.SetEnvironmentVariable("POD_NAME", "dynamo-1");
 
@@ -39,7 +39,7 @@ public sealed partial class DeploymentTests
             Assert.StartsWith("/var/lib/dynamo/", config.Storage!.Folder);
             Assert.Equal(3, Regex.Count(Yaml, "(port|containerPort): 8098"));
             Assert.Equal(2, Regex.Count(Yaml, "(port|containerPort): 9001"));
-            // A fourth pod joins: it is none of the first members and says where it is.
+            // A fourth pod is not an initial member, so it has to specify its own address.
             Environment.SetEnvironmentVariable("POD_NAME", "dynamo-3");
             Assert.Contains("-D \"dynamo.node.address=$POD_NAME.dynamo:9001\"", Yaml);
             Assert.Equal("dynamo-3.dynamo", NodeConfig.Load(file, ["dynamo.node.address=dynamo-3.dynamo:9001"]).Akka.Host);
@@ -54,7 +54,7 @@ public sealed partial class DeploymentTests
     }
 
     [Fact]
-    public void Container_and_pods_run_as_the_same_user_over_the_same_folder()
+    public void The_container_and_the_pods_use_the_same_user_and_data_directory()
     {
         var docker = Read("Dockerfile");
         Assert.Contains("USER 1654", docker);

@@ -3,7 +3,9 @@ using Akka.Configuration;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Files as people write and save them mean what everybody sees in them, or a sentence shows the place and names the cause.</summary>
+/// <summary>
+/// Configuration files parse as their authors expect, or fail with an error that gives the position and cause.
+/// </summary>
 public sealed class HoconTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-hocon").FullName;
@@ -53,14 +55,14 @@ public sealed class HoconTests : IDisposable
     [InlineData("x = a\nx = ${x}b", "ab")]
     [InlineData("\ufeffx = 5\r\n\u00a0y = 6\r\n", "5")]
     [InlineData("y = 6\rx = 5\rz = 7", "5")]
-    public void A_text_is_what_everybody_sees_in_it(string text, string? x)
+    public void Strings_are_parsed_as_written(string text, string? x)
     {
         if (x is null) Assert.Contains("} closes nothing", Assert.Single(Errors(text)), StringComparison.Ordinal);
         else Assert.Equal(x, Read(text).GetValue("x").Values[0].GetString());
     }
 
     [Fact]
-    public void Groups_and_lists_are_added_to()
+    public void Objects_are_merged_and_lists_are_concatenated()
     {
         var config = Read("""
             base { port = 1, name = base }
@@ -91,7 +93,7 @@ public sealed class HoconTests : IDisposable
     [InlineData("null")]
     [InlineData("two\nlines")]
     [InlineData("")]
-    public void A_variable_is_a_value_whatever_is_in_it(string value)
+    public void The_value_of_an_environment_variable_is_never_parsed_as_HOCON(string value)
     {
         Environment.SetEnvironmentVariable(_variable, value);
         var config = Read($"a = ${{{_variable}}}\nb = ${{{_variable}}}/node1\nc = \"x${{{_variable}}}\"\nd = [${{{_variable}}}]\ne = ${_variable}\nf = ${{?{_variable}}}");
@@ -116,10 +118,10 @@ public sealed class HoconTests : IDisposable
     [InlineData("include url(\"http://x\")", "x.conf, line 1, column 9: url(…) cannot be included; a file can.\n    include url(\"http://x\")\n            ^")]
     [InlineData("a = x [1]", "x.conf, line 1, column 1: texts, lists and groups cannot be joined; is a text to be in quotes?\n    a = x [1]\n    ^")]
     [InlineData("token = s3cret = 1", "x.conf, line 1, column 16: = cannot stand in a text without quotes.")]
-    public void What_is_wrong_is_shown_with_its_place(string text, string error) => Assert.Equal(error, Assert.Single(Errors(text)));
+    public void A_syntax_error_is_reported_with_its_position(string text, string error) => Assert.Equal(error, Assert.Single(Errors(text)));
 
     [Fact]
-    public void A_setting_that_is_wrong_is_shown_where_it_was_written_last()
+    public void An_invalid_setting_is_reported_at_its_last_assignment()
     {
         var path = Write("node.conf", Encoding.UTF8.GetBytes("dynamo {\n  node.name = node1\n  cluster.members = [\"node1@h:1\"]\n  http { prot = 1 }\n  http.port = x\n}\n"));
         var errors = Assert.Throws<ConfigException>(() => NodeConfig.Load(path, [])).Errors;
@@ -131,7 +133,7 @@ public sealed class HoconTests : IDisposable
     }
 
     [Fact]
-    public void A_file_may_be_saved_by_any_editor()
+    public void Common_file_encodings_are_accepted()
     {
         const string text = "dynamo.cluster.members = [\"node1@h:1\"]\r\ndynamo.node.name = node1\r\ndynamo.storage.folder = /d\u00e4ta\r\n";
         foreach (var encoding in (Encoding[])[new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode, new UnicodeEncoding(false, false), Encoding.UTF32])
@@ -142,7 +144,7 @@ public sealed class HoconTests : IDisposable
     }
 
     [Fact]
-    public void What_is_too_long_or_too_deep_is_refused()
+    public void Input_that_is_too_large_or_too_deeply_nested_is_rejected()
     {
         var long_ = Write("long.conf", Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("a = 1\n", 200_000))));
         Assert.Equal($"The configuration file {long_} is too long: all together may have 512 KiB.", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(long_, [])).Errors));
@@ -150,8 +152,8 @@ public sealed class HoconTests : IDisposable
             Assert.Contains("are more than 100 deep", Assert.Single(Errors(text)), StringComparison.Ordinal);
         Assert.Contains("from one to the next too often", Errors(string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"a{i}=${{a{i + 1}}}\n")))[0], StringComparison.Ordinal);
         Assert.Equal(HoconReader.MostErrors, Errors(string.Concat(Enumerable.Range(0, 30_000).Select(static i => $"a{i}=${{X}}\n"))).Count);
-        var circle = Write("circle.conf", "include \"circle.conf\""u8.ToArray());
-        Assert.Contains("files include each other more than 16 deep", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(circle, [])).Errors), StringComparison.Ordinal);
+        var recursive = Write("circle.conf", "include \"circle.conf\""u8.ToArray());
+        Assert.Contains("files include each other more than 16 deep", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(recursive, [])).Errors), StringComparison.Ordinal);
     }
 
     private static Config Read(string text)

@@ -10,10 +10,10 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>An actor system that reaches a node's port, speaks all of Akka's protocol and means no good.</summary>
+/// <summary>Attacks by a hostile actor system that can reach a node's port and speaks Akka's protocol.</summary>
 public sealed class HostileSystemTests : IAsyncLifetime
 {
-    private const string Stock = """
+    private const string DefaultConfig = """
         akka {
           loglevel = OFF
           stdout-loglevel = OFF
@@ -29,17 +29,17 @@ public sealed class HostileSystemTests : IAsyncLifetime
     ];
 
     private readonly LoopbackCluster _cluster = LoopbackCluster.Of(1);
-    // Of the nodes' own name: to Akka.Cluster one of another name would be none of its own.
-    private readonly ActorSystem _stranger = ActorSystem.Create(AkkaSettings.SystemName, ConfigurationFactory.ParseString(Stock));
+    // Uses the nodes' system name, because Akka.Cluster ignores systems with another name.
+    private readonly ActorSystem _attacker = ActorSystem.Create(AkkaSettings.SystemName, ConfigurationFactory.ParseString(DefaultConfig));
 
-    /// <summary>Whoever makes one on a node runs code there.</summary>
+    /// <summary>An actor whose creation on a node would amount to remote code execution.</summary>
     public sealed class Intruder : UntypedActor
     {
-        private static int _made;
+        private static int _instances;
 
-        public Intruder() => Interlocked.Increment(ref _made);
+        public Intruder() => Interlocked.Increment(ref _instances);
 
-        public static int Made => _made;
+        public static int Instances => _instances;
 
         protected override void OnReceive(object message)
         {
@@ -50,7 +50,7 @@ public sealed class HostileSystemTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        await _stranger.Terminate();
+        await _attacker.Terminate();
         await _cluster.DisposeAsync();
     }
 
@@ -59,37 +59,37 @@ public sealed class HostileSystemTests : IAsyncLifetime
     private string Address => _cluster[1].Address;
 
     [Fact]
-    public async Task Cannot_stop_suspend_or_restart_anything_of_a_node()
+    public async Task Cannot_stop_suspend_or_restart_any_actor_of_a_node()
     {
-        var provider = ((ExtendedActorSystem)_stranger).Provider;
+        var provider = ((ExtendedActorSystem)_attacker).Provider;
         var victims = Actors.Select(name => (IInternalActorRef)provider.ResolveActorRef($"{Address}/user/dynamo{name}")).ToList();
         foreach (var victim in victims)
         {
             victim.Tell(PoisonPill.Instance);
             victim.Tell(Kill.Instance);
-            _stranger.ActorSelection(victim.Path).Tell(PoisonPill.Instance);
+            _attacker.ActorSelection(victim.Path).Tell(PoisonPill.Instance);
         }
 
-        await TheNodeHasHeardAllThat();
-        // What cannot be read ends the connection, and its sender is not heard again: so each kind has a sender of its own.
-        var refused = new ConcurrentQueue<string>();
-        Node.EventStream.Subscribe(Node.ActorOf(Props.Create(() => new Listener(refused))), typeof(LogEvent));
-        foreach (var message in (ISystemMessage[])[new Suspend(), new Recreate(new InvalidOperationException("begin anew")), new Terminate()])
+        await WaitForDelivery();
+        // A message that cannot be deserialized closes the association, so each attempt uses a new sender.
+        var logLines = new ConcurrentQueue<string>();
+        Node.EventStream.Subscribe(Node.ActorOf(Props.Create(() => new Listener(logLines))), typeof(LogEvent));
+        foreach (var message in (ISystemMessage[])[new Suspend(), new Recreate(new InvalidOperationException("restart")), new Terminate()])
             foreach (var victim in victims)
             {
-                refused.Clear();
-                using var another = ActorSystem.Create(AkkaSettings.SystemName, ConfigurationFactory.ParseString(Stock));
-                var its = ((ExtendedActorSystem)another).Provider.ResolveActorRef(victim.Path.ToString());
-                ((IInternalActorRef)its).SendSystemMessage(message);
+                logLines.Clear();
+                using var another = ActorSystem.Create(AkkaSettings.SystemName, ConfigurationFactory.ParseString(DefaultConfig));
+                var target = ((ExtendedActorSystem)another).Provider.ResolveActorRef(victim.Path.ToString());
+                ((IInternalActorRef)target).SendSystemMessage(message);
                 await LoopbackCluster.Until(
-                    () => refused.Any(static line => line.Contains("serializer with id [22]", StringComparison.Ordinal)), $"{message} to {victim.Path} is refused");
+                    () => logLines.Any(static line => line.Contains("serializer with id [22]", StringComparison.Ordinal)), $"{message} to {victim.Path} is rejected");
             }
 
-        await TheNodeServes();
+        await AssertNodeServes();
         foreach (var name in Actors)
         {
             var path = $"/user/dynamo{name}";
-            Assert.Equal(path, (await Node.ActorSelection(path).ResolveOne(Patience)).Path.ToStringWithoutAddress());
+            Assert.Equal(path, (await Node.ActorSelection(path).ResolveOne(WaitTimeout)).Path.ToStringWithoutAddress());
         }
     }
 
@@ -97,10 +97,10 @@ public sealed class HostileSystemTests : IAsyncLifetime
     public async Task Cannot_start_an_actor_on_a_node()
     {
         var address = Akka.Actor.Address.Parse(Address);
-        _stranger.ActorOf(Props.Create<Intruder>().WithDeploy(new Deploy(new RemoteScope(address))), "intruder");
-        await TheNodeHasHeardAllThat();
-        Assert.Equal(0, Intruder.Made);
-        await TheNodeServes();
+        _attacker.ActorOf(Props.Create<Intruder>().WithDeploy(new Deploy(new RemoteScope(address))), "intruder");
+        await WaitForDelivery();
+        Assert.Equal(0, Intruder.Instances);
+        await AssertNodeServes();
     }
 
     [Fact]
@@ -108,38 +108,39 @@ public sealed class HostileSystemTests : IAsyncLifetime
     {
         var cluster = Akka.Cluster.Cluster.Get(Node);
         await LoopbackCluster.Until(() => cluster.SelfMember.Status == MemberStatus.Up, "the node is in a cluster");
-        var daemon = _stranger.ActorSelection($"{Address}/system/cluster/core/daemon");
-        // Akka keeps the classes to itself.
+        var daemon = _attacker.ActorSelection($"{Address}/system/cluster/core/daemon");
+        // The command classes are internal to Akka.
         foreach (var command in (string[])["Leave", "Down"])
         {
             var type = typeof(Akka.Cluster.Cluster).Assembly.GetType($"Akka.Cluster.ClusterUserAction+{command}", throwOnError: true)!;
             daemon.Tell(Activator.CreateInstance(type, Akka.Actor.Address.Parse(Address))!);
         }
 
-        await TheNodeHasHeardAllThat();
-        await TheNodeServes();
+        await WaitForDelivery();
+        await AssertNodeServes();
         Assert.Equal(MemberStatus.Up, cluster.SelfMember.Status);
         Assert.False(cluster.IsTerminated);
     }
 
-    private static TimeSpan Patience => TimeSpan.FromSeconds(60);
+    private static TimeSpan WaitTimeout => TimeSpan.FromSeconds(60);
 
-    // What one system sends another arrives in order, and this question, to an actor that may be spoken to, is behind the rest.
-    private async Task TheNodeHasHeardAllThat()
+    // Messages between two systems arrive in order, so a reply from the gateway implies that the earlier ones have
+    // arrived.
+    private async Task WaitForDelivery()
     {
-        var gateway = _stranger.ActorSelection(Address + ClientProtocol.GatewayPath);
-        Assert.Equal("client", (await gateway.ResolveOne(Patience)).Path.Name);
+        var gateway = _attacker.ActorSelection(Address + ClientProtocol.GatewayPath);
+        Assert.Equal("client", (await gateway.ResolveOne(WaitTimeout)).Path.Name);
     }
 
-    private sealed class Listener(ConcurrentQueue<string> heard) : UntypedActor
+    private sealed class Listener(ConcurrentQueue<string> lines) : UntypedActor
     {
-        protected override void OnReceive(object message) => heard.Enqueue($"{message} {(message as LogEvent)?.Cause}");
+        protected override void OnReceive(object message) => lines.Enqueue($"{message} {(message as LogEvent)?.Cause}");
     }
 
-    private async Task TheNodeServes()
+    private async Task AssertNodeServes()
     {
         var put = new PutRequest(Key.Of("b", "k"), default, new Value { Body = "milk"u8.ToArray() }, PutOptions.None);
-        Assert.IsType<Stored>(await _cluster[1].Execute(put).WaitAsync(Patience));
-        Assert.Equal("", await _cluster[1].SetProperties("b", BucketProperties.Standard).WaitAsync(Patience));
+        Assert.IsType<Stored>(await _cluster[1].Execute(put).WaitAsync(WaitTimeout));
+        Assert.Equal("", await _cluster[1].SetProperties("b", BucketProperties.Standard).WaitAsync(WaitTimeout));
     }
 }

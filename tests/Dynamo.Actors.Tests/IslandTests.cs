@@ -4,23 +4,23 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Nodes that are clusters of their own for Akka are one cluster all the same. Section 4.8.3 of the paper.</summary>
+/// <summary>Nodes in disjoint Akka clusters still form one Dynamo cluster. Section 4.8.3 of the paper.</summary>
 public sealed class IslandTests
 {
     [Fact]
-    public async Task Nodes_in_islands_of_akka_serve_together_and_notice_who_is_away()
+    public async Task Nodes_in_disjoint_Akka_clusters_serve_requests_together_and_detect_failures()
     {
         await using var cluster = LoopbackCluster.Of(3);
         foreach (var number in (int[])[1, 2, 3])
         {
-            // Whoever is his own seed founds an island.
+            // A node that is its own seed forms a separate Akka cluster.
             var own = cluster.Endpoints[LoopbackCluster.Name(number)];
             cluster.Hocon = $"akka.cluster.seed-nodes = [\"akka.tcp://{AkkaSettings.SystemName}@{own.Host}:{own.Port}\"]";
             await cluster.Start(number);
         }
 
         await cluster.UntilTheLivingSeeEachOther();
-        await LoopbackCluster.Until(() => Islands().SequenceEqual([1, 1, 1]), "each node is alone in Akka's cluster");
+        await LoopbackCluster.Until(() => AkkaClusterSizes().SequenceEqual([1, 1, 1]), "each node is alone in Akka's cluster");
         var all = new PutOptions { W = QuorumSize.All, PW = QuorumSize.All };
         Assert.IsType<Stored>(await cluster[1].Execute(new PutRequest(Key.Of("b", "k"), default, new Value(), all)));
 
@@ -29,6 +29,6 @@ public sealed class IslandTests
         Assert.IsType<Found>(await cluster[2].Execute(new GetRequest(Key.Of("b", "k"), GetOptions.None)));
         Assert.False(cluster[1].View.IsReachable(LoopbackCluster.Name(3)));
 
-        IEnumerable<int> Islands() => Enumerable.Range(1, 3).Select(n => Cluster.Get(cluster[n].ActorSystem).State.Members.Count);
+        IEnumerable<int> AkkaClusterSizes() => Enumerable.Range(1, 3).Select(n => Cluster.Get(cluster[n].ActorSystem).State.Members.Count);
     }
 }

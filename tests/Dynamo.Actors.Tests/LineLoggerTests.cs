@@ -4,19 +4,19 @@ using Akka.Remote.Transport;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Which of Akka's errors are news to an operator.</summary>
+/// <summary>The filter for Akka errors that only report a failed connection.</summary>
 public sealed class LineLoggerTests
 {
     [Fact]
-    public void A_connection_that_did_not_come_about_is_none_whoever_tells_of_it()
+    public void A_failed_connection_attempt_is_recognized_regardless_of_the_log_source()
     {
         var fault = new InvalidAssociationException("Connection refused");
-        Assert.True(Is(fault, typeof(OneForOneStrategy)));
-        Assert.True(Is(new AggregateException(fault), typeof(OneForOneStrategy)));
-        Assert.True(Is(null, typeof(Transport)));
-        Assert.False(Is(new InvalidOperationException("x"), typeof(OneForOneStrategy)));
-        Assert.False(Is(null, typeof(OneForOneStrategy)));
+        Assert.True(IsConnectionError(fault, typeof(OneForOneStrategy)));
+        Assert.True(IsConnectionError(new AggregateException(fault), typeof(OneForOneStrategy)));
+        Assert.True(IsConnectionError(null, typeof(Transport)));
+        Assert.False(IsConnectionError(new InvalidOperationException("x"), typeof(OneForOneStrategy)));
+        Assert.False(IsConnectionError(null, typeof(OneForOneStrategy)));
 
-        static bool Is(Exception? cause, Type by) => LineLogger.IsOfConnections(new Error(cause, "akka://dynamo/system", by, "x"));
+        static bool IsConnectionError(Exception? cause, Type source) => LineLogger.IsOfConnections(new Error(cause, "akka://dynamo/system", source, "x"));
     }
 }

@@ -6,12 +6,12 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>What the link makes of messages, frames and chunks, and whom it believes.</summary>
+/// <summary>Framing, chunking and routing of messages between nodes, and authentication of peers.</summary>
 public sealed class LinkActorTests : NodeTestKit
 {
     private readonly TestProbe _wire;
 
-    // With the standard settings, so that a name is held for longer than any test takes.
+    // Uses the standard settings, so that a peer's claim to its name outlasts any test.
     public LinkActorTests()
         : base(NodeSettings.Standard)
     {
@@ -22,21 +22,21 @@ public sealed class LinkActorTests : NodeTestKit
     }
 
     [Fact]
-    public void Messages_told_together_leave_in_one_frame_in_their_order()
+    public void Messages_sent_together_share_one_frame_and_keep_their_order()
     {
         var link = StartLink(Wiring);
         link.Tell(new ToNodes([.. Enumerable.Range(0, 100).Select(i => new Effect.Send(Node2, new Ping((ulong)i)))]));
         var frame = _wire.FishForMessage<LinkFrame>(static _ => true);
-        var messages = Open(frame, out var from);
+        var messages = Decode(frame, out var from);
         Assert.Equal(Node1, from);
         Assert.Equal(Enumerable.Range(0, 100).Select(static i => (ulong)i), messages.Cast<Ping>().Select(static p => p.Number));
     }
 
     [Fact]
-    public void What_leaves_is_counted_by_its_purpose_and_in_frames()
+    public void Outgoing_messages_are_counted_by_purpose_and_frames_are_counted()
     {
         var link = StartLink(Wiring);
-        link.Tell(new ToNodes([new(Node2, new Ping(1)), new(Node2, new ReplicaGet(new RequestId(1), default, Key.Of("b", "k"))), new(Node2, new Ping(2))]));
+        link.Tell(new ToNodes([new(Node2, new Ping(1)), new(Node2, new ReplicaGet(new RequestId(1), default, Key.FingerprintOf("b", "k"))), new(Node2, new Ping(2))]));
         _wire.FishForMessage<LinkFrame>(static _ => true);
         AwaitAssert(() => Assert.Equal(new LinkCounts(1, 2, 1, 0), Wiring.Telemetry.Read().Link));
         link.Tell(new Effect.Send(Node2, new Ping(3)));
@@ -44,7 +44,7 @@ public sealed class LinkActorTests : NodeTestKit
     }
 
     [Fact]
-    public void A_message_larger_than_a_frame_comes_out_whole_at_the_other_end()
+    public void A_message_larger_than_a_frame_is_reassembled_by_the_receiver()
     {
         var sender = StartLink(Wiring);
         var other = Wire(Node2, incarnation: 1, identity: 8);
@@ -52,7 +52,7 @@ public sealed class LinkActorTests : NodeTestKit
         var body = new byte[300_000];
         new Random(1).NextBytes(body);
         var value = new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, new Value { Body = body });
-        var record = Core.Record.Empty.Put(VersionVector.Empty, value, DotRange.Of(value.Dot));
+        var record = Core.Record.Empty.Put(VersionVector.Empty, value, DotRange.FingerprintOf(value.Dot));
         sender.Tell(new Effect.Send(Node2, new ReplicaGetReply(new RequestId(5), StoreReadStatus.Found, record)));
         for (var chunks = 0; chunks < 5; chunks++)
         {
@@ -69,33 +69,33 @@ public sealed class LinkActorTests : NodeTestKit
     }
 
     [Fact]
-    public void A_record_passes_only_with_the_mark_that_this_node_has_given_out()
+    public void A_record_is_accepted_only_with_the_fence_that_this_node_has_issued()
     {
         var link = StartLink(Wiring);
         var replicas = CreateTestProbe();
         Wiring.Replicas.Router = replicas.Ref;
-        var put = new ReplicaPut(new RequestId(5), new PartitionId(3), Key.Of("b", "k"), Core.Record.Empty, default, PutReason.Write);
+        var put = new ReplicaPut(new RequestId(5), new PartitionId(3), Key.FingerprintOf("b", "k"), Core.Record.Empty, default, PutReason.Write);
         link.Tell(FrameOf(Node2, 1, put));
-        List<Message> said = [];
+        List<Message> received = [];
         _wire.FishForMessage<LinkFrame>(frame =>
         {
-            said.AddRange(Open(frame, out _));
-            return said.OfType<ReplicaPutReply>().Any();
+            received.AddRange(Decode(frame, out _));
+            return received.OfType<ReplicaPutReply>().Any();
         });
-        Assert.Equal(WriteRefusal.Fenced, said.OfType<ReplicaPutReply>().Single().Refusal);
-        var mark = said.OfType<FenceIs>().Distinct().Single().Fence;
+        Assert.Equal(WriteRefusal.Fenced, received.OfType<ReplicaPutReply>().Single().Refusal);
+        var fence = received.OfType<FenceIs>().Distinct().Single().Fence;
         replicas.ExpectNoMsg(TimeSpan.FromMilliseconds(50));
-        link.Tell(FrameOf(Node2, 1, put with { Fence = mark }));
-        Assert.Equal(mark, Assert.IsType<ReplicaPut>(replicas.ExpectMsg<ReplicaInput>().Message).Fence);
+        link.Tell(FrameOf(Node2, 1, put with { Fence = fence }));
+        Assert.Equal(fence, Assert.IsType<ReplicaPut>(replicas.ExpectMsg<ReplicaInput>().Message).Fence);
     }
 
     [Fact]
-    public void Every_kind_of_message_goes_to_the_machine_that_takes_it()
+    public void Each_message_type_is_routed_to_its_actor()
     {
         var link = StartLink(Wiring);
         var replicas = CreateTestProbe();
         Wiring.Replicas.Router = replicas.Ref;
-        var key = Key.Of("b", "k");
+        var key = Key.FingerprintOf("b", "k");
         link.Tell(FrameOf(Node2, 1,
             new ReplicaGet(new RequestId(1), new PartitionId(3), key),
             new ReplicaGet(new RequestId(1), new PartitionId(60_000), key),
@@ -111,16 +111,16 @@ public sealed class LinkActorTests : NodeTestKit
         Assert.IsType<ListPage>(Probe(Wiring.Lister).ExpectMsg<FromNode>().Message);
         Assert.Equal(Node2, Probe(Wiring.RingActor).ExpectMsg<Heard>().Node);
         Assert.IsType<GossipDigest>(Probe(Wiring.RingActor).ExpectMsg<FromNode>().Message);
-        // The mark first: a new process of a node does not know it, and what is forwarded without it is lost.
-        var said = Open(_wire.FishForMessage<LinkFrame>(static _ => true), out _);
-        Assert.IsType<FenceIs>(said[0]);
-        Assert.Equal(9UL, Assert.IsType<Pong>(Assert.Single(said.Skip(1))).Number);
-        // The partition that the ring does not have reached nobody.
+        // The fence is sent first: a restarted peer does not know it, and writes forwarded without it are lost.
+        var received = Decode(_wire.FishForMessage<LinkFrame>(static _ => true), out _);
+        Assert.IsType<FenceIs>(received[0]);
+        Assert.Equal(9UL, Assert.IsType<Pong>(Assert.Single(received.Skip(1))).Number);
+        // The message for the nonexistent partition was dropped.
         replicas.ExpectNoMsg(TimeSpan.Zero);
     }
 
     [Fact]
-    public void Strangers_liars_and_garbage_are_refused_and_counted_and_the_link_goes_on()
+    public void Unknown_peers_forged_senders_and_malformed_frames_are_rejected_and_counted()
     {
         var link = StartLink(Wiring);
         link.Tell(FrameOf(Node2, 1, new Ping(1)));
@@ -151,11 +151,11 @@ public sealed class LinkActorTests : NodeTestKit
         var link = StartLink(Wiring);
         link.Tell(FrameOf(Node2, 1, new Pong(1)));
         link.Tell(FrameOf(Node2, 5, identity: 99, new Pong(1)));
-        _wire.FishForMessage<LinkFrame>(static frame => Open(frame, out _).OfType<Ping>().Any());
+        _wire.FishForMessage<LinkFrame>(static frame => Decode(frame, out _).OfType<Ping>().Any());
     }
 
     [Fact]
-    public void While_the_key_changes_nodes_that_show_either_are_heard_and_this_one_shows_the_first()
+    public void During_key_rotation_both_keys_are_accepted_and_the_first_is_presented()
     {
         var file = Path.GetTempFileName();
         File.WriteAllText(file, "old\r\n");
@@ -164,55 +164,55 @@ public sealed class LinkActorTests : NodeTestKit
         var link = StartLink(wiring);
         wiring.Link = link;
         var coordinator = Probe(wiring.Coordinator);
-        Assert.Equal((true, false), (IsHeard("old"), IsHeard("new")));
-        Assert.Equal(Of("old"), Shown());
+        Assert.Equal((true, false), (IsAccepted("old"), IsAccepted("new")));
+        Assert.Equal(FingerprintOf("old"), Shown());
 
-        Take("old\nnew\n");
-        Assert.Equal((true, true, false), (IsHeard("old"), IsHeard("new"), IsHeard("other")));
-        Assert.Equal(Of("old"), Shown());
-        // Nobody else would hear this node any more.
-        Take("other\n", isTaken: false);
-        Take("new\nold", isTaken: true);
-        Assert.Equal((true, true, Of("new")), (IsHeard("old"), IsHeard("new"), Shown()));
-        Take("\"new\"");
-        Assert.Equal((false, true, Of("new")), (IsHeard("old"), IsHeard("new"), Shown()));
-        // As nodes of the first release know each other.
+        Reload("old\nnew\n");
+        Assert.Equal((true, true, false), (IsAccepted("old"), IsAccepted("new"), IsAccepted("other")));
+        Assert.Equal(FingerprintOf("old"), Shown());
+        // Rejected, because no peer would accept this node's messages any longer.
+        Reload("other\n", isApplied: false);
+        Reload("new\nold", isApplied: true);
+        Assert.Equal((true, true, FingerprintOf("new")), (IsAccepted("old"), IsAccepted("new"), Shown()));
+        Reload("\"new\"");
+        Assert.Equal((false, true, FingerprintOf("new")), (IsAccepted("old"), IsAccepted("new"), Shown()));
+        // The key fingerprint must stay compatible with the first release.
         Assert.Equal(
             System.Buffers.Binary.BinaryPrimitives.ReadUInt64BigEndian(System.Security.Cryptography.SHA256.HashData(
                 System.Text.Encoding.UTF8.GetBytes($"{wiring.Founding.ClusterId} new"))), Shown());
         File.Delete(file);
 
-        void Take(string text, bool isTaken = true)
+        void Reload(string text, bool isApplied = true)
         {
             File.WriteAllText(file, text);
             keys.Check();
             keys.Check();
-            if (isTaken) coordinator.ExpectMsg<ClusterKeys>();
+            if (isApplied) coordinator.ExpectMsg<ClusterKeys>();
             else coordinator.ExpectNoMsg(TimeSpan.Zero);
         }
 
-        ulong Of(string key) => new ClusterKeys(wiring.Founding, key).Shown;
+        ulong FingerprintOf(string key) => new ClusterKeys(wiring.Founding, key).Shown;
 
         ulong Shown()
         {
             link.Tell(new Effect.Send(Node2, new Ping(7)));
-            var reader = new WireReader(_wire.FishForMessage<LinkFrame>(f => Open(f, out _).OfType<Ping>().Any()).Bytes.Span);
+            var reader = new WireReader(_wire.FishForMessage<LinkFrame>(f => Decode(f, out _).OfType<Ping>().Any()).Bytes.Span);
             return LinkHead.Read(ref reader).Cluster;
         }
 
-        bool IsHeard(string key)
+        bool IsAccepted(string key)
         {
             var before = wiring.Counters()[CounterNames.InputsRefused];
             link.Tell(Frame(Wire(Node3, 1, options: Options(Node3, key: key)), Node3, new GossipDigest(key, 1)));
-            var isHeard = false;
-            AwaitCondition(() => (isHeard = Probe(wiring.RingActor).HasMessages) || wiring.Counters()[CounterNames.InputsRefused] > before);
+            var isAccepted = false;
+            AwaitCondition(() => (isAccepted = Probe(wiring.RingActor).HasMessages) || wiring.Counters()[CounterNames.InputsRefused] > before);
             while (Probe(wiring.RingActor).HasMessages) Probe(wiring.RingActor).ReceiveOne(TimeSpan.Zero);
-            return isHeard;
+            return isAccepted;
         }
     }
 
     [Fact]
-    public void The_newer_process_of_a_node_is_believed_wherever_it_is_and_the_older_one_no_more()
+    public void A_newer_incarnation_of_a_peer_is_accepted_from_any_address_and_the_older_one_is_rejected()
     {
         var link = StartLink(Wiring);
         link.Tell(FrameOf(Node2, 5, new Ping(1)));
@@ -225,32 +225,32 @@ public sealed class LinkActorTests : NodeTestKit
     }
 
     [Fact]
-    public void That_others_refuse_this_node_is_said_once()
+    public void A_rejection_by_a_peer_is_logged_once()
     {
         var link = StartLink(Wiring);
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
         foreach (var reason in (string[])["for a reason", "for a reason", "for another"])
         {
-            var refusal = new WireWriter();
-            refusal.Raw(LinkHead.Make(Wire(Node3, incarnation: 1), "there"));
-            refusal.Text(reason);
-            link.Tell(new LinkRefusal(refusal.ToArray()));
+            var rejection = new WireWriter();
+            rejection.Raw(LinkHead.Make(Wire(Node3, incarnation: 1), "there"));
+            rejection.Text(reason);
+            link.Tell(new LinkRefusal(rejection.ToArray()));
             link.Tell(new LinkRefusal(new byte[] { 1 }));
         }
 
-        List<string> said = [];
+        List<string> received = [];
         FishForMessage<Warning>(warning =>
         {
-            said.Add($"{warning.Message}");
-            return said[^1].Contains("for another", StringComparison.Ordinal);
+            received.Add($"{warning.Message}");
+            return received[^1].Contains("for another", StringComparison.Ordinal);
         });
         Assert.Equal(
             ["node3 at there does not listen to this node: for a reason.", "node3 at there does not listen to this node: for another."],
-            said.Where(static line => line.Contains("listen", StringComparison.Ordinal)));
+            received.Where(static line => line.Contains("listen", StringComparison.Ordinal)));
     }
 
     [Fact]
-    public void Where_a_node_is_that_no_configuration_names_is_known_again_after_a_restart()
+    public void The_address_of_a_peer_that_is_not_in_the_configuration_survives_a_restart()
     {
         NodeId joined = new("node4"), gone = new("node5");
         const string there = "akka.tcp://dynamo@10.0.0.4:9004";
@@ -266,7 +266,7 @@ public sealed class LinkActorTests : NodeTestKit
         var book = new AddressBook(Wiring, (ExtendedActorSystem)Sys);
         Assert.Equal(there, book.AddressOf(joined));
         Assert.Null(book.AddressOf(gone));
-        // Whom the configuration names is sought there first, for it may have been corrected.
+        // A configured address takes precedence, because the operator may have corrected it.
         Assert.Equal(Here.ToString(), book.AddressOf(Node2));
     }
 
@@ -291,7 +291,7 @@ public sealed class LinkActorTests : NodeTestKit
     private LinkFrame Garbage(NodeId node) =>
         new((byte[])[.. LinkHead.Make(Wire(node, 1), Here.ToString()), 1, 200, 200, 200]);
 
-    private static List<Message> Open(LinkFrame frame, out NodeId from)
+    private static List<Message> Decode(LinkFrame frame, out NodeId from)
     {
         var reader = new WireReader(frame.Bytes.Span);
         LinkHead.Read(ref reader);
@@ -299,15 +299,15 @@ public sealed class LinkActorTests : NodeTestKit
         return messages;
     }
 
-    // What is sent to any peer's link in this test comes to /user/dynamo/link.
+    // In these tests, messages for any peer arrive at /user/dynamo/link.
     private sealed class Peers : ReceiveActor
     {
-        public Peers(IActorRef probe) => Context.ActorOf(Props.Create(() => new End(probe)), "link");
+        public Peers(IActorRef probe) => Context.ActorOf(Props.Create(() => new Forwarder(probe)), "link");
     }
 
-    private sealed class End : ReceiveActor
+    private sealed class Forwarder : ReceiveActor
     {
-        public End(IActorRef probe) => ReceiveAny(message =>
+        public Forwarder(IActorRef probe) => ReceiveAny(message =>
         {
             if (message is not (LinkHello or LinkRefusal)) probe.Forward(message);
         });

@@ -5,82 +5,82 @@ using static Dynamo.Actors.Tests.Requests;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Inputs become machine calls, effects become messages, deadlines become timers.</summary>
+/// <summary>Actors that host state machines: inputs become calls, effects messages, and deadlines timers.</summary>
 public sealed class MachineActorTests : NodeTestKit
 {
-    private static readonly Key Some = Key.Of("b", "k");
+    private static readonly Key TestKey = Key.Of("b", "k");
 
     [Fact]
-    public async Task A_request_that_nobody_answers_ends_at_its_deadline()
+    public async Task A_request_without_responses_times_out_at_its_deadline()
     {
         var coordinator = Sys.ActorOf(Props.Create(() => new CoordinatorActor(Wiring)));
         coordinator.Tell(ViewOf(Wiring, Node2, Node3));
-        var answer = new TaskAnswer();
-        coordinator.Tell(new Ask(Get(Some), answer));
-        var asked = Probe(Wiring.Link).ExpectMsg<ToNodes>();
-        Assert.Equal([Node2, Node3], asked.Messages.Select(static m => m.To).Order());
-        Assert.IsType<TimedOut>(await answer.Task.WaitAsync(TimeSpan.FromSeconds(60)));
+        var response = new TaskAnswer();
+        coordinator.Tell(new Ask(Get(TestKey), response));
+        var sentReads = Probe(Wiring.Link).ExpectMsg<ToNodes>();
+        Assert.Equal([Node2, Node3], sentReads.Messages.Select(static m => m.To).Order());
+        Assert.IsType<TimedOut>(await response.Task.WaitAsync(TimeSpan.FromSeconds(60)));
         Assert.Equal(1, Wiring.Counters()[CounterNames.GetErrors]);
     }
 
     [Fact]
-    public async Task Answers_find_the_request_they_belong_to()
+    public async Task Responses_are_matched_to_their_requests()
     {
         var coordinator = Sys.ActorOf(Props.Create(() => new CoordinatorActor(Wiring)));
         coordinator.Tell(ViewOf(Wiring, Node2, Node3));
-        var answers = new[] { new TaskAnswer(), new TaskAnswer() };
-        foreach (var answer in answers) coordinator.Tell(new Ask(Get(Some), answer));
+        var responses = new[] { new TaskAnswer(), new TaskAnswer() };
+        foreach (var response in responses) coordinator.Tell(new Ask(Get(TestKey), response));
         var first = (ReplicaGet)Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages[0].Message;
         Probe(Wiring.Link).ExpectMsg<ToNodes>();
         var nothing = new ReplicaGetReply(first.Id, StoreReadStatus.Missing, Core.Record.Empty);
         coordinator.Tell(new FromNodeBatch(Node2, [nothing]));
         coordinator.Tell(new FromNode(Node3, nothing));
-        Assert.Equal(NotFound.Nothing, await answers[0].Task.WaitAsync(TimeSpan.FromSeconds(60)));
-        Assert.IsType<TimedOut>(await answers[1].Task.WaitAsync(TimeSpan.FromSeconds(60)));
+        Assert.Equal(NotFound.Nothing, await responses[0].Task.WaitAsync(TimeSpan.FromSeconds(60)));
+        Assert.IsType<TimedOut>(await responses[1].Task.WaitAsync(TimeSpan.FromSeconds(60)));
     }
 
     [Fact]
-    public async Task A_stopping_coordinator_leaves_nobody_waiting()
+    public async Task A_stopping_coordinator_completes_its_pending_requests()
     {
         var coordinator = Sys.ActorOf(Props.Create(() => new CoordinatorActor(Wiring)));
         coordinator.Tell(ViewOf(Wiring, Node2, Node3));
-        var answer = new TaskAnswer();
-        coordinator.Tell(new Ask(Get(Some), answer));
+        var response = new TaskAnswer();
+        coordinator.Tell(new Ask(Get(TestKey), response));
         Probe(Wiring.Link).ExpectMsg<ToNodes>();
         Sys.Stop(coordinator);
-        Assert.IsType<NotReady>(await answer.Task.WaitAsync(TimeSpan.FromSeconds(60)));
+        Assert.IsType<NotReady>(await response.Task.WaitAsync(TimeSpan.FromSeconds(60)));
     }
 
     [Fact]
-    public void A_replica_answers_a_write_once_it_is_durable()
+    public void A_replica_acknowledges_a_write_once_it_is_durable()
     {
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
         replica.Tell(Input(Node1, new CoordinateWrite(
-            new RequestId(1), new PartitionId(0), Some, VersionVector.Empty, new Value(), false, default)));
+            new RequestId(1), new PartitionId(0), TestKey, VersionVector.Empty, new Value(), false, default)));
         var reply = Assert.IsType<CoordinateWriteReply>(Probe(Wiring.Coordinator).ExpectMsg<FromNode>().Message);
         Assert.Equal(WriteRefusal.None, reply.Refusal);
-        replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), Some)));
+        replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), TestKey)));
         var sent = Assert.Single(Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages);
         Assert.Equal((Node2, reply.Record), (sent.To, Assert.IsType<ReplicaGetReply>(sent.Message).Record));
     }
 
     [Fact]
-    public void A_write_of_the_instance_before_a_restart_is_not_taken_for_one_of_its_own()
+    public void A_restarted_replica_ignores_write_completions_of_its_previous_instance()
     {
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
         replica.Tell(new Written(new object(), new WriteId(1), WriteResult.Durable));
-        replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), Some)));
+        replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), TestKey)));
         Assert.IsType<ReplicaGetReply>(Assert.Single(Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages).Message);
     }
 
     [Fact]
-    public void A_mailbox_delivers_when_the_owner_is_back_and_removes_what_was_acknowledged()
+    public void Hinted_handoff_delivers_when_the_owner_returns_and_removes_acknowledged_hints()
     {
         var dot = new Dot(new ReplicaId(Node1, 1), 1);
         var record = Core.Record.Empty.Put(
             VersionVector.Empty, new Sibling(dot, 1, new Value()), new DotRange(dot.Replica, 1, 1));
         Wiring.Store.Enqueue(
-            [new StoreChange.PutHint(new Hint(Node2, new PartitionId(0), Some, new StoredRecord(record, 1, 0), 1))], static _ => { });
+            [new StoreChange.PutHint(new Hint(Node2, new PartitionId(0), TestKey, new StoredRecord(record, 1, 0), 1))], static _ => { });
         Wiring.View = ViewOf(Wiring, Node3);
         var handoff = Sys.ActorOf(Props.Create(() => new HandoffActor(Wiring)));
         Probe(Wiring.Link).ExpectNoMsg(TimeSpan.FromMilliseconds(50));
@@ -93,19 +93,19 @@ public sealed class MachineActorTests : NodeTestKit
     }
 
     [Fact]
-    public void The_gateway_answers_batches_in_batches_and_sheds_what_is_too_much()
+    public void The_gateway_responds_in_batches_and_sheds_excess_requests()
     {
         var wiring = Wire(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
         wiring.View = ViewOf(wiring, Node2);
         var gateway = Sys.ActorOf(Props.Create(() => new ClientGateway(wiring)));
-        gateway.Tell(new ClientRequests(Batch((11, Get(Some)), (12, Put(Some, "v")), (13, Get(Some)))), TestActor);
+        gateway.Tell(new ClientRequests(Batch((11, Get(TestKey)), (12, Put(TestKey, "v")), (13, Get(TestKey)))), TestActor);
         Assert.IsType<Overloaded>(Assert.Single(Outcomes(), static o => o.Correlation == 13).Outcome);
         var asks = Probe(wiring.Coordinator).ExpectMsg<AskBatch>().Requests;
-        Assert.Equal([Get(Some), Put(Some, "v")], asks.Select(static a => a.Request), new SameRequest());
+        Assert.Equal([Get(TestKey), Put(TestKey, "v")], asks.Select(static a => a.Request), new SameRequest());
         foreach (var ask in asks) ask.Answer.Give(NotFound.Nothing);
-        var answered = Outcomes();
-        while (answered.Count < 2) answered.AddRange(Outcomes());
-        Assert.Equal([11UL, 12UL], answered.Select(static o => o.Correlation).Order());
+        var completed = Outcomes();
+        while (completed.Count < 2) completed.AddRange(Outcomes());
+        Assert.Equal([11UL, 12UL], completed.Select(static o => o.Correlation).Order());
 
         gateway.Tell(new ClientRequests(new byte[] { 9, 9 }), TestActor);
         AwaitAssert(() => Assert.Equal(1, wiring.Counters()[CounterNames.InputsRefused]));
@@ -116,7 +116,7 @@ public sealed class MachineActorTests : NodeTestKit
     }
 
     [Fact]
-    public void The_door_lets_in_as_many_as_the_coordinator_last_allowed_and_counts_whom_it_turns_away()
+    public void Admission_control_applies_the_current_limit_and_counts_rejections()
     {
         var wiring = Wire(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
         Assert.Null(wiring.Requests.Enter());
@@ -132,10 +132,10 @@ public sealed class MachineActorTests : NodeTestKit
     }
 
     [Fact]
-    public void A_large_batch_of_a_client_and_a_large_answer_travel_in_chunks()
+    public void Large_client_batches_and_large_responses_are_sent_in_chunks()
     {
         var gateway = Sys.ActorOf(Props.Create(() => new ClientGateway(Wiring)));
-        var put = Put(Some, new string('x', 200_000));
+        var put = Put(TestKey, new string('x', 200_000));
         foreach (var chunk in Chunks.Split(1, Batch((5, put)), room: 0)) gateway.Tell(new ClientChunk(chunk), TestActor);
         var ask = Assert.Single(Probe(Wiring.Coordinator).ExpectMsg<AskBatch>().Requests);
         var value = Assert.IsType<PutRequest>(ask.Request).Value;

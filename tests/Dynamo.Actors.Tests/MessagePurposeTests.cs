@@ -3,11 +3,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Which messages count as a request's.</summary>
+/// <summary>Classification of messages as request traffic or background traffic.</summary>
 public sealed class MessagePurposeTests
 {
     [Fact]
-    public void Of_all_messages_these_belong_to_requests()
+    public void Exactly_these_message_types_are_request_traffic()
     {
         var cases = typeof(Message).Assembly.GetTypes().Where(static t => t.IsSubclassOf(typeof(Message))).ToList();
         Assert.True(cases.Count >= 15, $"only {cases.Count} messages were found");
@@ -28,7 +28,7 @@ public sealed class MessagePurposeTests
     [InlineData(0, true)]
     [InlineData(RequestId.SyncBit, false)]
     [InlineData(RequestId.HandoffBit, false)]
-    public void An_answer_belongs_to_what_was_asked_for(ulong bit, bool isOfRequest)
+    public void A_response_is_classified_by_its_request_ID(ulong bit, bool isOfRequest)
     {
         var id = new RequestId(7 | bit);
         Assert.Equal(isOfRequest, new ReplicaPutReply(id, true, WriteRefusal.None, default).IsOfRequest());
@@ -42,6 +42,6 @@ public sealed class MessagePurposeTests
     [InlineData(PutReason.ReadRepair, true)]
     [InlineData(PutReason.Handoff, false)]
     [InlineData(PutReason.AntiEntropy, false)]
-    public void A_record_says_why_it_is_sent(PutReason reason, bool isOfRequest) => Assert.Equal(
+    public void A_replica_put_is_classified_by_its_reason(PutReason reason, bool isOfRequest) => Assert.Equal(
         isOfRequest, new ReplicaPut(new RequestId(7), default, Key.Of("b", "k"), Core.Record.Empty, default, reason).IsOfRequest());
 }

@@ -9,7 +9,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>One actor of node1 at a time, with probes in the place of all others.</summary>
+/// <summary>Tests one actor of node1 at a time, with probes in place of all other actors.</summary>
 public abstract class NodeTestKit : TestKit
 {
     private protected static readonly NodeId Node1 = new("node1"), Node2 = new("node2"), Node3 = new("node3");
@@ -23,14 +23,14 @@ public abstract class NodeTestKit : TestKit
         SuspectAfter = 3,
     };
 
-    // A machine that does other things as well is slow, and what does not come is no more wrong after three seconds than after twenty.
-    private static readonly Config Patient =
+    // Generous timeouts for busy machines. They only make failing tests slower.
+    private static readonly Config LongTimeouts =
         ConfigurationFactory.ParseString("akka.test { single-expect-default = 20 s, default-timeout = 20 s }");
 
     private readonly NodeSettings _settings;
 
     private protected NodeTestKit(NodeSettings? settings = null)
-        : base(new AkkaSettings { Self = Node1, Host = "127.0.0.1", Port = 0 }.ToConfig(Patient), AkkaSettings.SystemName)
+        : base(new AkkaSettings { Self = Node1, Host = "127.0.0.1", Port = 0 }.ToConfig(LongTimeouts), AkkaSettings.SystemName)
     {
         _settings = settings ?? Fast;
         Wiring = Wire(Node1, incarnation: 1);
@@ -44,7 +44,7 @@ public abstract class NodeTestKit : TestKit
     {
         Self = self,
         Founding = LoopbackCluster.Found(cluster, 3),
-        // Every peer is in this very system, so that what is sent to a link arrives at /user/dynamo/link.
+        // All peers have this system's address, so messages for any of them arrive at /user/dynamo/link.
         Endpoints = new[] { Node1, Node2, Node3 }.ToImmutableSortedDictionary(
             static n => n, _ => new NodeEndpoint(Here.Host, Here.Port!.Value)),
         ClusterKey = key,
@@ -54,7 +54,7 @@ public abstract class NodeTestKit : TestKit
     private protected NodeWiring Wire(
         NodeId self, ulong incarnation, ulong identity = 7, DynamoActorOptions? options = null, IStorageEngine? store = null) => new(
         options ?? Options(self), store ?? new MemoryEngine(), new NodeClock(TimeProvider.System), new NodeIdentity(identity, incarnation),
-        log: said => LineLogger.Write(Sys, said))
+        log: nodeEvent => LineLogger.Write(Sys, nodeEvent))
     {
         Link = TestProbe("link"),
         RingActor = TestProbe("ring"),

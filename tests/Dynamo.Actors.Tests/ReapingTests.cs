@@ -4,11 +4,13 @@ using static Dynamo.Actors.Tests.Requests;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Tombstones over real Akka.Remote connections: they go when every node has said that nothing older is left.</summary>
+/// <summary>
+/// Tombstone reaping over Akka.Remote, which waits until every node confirms that no older version remains.
+/// </summary>
 public sealed class ReapingTests
 {
     [Fact]
-    public async Task Deleted_keys_leave_nothing_in_any_store_once_everybody_is_there()
+    public async Task Tombstones_are_reaped_from_every_store_once_all_nodes_are_reachable()
     {
         await using var cluster = LoopbackCluster.Of(4);
         await cluster.StartAll();
@@ -22,7 +24,7 @@ public sealed class ReapingTests
                 new DeleteRequest(key, put.Context, PutOptions.None, GetOptions.None)));
         }
 
-        // A node is away, owner of some keys and of others not, and hints wait for it: nothing may go.
+        // node4 is down and hints are pending for it, so no tombstone may be reaped, even of keys that it does not own.
         await LoopbackCluster.Until(
             () => Enumerable.Range(1, 3).Sum(i => cluster.StoreOf(i).Counts().Tombstones) >= 80, "the tombstones are stored");
         Assert.Equal(0, Enumerable.Range(1, 3).Sum(i => cluster[i].Counters()[CounterNames.Reaped]));
@@ -30,7 +32,7 @@ public sealed class ReapingTests
         await LoopbackCluster.Until(
             () => Enumerable.Range(1, 4).All(i => cluster.StoreOf(i).Counts() is { Tombstones: 0, Records: 0 }),
             "every store is empty");
-        // The stores are empty a moment before the reapers have heard that the last removal is durable.
+        // The stores are empty shortly before the reapers learn that the last removal is durable.
         await LoopbackCluster.Until(
             () => Enumerable.Range(1, 4).Sum(i => cluster[i].Counters()[CounterNames.Reaped]) >= 40, "the reapers have counted them");
         foreach (var key in keys)

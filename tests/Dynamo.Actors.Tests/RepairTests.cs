@@ -10,7 +10,7 @@ public sealed class RepairTests
     private const int Keys = 200;
 
     [Fact]
-    public async Task A_node_with_an_empty_store_holds_everything_again()
+    public async Task Anti_entropy_refills_a_node_with_an_empty_store()
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
@@ -26,19 +26,19 @@ public sealed class RepairTests
 
         await UntilRepaired(cluster[2]);
         AssertOwnersAgree(cluster);
-        // The others compare their partitions with it as well, and whoever began an exchange counts what it mended.
+        // The peers start exchanges with node2 too, and the initiator of an exchange counts the repaired keys.
         await LoopbackCluster.Until(
             () => Nodes(cluster).Sum(static n => n.RepairProgress().GetAwaiter().GetResult()!.KeysRepaired) >= Keys, "each key was counted");
         Assert.True(Nodes(cluster).Sum(static n => n.Counters()[CounterNames.ExchangeRepairs]) >= Keys);
     }
 
     [Fact]
-    public async Task What_one_store_alone_holds_reaches_the_other_owners()
+    public async Task A_record_held_by_one_replica_is_copied_to_the_other_owners()
     {
         await using var cluster = LoopbackCluster.Of(5);
         var ring = cluster.Founding.ToRing();
         var expected = new SortedDictionary<NodeId, int>();
-        // Behind the machines' back and before they start, so that no tree has been told of it.
+        // Written directly to the stores before the nodes start, so no Merkle tree is notified.
         for (var i = 0; i < Keys; i++)
         {
             var (key, partition) = (KeyOf(i), ring.PartitionOf(KeyOf(i)));

@@ -5,26 +5,26 @@ using Dynamo.Storage;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>What a node remembers of its cluster, and what it refuses to start with.</summary>
+/// <summary>The cluster state that a node persists, and the conditions that prevent it from starting.</summary>
 public sealed class RingTests : NodeTestKit
 {
     [Fact]
-    public async Task A_node_remembers_the_buckets_properties()
+    public async Task Bucket_properties_survive_a_restart()
     {
-        var ring = await Begin(Wiring);
+        var ring = await StartRing(Wiring);
         var changed = BucketProperties.Standard with { NVal = 2 };
         Assert.Equal("", await Set(ring, "b", changed));
         Assert.Equal("", await Set(ring, "c", changed));
         await Stop(ring);
 
         var next = Wire(Node1, incarnation: 2, store: Wiring.Store);
-        await Begin(next);
+        await StartRing(next);
         Assert.Equal(changed, next.View!.PropertiesOf("b"));
         Assert.Equal(changed, next.View!.PropertiesOf("c"));
     }
 
     [Fact]
-    public async Task A_node_of_one_cluster_does_not_start_as_one_of_another()
+    public async Task A_store_of_one_cluster_cannot_be_started_in_another()
     {
         using var store = new MemoryEngine();
         var (one, other) = (LoopbackCluster.Found("one", 3), LoopbackCluster.Found("other", 3));
@@ -36,19 +36,19 @@ public sealed class RingTests : NodeTestKit
     }
 
     [Fact]
-    public async Task A_store_that_cannot_be_read_is_named_by_the_start_that_it_stops()
+    public async Task An_unreadable_store_fails_the_start_with_its_error()
     {
         var folder = Directory.CreateTempSubdirectory("dynamo-ring-");
         using var store = SqliteEngine.Open(new SqliteOptions { Folder = folder.FullName });
         store.Dispose();
-        var fault = await Assert.ThrowsAsync<DynamoStartException>(() => Begin(Wire(Node1, incarnation: 2, store: store)));
+        var fault = await Assert.ThrowsAsync<DynamoStartException>(() => StartRing(Wire(Node1, incarnation: 2, store: store)));
         Assert.Contains("The store is closed", fault.Message, StringComparison.Ordinal);
         folder.Delete(recursive: true);
     }
 
-    // Extensions put their defaults into the system's settings when they are first asked for, and two at once may lose one's.
+    // Akka extensions inject their defaults on first use, and two concurrent injections can lose one set of defaults.
     [Fact]
-    public void The_settings_have_the_defaults_of_every_extension_before_any_has_begun()
+    public void The_configuration_contains_the_defaults_of_every_extension_from_the_start()
     {
         var config = new AkkaSettings { Self = Node1, Host = "127.0.0.1", Port = 0 }.ToConfig();
         foreach (var path in (string[])
@@ -57,9 +57,9 @@ public sealed class RingTests : NodeTestKit
     }
 
     [Fact]
-    public async Task What_is_heard_makes_a_view_and_silence_another()
+    public async Task A_new_view_is_published_when_a_peer_responds_and_when_it_becomes_unresponsive()
     {
-        var ring = await Begin(Wiring);
+        var ring = await StartRing(Wiring);
         Assert.False(Wiring.View!.IsReachable(Node2));
         ring.Tell(new Heard(Node2));
         Probe(Wiring.Coordinator).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
@@ -83,21 +83,21 @@ public sealed class RingTests : NodeTestKit
     }
 
     [Fact]
-    public async Task Settings_that_wait_are_told_and_stored_together()
+    public async Task Queued_property_changes_are_gossiped_and_stored_as_one_batch()
     {
-        var ring = await Begin(Wiring);
-        using var allAsked = new ManualResetEventSlim();
-        ring.Tell(new AskMembership((_, _) => allAsked.Wait()));
+        var ring = await StartRing(Wiring);
+        using var allQueued = new ManualResetEventSlim();
+        ring.Tell(new AskMembership((_, _) => allQueued.Wait()));
         var changed = BucketProperties.Standard with { AllowMult = false };
         var settings = Enumerable.Range(0, 100).Select(i => Set(ring, $"tenant{i}", changed)).ToList();
-        // One that cannot be done does not keep the others from it.
-        var refused = Set(ring, TypedBucket.Name("none", "b"), changed);
-        allAsked.Set();
+        // An invalid change does not affect the rest of the batch.
+        var rejected = Set(ring, TypedBucket.Name("none", "b"), changed);
+        allQueued.Set();
         Assert.All(await Task.WhenAll(settings), static error => Assert.Equal("", error));
-        Assert.NotEqual("", await refused);
+        Assert.NotEqual("", await rejected);
         Assert.All(Enumerable.Range(0, 100), i => Assert.Equal(changed, Wiring.View!.PropertiesOf($"tenant{i}")));
-        var told = (ToNodes)Probe(Wiring.Link).FishForMessage(static m => m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState));
-        Assert.Equal([Node2, Node3], told.Messages.Where(static send => send.Message is GossipState { Properties.Count: 100 }).Select(static send => send.To));
+        var gossiped = (ToNodes)Probe(Wiring.Link).FishForMessage(static m => m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState));
+        Assert.Equal([Node2, Node3], gossiped.Messages.Where(static send => send.Message is GossipState { Properties.Count: 100 }).Select(static send => send.To));
     }
 
     private static Task<string> Set(IActorRef ring, string bucket, BucketProperties properties)
@@ -107,7 +107,7 @@ public sealed class RingTests : NodeTestKit
         return done.Task.WaitAsync(TimeSpan.FromSeconds(60));
     }
 
-    private async Task<IActorRef> Begin(NodeWiring wiring)
+    private async Task<IActorRef> StartRing(NodeWiring wiring)
     {
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var ring = Sys.ActorOf(Props.Create(() => new RingActor(wiring, ready)));

@@ -1,6 +1,6 @@
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Tokens with rights, and the cluster's keys, as settings and in files.</summary>
+/// <summary>Tokens with permissions, and cluster keys, given as settings or in files.</summary>
 public sealed class SecretSettingsTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-secrets-").FullName;
@@ -8,7 +8,7 @@ public sealed class SecretSettingsTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Tokens_are_values_or_files_and_each_has_a_right()
+    public void Tokens_are_values_or_files_and_each_has_a_permission()
     {
         var file = Write("tokens", "\uFEFFone\r\n\r\n  two \r\n");
         Environment.SetEnvironmentVariable("SHOP_TOKEN_HERE", "{s3cret}");
@@ -21,7 +21,7 @@ public sealed class SecretSettingsTests : IDisposable
 
         config = Load($"dynamo.http.token-file={file}");
         Assert.Equal(("one", file, 0), (config.HttpToken, config.HttpTokenFile, config.HttpTokens.Length));
-        // Whoever sets another token means that one.
+        // Setting a token explicitly overrides the token file.
         Assert.Equal("", (config with { HttpToken = "mine" }).HttpTokenFile);
     }
 
@@ -34,22 +34,22 @@ public sealed class SecretSettingsTests : IDisposable
     [InlineData("{ name = shop, may = read, token = s3cret, token-file = f }", "either a token or a token-file")]
     [InlineData("{ name = shop, may = read, token-file = no-such-file }", "cannot be read")]
     [InlineData("{ name = shop, may = read, token = s3cret, role = x }", "with role, which is not a setting")]
-    public void What_is_wrong_with_a_token_is_one_sentence_without_it(string entry, string says)
+    public void An_invalid_token_entry_produces_one_error_that_omits_the_token(string entry, string expected)
     {
         var error = Assert.Single(Assert.Throws<ConfigException>(() => Load($"dynamo.http.tokens=[{entry}]")).Errors);
-        Assert.Contains(says, error, StringComparison.Ordinal);
+        Assert.Contains(expected, error, StringComparison.Ordinal);
         Assert.DoesNotContain("s3cret", error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_file_has_the_key_that_is_shown_first_and_a_cluster_without_a_key_can_get_one()
+    public void The_first_key_in_a_key_file_is_presented_and_an_empty_key_can_be_listed_for_rotation()
     {
         var node = Load($"dynamo.cluster.key-file={Write("keys", "\"new key\"\n\"\"\n")}").Node;
         Assert.Equal(("new key", ""), (node.ClusterKey, Assert.Single(node.OtherClusterKeys)));
         Assert.Equal(Load("dynamo.cluster.key=\"new key\"").Node.ClusterKey, node.ClusterKey);
-        foreach (var wrong in (string[][])[[$"dynamo.cluster.key-file={Write("empty", "\n")}"], ["dynamo.cluster.key-file=no-such-file"], [$"dynamo.cluster.key-file={_folder}/keys", "dynamo.cluster.key=s3cret"]])
+        foreach (var invalid in (string[][])[[$"dynamo.cluster.key-file={Write("empty", "\n")}"], ["dynamo.cluster.key-file=no-such-file"], [$"dynamo.cluster.key-file={_folder}/keys", "dynamo.cluster.key=s3cret"]])
         {
-            var error = Assert.Single(Assert.Throws<ConfigException>(() => Load(wrong)).Errors);
+            var error = Assert.Single(Assert.Throws<ConfigException>(() => Load(invalid)).Errors);
             Assert.Contains("dynamo.cluster.key-file", error, StringComparison.Ordinal);
             Assert.DoesNotContain("s3cret", error, StringComparison.Ordinal);
         }

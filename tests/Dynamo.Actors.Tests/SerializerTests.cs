@@ -9,28 +9,28 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>What may be made into bytes on a node, and what not.</summary>
+/// <summary>The types that a node can and cannot serialize.</summary>
 public sealed class SerializerTests : TestKit
 {
-    private static readonly byte[] Some = [1, 2, 3];
+    private static readonly byte[] Payload = [1, 2, 3];
 
     public SerializerTests()
         : base(new AkkaSettings { Self = new NodeId("node1"), Host = "127.0.0.1", Port = 0 }.ToConfig(), AkkaSettings.SystemName)
     {
     }
 
-    /// <summary>A class of an application, or of somebody who means no good.</summary>
+    /// <summary>A type defined by an application or an attacker.</summary>
     public sealed record Foreign(string Text);
 
     public static TheoryData<object, int, string> Envelopes => new()
     {
-        { new LinkFrame(Some), DynamoSerializer.Id, "f" },
-        { new LinkChunk(Some), DynamoSerializer.Id, "k" },
-        { new LinkHello(Some), DynamoSerializer.Id, "h" },
-        { new LinkRefusal(Some), DynamoSerializer.Id, "r" },
-        { new ClientRequests(Some), ClientProtocol.SerializerId, "q" },
-        { new ClientReplies(Some), ClientProtocol.SerializerId, "a" },
-        { new ClientChunk(Some), ClientProtocol.SerializerId, "k" },
+        { new LinkFrame(Payload), DynamoSerializer.Id, "f" },
+        { new LinkChunk(Payload), DynamoSerializer.Id, "k" },
+        { new LinkHello(Payload), DynamoSerializer.Id, "h" },
+        { new LinkRefusal(Payload), DynamoSerializer.Id, "r" },
+        { new ClientRequests(Payload), ClientProtocol.SerializerId, "q" },
+        { new ClientReplies(Payload), ClientProtocol.SerializerId, "a" },
+        { new ClientChunk(Payload), ClientProtocol.SerializerId, "k" },
         { new RingRequest(3), ClientProtocol.SerializerId, "r" },
         {
             new RingSnapshot(LoopbackCluster.Found("test", 2), 0, [new RingSnapshot.Node(new NodeId("node1"), "akka.tcp://dynamo@h:1", true)], []),
@@ -67,20 +67,20 @@ public sealed class SerializerTests : TestKit
     [InlineData(999, "x")]
     public void A_foreign_type_cannot_be_deserialized(int serializerId, string manifest)
     {
-        // The JSON that Akka's default would have made of it, type name included.
+        // The JSON that Akka's default serializer produces, including the type name.
         var bytes = new NewtonSoftJsonSerializer((ExtendedActorSystem)Sys).ToBinary(new Foreign("x"));
         Assert.Throws<SerializationException>(() => Sys.Serialization.Deserialize(bytes, serializerId, manifest));
     }
 
     [Fact]
-    public void Damaged_bytes_of_ours_are_refused_too()
+    public void Corrupt_payloads_for_our_serializers_are_rejected()
     {
-        Assert.Throws<SerializationException>(() => Sys.Serialization.Deserialize(Some, DynamoSerializer.Id, "S"));
-        Assert.Throws<SerializationException>(() => Sys.Serialization.Deserialize(Some, ClientProtocol.SerializerId, "s"));
+        Assert.Throws<SerializationException>(() => Sys.Serialization.Deserialize(Payload, DynamoSerializer.Id, "S"));
+        Assert.Throws<SerializationException>(() => Sys.Serialization.Deserialize(Payload, ClientProtocol.SerializerId, "s"));
     }
 
     [Fact]
-    public void Akkas_own_messages_need_nobodys_leave()
+    public void Akkas_built_in_messages_can_be_serialized()
     {
         foreach (object message in new object[] { new Identify("x"), new ActorIdentity("x", TestActor), "text", 7 })
         {
@@ -91,7 +91,7 @@ public sealed class SerializerTests : TestKit
     }
 
     [Fact]
-    public void Whatever_a_user_configures_Dynamo_insists_on_what_keeps_data_safe()
+    public void User_configuration_cannot_override_safety_critical_Akka_settings()
     {
         var user = ConfigurationFactory.ParseString(
             """

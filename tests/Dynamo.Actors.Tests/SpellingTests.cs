@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Numbers, sizes, durations, words, paths and lists of members in the spellings that people use.</summary>
+/// <summary>Accepted formats of numbers, sizes, durations, keywords, paths and member lists.</summary>
 public sealed class SpellingTests : IDisposable
 {
     private const string Members = """dynamo.cluster.members=["node1@127.0.0.1:9001"]""";
@@ -44,7 +44,7 @@ public sealed class SpellingTests : IDisposable
     public void Numbers(string text) => Assert.Equal(8099, Load($"dynamo.http.port={text}").HttpPort);
 
     [Fact]
-    public void Words_in_whatever_case()
+    public void Keywords_are_case_insensitive()
     {
         foreach (var word in (string[])["On", "TRUE", "Yes", "1", "true"]) Assert.True(Load($"dynamo.trace.keys={word}").Node.TraceKeys);
         foreach (var word in (string[])["Off", "FALSE", "No", "0", "false"]) Assert.False(Load($"dynamo.trace.keys={word}").Node.TraceKeys);
@@ -52,7 +52,7 @@ public sealed class SpellingTests : IDisposable
         Assert.Null(Load("dynamo.storage.engine=MEMORY").Storage);
         Assert.Equal(TimeSpan.Zero, Load("dynamo.anti-entropy.round=Off").Node.Settings.SyncEvery);
         Assert.Equal(Load().Storage, Load("dynamo.storage.row-cache=Auto").Storage);
-        // Akka's side reads this one for itself.
+        // The Akka logger reads this setting directly from the HOCON.
         Assert.Equal("json", Load("dynamo.log.format=JSON").Hocon.GetString("dynamo.log.format"));
     }
 
@@ -79,7 +79,7 @@ public sealed class SpellingTests : IDisposable
     }
 
     [Fact]
-    public void A_folder_whose_name_was_taken_literally_keeps_its_data()
+    public void An_existing_data_directory_with_an_unexpanded_name_is_still_used()
     {
         var home = Directory.CreateTempSubdirectory("dynamo-literal");
         try
@@ -98,7 +98,7 @@ public sealed class SpellingTests : IDisposable
     }
 
     [Fact]
-    public void A_path_with_a_tab_is_a_mistake() =>
+    public void A_path_that_contains_a_tab_is_rejected() =>
         Assert.Contains("write \\\\ or / in a path", Assert.Single(Errors("dynamo.storage.folder=\"data\\temp\"")), StringComparison.Ordinal);
 
     [Theory]
@@ -136,7 +136,7 @@ public sealed class SpellingTests : IDisposable
     [InlineData("{a#b,c//d")]
     [InlineData("[]")]
     [InlineData("null")]
-    public void A_token_and_a_password_are_taken_as_they_are(string secret)
+    public void Tokens_and_passwords_are_used_verbatim(string secret)
     {
         Environment.SetEnvironmentVariable(_variable, secret);
         var path = Path.GetTempFileName();

@@ -8,11 +8,11 @@ using static Dynamo.Actors.Tests.Requests;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>What a node of actors tells of itself is what one of the embedded cluster does.</summary>
+/// <summary>An actor-based node emits the same telemetry as a node of the embedded cluster.</summary>
 public sealed class TelemetryTests
 {
     [Fact]
-    public async Task Requests_are_measured_and_followed()
+    public async Task Requests_are_measured_and_traced()
     {
         var ended = new List<Activity>();
         using var listener = new ActivityListener
@@ -49,30 +49,30 @@ public sealed class TelemetryTests
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
-        var said = new List<NodeEvent>();
-        var watch = Sys(1).ActorOf(Props.Create(() => new Listener(said)));
+        var events = new List<NodeEvent>();
+        var watch = Sys(1).ActorOf(Props.Create(() => new Listener(events)));
         Assert.True(Sys(1).EventStream.Subscribe(watch, typeof(LogEvent)));
         await cluster.Kill(3);
-        await LoopbackCluster.Until(() => Has(EventNames.NodeUnreachable), "node1 says that node3 is unreachable");
+        await LoopbackCluster.Until(() => Has(EventNames.NodeUnreachable), "node1 logs that node3 is unreachable");
         await cluster.Start(3);
-        await LoopbackCluster.Until(() => Has(EventNames.NodeReachable), "node1 says that node3 is reachable");
+        await LoopbackCluster.Until(() => Has(EventNames.NodeReachable), "node1 logs that node3 is reachable");
 
         ActorSystem Sys(int number) => cluster[number].ActorSystem;
 
         bool Has(string name)
         {
-            lock (said)
-                return said.Exists(s => s.Name == name && s.Source == "dynamo.ring"
+            lock (events)
+                return events.Exists(s => s.Name == name && s.Source == "dynamo.ring"
                     && s.Fields.Any(static f => f.Name == "peer" && f.Value.ToString() == "node3"));
         }
     }
 
-    private sealed class Listener(List<NodeEvent> said) : UntypedActor
+    private sealed class Listener(List<NodeEvent> events) : UntypedActor
     {
         protected override void OnReceive(object message)
         {
-            if (message is not LogEvent { Message: NodeEvent own }) return;
-            lock (said) said.Add(own);
+            if (message is not LogEvent { Message: NodeEvent nodeEvent }) return;
+            lock (events) events.Add(nodeEvent);
         }
     }
 }

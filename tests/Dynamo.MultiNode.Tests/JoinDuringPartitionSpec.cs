@@ -3,13 +3,13 @@ using Akka.Remote.TestKit;
 namespace Dynamo.MultiNode.Tests;
 
 /// <summary>
-/// A fourth node is let in while one of three members is cut off. The change waits, since that one works by the old ring
-/// and must not miss a write; requests wait on neither side. When the cut heals all work by the new ring, and the new
-/// node holds its share of what both sides have written.
+/// A fourth node joins while one of three members is isolated. The change cannot complete, because the isolated node
+/// uses the old ring and must not miss a write, but both sides keep serving requests. After the partition heals, all
+/// nodes use the new ring, and the new node holds its share of the writes of both sides.
 /// </summary>
 /// <remarks>
-/// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.1 (explicit changes, a history that merges) and 4.9 (a new node
-/// is handed the keys that are its own).
+/// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.1 (explicit membership changes, a mergeable history) and
+/// 4.9 (key transfer to a new node).
 /// </remarks>
 public sealed class JoinDuringPartitionSpec : PartitionSpec<JoinDuringPartitionSpec.ThreeAndOne>
 {
@@ -38,14 +38,14 @@ public sealed class JoinDuringPartitionSpec : PartitionSpec<JoinDuringPartitionS
         RunOn(() => Assert.Contains(Commit(Joins(New[0])).ReplicaMoves, move => move.To == NameOf(New[0])), Two[0]);
         RunOn(() => Await(() => Assert.NotNull(Membership.Rings.Next)), [.. Two, .. New]);
         Barrier("committed");
-        // The old ring has two nodes within reach of the majority. The new one takes records already, and no requests yet.
+        // The majority side has two members of the old ring. The joining node accepts records but not yet requests.
         RunOn(() => Array.ForEach(Carts, cart => Put(cart, "of two", ContextOf(cart), W(2))), Two[1]);
         RunOn(() => Array.ForEach(OfBoth, cart => Put(cart, "of one", ContextOf(cart, R(1)), W(1))), Alone);
         RunOn(() => Assert.IsType<NotReady>(Get(Carts[0])), New);
         Barrier("both-have-written");
         RunOn(() => Assert.All(Carts, cart => Assert.Equal(["of two"], Texts(Get(cart)))), Two);
         RunOn(() => Assert.All(OfBoth, cart => Assert.Equal(["of one"], Texts(Get(cart, R(1))))), Alone);
-        // Nobody reads by the new ring before all write by it.
+        // No node reads from the new ring until all nodes write to it.
         Assert.Equal(Config.Founders.Select(NameOf), Membership.Rings.Ring.Members.Select(static m => m.Node));
         RunOn(AssertNobodyGone, Alone);
         Barrier("both-have-read");
@@ -61,6 +61,6 @@ public sealed class JoinDuringPartitionSpec : PartitionSpec<JoinDuringPartitionS
         Barrier("end");
     }
 
-    /// <summary>node1 to node3, and node4, which is no member at first.</summary>
+    /// <summary>node1 to node3, and node4, which is not an initial member.</summary>
     public sealed class ThreeAndOne() : PartitionConfig(3, joiners: 1);
 }

@@ -1,3 +1,3 @@
-// Every spec of this assembly runs in one process per node, which this framework starts. An ordinary [Fact] would not
-// be found here, and dotnet test must run with -m:1, because the processes want the machine for themselves.
+// This framework runs every spec with one process per node. It does not discover an ordinary [Fact], and dotnet test
+// must run with -m:1, because the processes need the whole machine.
 [assembly: TestFramework("Akka.MultiNode.TestAdapter.MultiNodeTestFramework", "Akka.MultiNode.TestAdapter")]

@@ -3,8 +3,8 @@ using Akka.Remote.TestKit;
 namespace Dynamo.MultiNode.Tests;
 
 /// <summary>
-/// Nothing that node1 sends arrives at node2, while node2 is still heard by node1. Each goes by its own evidence: no client of
-/// any node notices, and the others send neither of the two to the fallbacks.
+/// Messages from node1 to node2 are lost, while the opposite direction works. Each node relies on its own observations:
+/// no client sees an error, and the other nodes replace neither of the two with a fallback.
 /// </summary>
 /// <remarks>
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.3: a purely local notion of failure is enough.
@@ -27,14 +27,14 @@ public sealed class OneWayLossSpec : PartitionSpec<OneWayLossSpec.FourNodes>
         Barrier("written");
 
         Lose(from: Unheard, to: Deaf);
-        // Node1 hears node2 as before and must find out within the request that its own words are lost.
+        // node1 still receives from node2, so it must detect within the request that its own messages are lost.
         RunOn(() => EachKey((key, writer) => Put(key, $"of {writer}", ContextOf(key), W(3)), Myself), Unheard);
         RunOn(() => AwaitReachable([.. Deaf, .. Others]), Deaf);
         Barrier("noticed");
         RunOn(() => AwaitReachable([.. Nodes]), [.. Unheard, .. Others]);
         AssertNobodyGone();
 
-        // Three nodes are within everybody's reach, so w=3 and r=3 are: a fallback stands in for whom one cannot reach.
+        // Every node can reach three nodes, so w=3 and r=3 succeed: a fallback replaces the unreachable owner.
         RunOn(() => EachKey((key, writer) => Put(key, $"of {writer}", ContextOf(key), W(3)), Myself), [.. Deaf, .. Others]);
         Barrier("all-have-written");
         EachKey((key, writer) => Assert.Equal([$"of {writer}"], Texts(Get(key, R(3)))));

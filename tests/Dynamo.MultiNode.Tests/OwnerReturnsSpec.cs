@@ -3,8 +3,9 @@ using Akka.Remote.TestKit;
 namespace Dynamo.MultiNode.Tests;
 
 /// <summary>
-/// An owner falls into a black hole: three others take its writes, deletes and counts with w=3, one of them in its place, and hand
-/// them over when it returns. Nothing else may: anti-entropy is off and nobody reads.
+/// An owner is blackholed. The other three nodes, one of them as its fallback, accept writes, deletes and increments
+/// with w=3 and hand them off when it returns. Only hinted handoff can deliver them: anti-entropy is off and no read
+/// triggers a repair.
 /// </summary>
 /// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), section 4.6.</remarks>
 public sealed class OwnerReturnsSpec : PartitionSpec<OwnerReturnsSpec.FourNodes>

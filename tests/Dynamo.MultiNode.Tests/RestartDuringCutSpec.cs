@@ -3,13 +3,13 @@ using Akka.Remote.TestKit;
 namespace Dynamo.MultiNode.Tests;
 
 /// <summary>
-/// While one node is out of reach another dies and comes back at its old address. Akka's cluster cannot take it in again
-/// before all agree; Dynamo does not ask: it serves at once, with what is on its disk, the hints for the one out of reach
-/// among it.
+/// While one node is unreachable, another restarts at its old address. Akka.Cluster cannot readmit it until gossip
+/// converges, but Dynamo does not wait for that: the node serves immediately from its disk, which includes its hints
+/// for the unreachable node.
 /// </summary>
 /// <remarks>
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.1: an outage rarely signifies a permanent departure, and membership
-/// changes only explicitly; section 4.6: hints outlive the one who keeps them.
+/// changes only explicitly; section 4.6: hints survive a restart of the node that stores them.
 /// </remarks>
 public sealed class RestartDuringCutSpec : PartitionSpec<RestartDuringCutSpec.FourNodes>
 {
@@ -50,7 +50,7 @@ public sealed class RestartDuringCutSpec : PartitionSpec<RestartDuringCutSpec.Fo
                 }
             },
             Back);
-        // The minority of one stays up, shows what it has and takes what it is given.
+        // The isolated node stays up, serves reads from its own store and accepts writes.
         RunOn(
             () =>
             {

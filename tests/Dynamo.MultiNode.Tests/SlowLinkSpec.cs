@@ -3,8 +3,8 @@ using Akka.Remote.TestKit;
 namespace Dynamo.MultiNode.Tests;
 
 /// <summary>
-/// The line to one of three nodes is slow: who asks for two replicas does not wait for it, who asks for three gets them, and
-/// nobody takes slow for gone. Then the machine behind the line dies for good, and the other two go on.
+/// The connection to one of three nodes is slow. Requests for two replicas do not wait for it, requests for three
+/// succeed, and no node marks it unreachable. Then the slow node fails permanently and the other two continue.
 /// </summary>
 /// <remarks>
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.5: the slowest of the R or W replicas dictates a request's latency, so R
@@ -30,8 +30,8 @@ public sealed class SlowLinkSpec : PartitionSpec<SlowLinkSpec.ThreeNodes>
         RunOn(
             () =>
             {
-                // A put that was acknowledged and still awaits the third replica is counted as under way; on a quick line
-                // there is hardly ever one.
+                // An acknowledged put that still awaits the third replica counts as in flight. On a fast connection
+                // there is rarely one.
                 var awaiting = 0;
                 for (var i = 0; i < Keys; i++)
                 {
@@ -45,7 +45,7 @@ public sealed class SlowLinkSpec : PartitionSpec<SlowLinkSpec.ThreeNodes>
             Fast[0]);
         Barrier("written-by-two");
 
-        // Asked for all three, a put is acknowledged when the slow one has it on its disk, not before.
+        // With w=3, a put is acknowledged only after the slow replica has made it durable.
         RunOn(() => Put(KeyOf(Keys), "by all", options: W(3)), Fast[1]);
         Barrier("written-by-all");
         RunOn(() => Assert.Equal(["by all"], Texts(OwnSiblings(KeyOf(Keys)))), Far);
@@ -67,7 +67,7 @@ public sealed class SlowLinkSpec : PartitionSpec<SlowLinkSpec.ThreeNodes>
 
     private static Key KeyOf(int number) => Key.Of("b", $"k{number}");
 
-    /// <summary>node1 to node3, who have patience with a replica.</summary>
+    /// <summary>node1 to node3, with a long replica timeout.</summary>
     public sealed class ThreeNodes : PartitionConfig
     {
         public ThreeNodes()

@@ -3,8 +3,8 @@ using Akka.Remote.TestKit;
 namespace Dynamo.MultiNode.Tests;
 
 /// <summary>
-/// Five nodes fall into two and three; both sides go on writing, nobody is shut down, and afterwards both sides are
-/// equal.
+/// Five nodes are partitioned into two and three. Both sides keep accepting writes, no node is downed, and the replicas
+/// converge after the partition heals.
 /// </summary>
 /// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), sections 2.3 ("always writeable"), 4.4 and 4.6.</remarks>
 public sealed class TwoAgainstThreeSpec : PartitionSpec<TwoAgainstThreeSpec.FiveNodes>
@@ -23,7 +23,7 @@ public sealed class TwoAgainstThreeSpec : PartitionSpec<TwoAgainstThreeSpec.Five
         Barrier("written");
         var context = ContextOf(Carts[0]);
 
-        // The first writes come before anybody has noticed the cut: silent replicas are replaced within the request.
+        // The first writes precede failure detection, so unresponsive replicas are replaced within the request.
         Split(Two, Three);
         RunOn(() => Put(Carts[0], "of two", context, W(1)), Two[0]);
         RunOn(() => Put(Carts[0], "of three", context, W(2)), Three[0]);
@@ -32,7 +32,7 @@ public sealed class TwoAgainstThreeSpec : PartitionSpec<TwoAgainstThreeSpec.Five
         Barrier("noticed");
         AssertNobodyGone();
 
-        // Both replace what they have read before the cut. Two nodes are enough for w=2: the fallbacks keep hints.
+        // Both sides overwrite what they read before the partition. Two nodes suffice for w=2: fallbacks store hints.
         RunOn(() => Array.ForEach(Carts, cart => Put(cart, "of two", ContextOf(cart), W(2))), Two[1]);
         RunOn(() => Array.ForEach(Carts, cart => Put(cart, "of three", ContextOf(cart), W(2))), Three[1]);
         Barrier("both-have-written");
@@ -48,7 +48,7 @@ public sealed class TwoAgainstThreeSpec : PartitionSpec<TwoAgainstThreeSpec.Five
         AssertNobodyGone();
         Barrier("equal");
 
-        // Whoever has seen both may replace both, and every node then shows that alone.
+        // A write whose context covers both siblings replaces them on every node.
         RunOn(() => Array.ForEach(Carts, cart => Put(cart, "merged", ContextOf(cart))), Three[2]);
         Barrier("merged");
         Array.ForEach(Carts, cart => Await(() => Assert.Equal(["merged"], Texts(Get(cart)))));

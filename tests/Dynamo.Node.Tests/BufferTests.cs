@@ -2,7 +2,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Node processes whose stores are buffers, killed with SIGKILL in the middle of their writes. Sections 4.5 and 4.9.</summary>
+/// <summary>Node processes on the buffered engine, killed with SIGKILL during writes. Sections 4.5 and 4.9.</summary>
 public sealed class BufferTests : IAsyncLifetime
 {
     private readonly NodeProcesses _nodes = new(nodes: 3, settings: "dynamo.storage.engine=buffered");
@@ -16,7 +16,7 @@ public sealed class BufferTests : IAsyncLifetime
     public Task DisposeAsync() => _nodes.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task All_killed_at_once_lose_nothing_that_was_acknowledged_as_durable_at_two()
+    public async Task Killing_all_nodes_loses_no_write_acknowledged_with_DW2()
     {
         await using var load = new HttpLoad("buffered", 200, _nodes.Urls(Enumerable.Range(0, 3)), "w=3&dw=2");
         load.Start(workers: 8);
@@ -27,7 +27,7 @@ public sealed class BufferTests : IAsyncLifetime
         foreach (var node in Enumerable.Range(0, 3)) _nodes.Start(node);
         await _nodes.WhenSettled();
         Assert.Equal("buffered", (await load.Admin(_nodes.Url(0), "/admin/node")).GetProperty("storage").GetProperty("engine").GetString());
-        // One of the three may have lost it, so all are asked.
+        // One of the three replicas may have lost the write, so read from all of them.
         foreach (var key in load.Keys)
         {
             var (status, numbers, _) = await load.Read(_nodes.Url(1), key, "?r=3");

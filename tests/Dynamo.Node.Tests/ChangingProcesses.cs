@@ -4,8 +4,10 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>What the tests of changing clusters have in common: nodes, a watched load, and a look into the stores.</summary>
-public abstract class ChangingProcesses(ITestOutputHelper output, NodeProcesses nodes, int founders) : IAsyncLifetime
+/// <summary>
+/// Base class for membership change tests: node processes, a verified load, and checks of the stores.
+/// </summary>
+public abstract class ChangingProcesses(ITestOutputHelper output, NodeProcesses nodes, int initialMembers) : IAsyncLifetime
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();
 
@@ -13,13 +15,13 @@ public abstract class ChangingProcesses(ITestOutputHelper output, NodeProcesses 
 
     public async Task InitializeAsync()
     {
-        for (var i = 0; i < founders; i++) Nodes.Start(i);
+        for (var i = 0; i < initialMembers; i++) Nodes.Start(i);
         await Nodes.WhenSettled();
     }
 
     public Task DisposeAsync() => Nodes.DisposeAsync().AsTask();
 
-    /// <summary>Writes most keys at least once, and stops; every check asks for exactly those.</summary>
+    /// <summary>Writes most keys at least once and stops. Later checks cover exactly the written keys.</summary>
     protected async Task Fill(HttpLoad load)
     {
         load.Start(workers: 8);
@@ -30,42 +32,42 @@ public abstract class ChangingProcesses(ITestOutputHelper output, NodeProcesses 
     protected Task Written(HttpLoad load) =>
         Nodes.UntilOrLog(() => Task.FromResult(load.KeysWritten >= load.Keys.Count() * 9 / 10));
 
-    /// <summary>Lets the load go on for so many requests.</summary>
+    /// <summary>Waits until the load has completed the given number of additional requests.</summary>
     protected Task Requests(HttpLoad load, int more)
     {
         var (phase, before) = (load.Now, load.Now.Done);
         return Nodes.UntilOrLog(() => Task.FromResult(phase.Done >= before + more));
     }
 
-    /// <summary>Says what a load counted, and that nothing of it was wrong.</summary>
+    /// <summary>Logs the counts of a load phase and asserts that it had no errors.</summary>
     protected void Clean(LoadPhase phase)
     {
-        Say(phase.ToString());
-        Assert.True(phase.IsClean, $"{phase}\nThe nodes said:\n{Nodes.Log}");
+        Report(phase.ToString());
+        Assert.True(phase.IsClean, $"{phase}\nNode logs:\n{Nodes.Log}");
         Assert.True(phase.Puts > 0 && phase.Found > 0, phase.ToString());
     }
 
-    /// <summary>Every node reads by the ring that the plan showed.</summary>
+    /// <summary>Asserts that every given node uses the ring that the plan predicted.</summary>
     protected async Task Kept(PlanPromise promise, params int[] members)
     {
         foreach (var node in members) Assert.Equal("", string.Join('\n', promise.Broken(await Nodes.Membership.Owners(Nodes.Url(node)))));
-        Say($"as planned: {promise.PartitionsMoved} partitions, {promise.ReplicasMoved} replicas moved");
+        Report($"as planned: {promise.PartitionsMoved} partitions, {promise.ReplicasMoved} replicas moved");
     }
 
-    /// <summary>Stops the members and looks into their stores: each owner holds every key, nobody else any.</summary>
+    /// <summary>Stops the members and asserts that every key is stored on all of its owners and nowhere else.</summary>
     protected async Task StoresAreRight(int[] members, params HttpLoad[] loads)
     {
         var owners = await Nodes.Membership.Owners(Nodes.Url(members[0]));
-        // Without any get: what an owner did not need to acknowledge may still be on its way, or lie as a hint.
+        // No read repair helps here: a write beyond the quorum may still be in flight or stored as a hint.
         await Nodes.WhenHintsAreDrained();
         await Nodes.TerminateAll();
         using var stores = new StoppedStores(members.Select(i => KeyValuePair.Create(NodeProcesses.Name(i), Nodes.Folder(i))));
         foreach (var load in loads)
         {
-            var wrong = stores.Wrong(load, owners, out var compared);
-            Assert.True(wrong.Count == 0, $"{wrong.Count} copies are wrong: {string.Join('\n', wrong.Take(10))}");
+            var errors = stores.Wrong(load, owners, out var compared);
+            Assert.True(errors.Count == 0, $"{errors.Count} copies are wrong: {string.Join('\n', errors.Take(10))}");
             Assert.Equal(3 * load.KeysWritten, compared);
-            Say($"{load.Bucket}: {compared} copies of {load.KeysWritten} keys, each where it belongs");
+            Report($"{load.Bucket}: {compared} copies of {load.KeysWritten} keys, each where it belongs");
         }
     }
 
@@ -81,9 +83,9 @@ public abstract class ChangingProcesses(ITestOutputHelper output, NodeProcesses 
     }
 
     protected async Task<MembershipSeen> Seen(int node) =>
-        await Nodes.Membership.Seen(Nodes.Url(node)) ?? throw new InvalidOperationException($"{NodeProcesses.Name(node)} is silent.");
+        await Nodes.Membership.Seen(Nodes.Url(node)) ?? throw new InvalidOperationException($"{NodeProcesses.Name(node)} does not respond.");
 
-    private void Say(string what) => output.WriteLine($"{_watch.Elapsed.TotalSeconds,5:0.0}  {what}");
+    private void Report(string message) => output.WriteLine($"{_watch.Elapsed.TotalSeconds,5:0.0}  {message}");
 
     protected static string Node(int node) => $$"""{"node":"{{NodeProcesses.Name(node)}}"}""";
 }

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Nodes that are gone for good are replaced and removed: what they held is there N times again, without any get.</summary>
+/// <summary>Replacing or removing a permanently failed node restores N replicas without read repair.</summary>
 public sealed class DeadNodeTests(ITestOutputHelper output) : ChangingProcesses(output, new NodeProcesses(nodes: 4, more: 1), 4)
 {
     [Fact]

@@ -8,16 +8,16 @@ namespace Dynamo.Node.Tests;
 public sealed class GrowAndShrinkTests(ITestOutputHelper output)
     : ChangingProcesses(output, new NodeProcesses(nodes: 3, more: 2), 3)
 {
-    private const string OnTwo = "r=2&w=2";
+    private const string QuorumOfTwo = "r=2&w=2";
 
     [Fact]
-    public async Task Three_grow_to_five_and_shrink_to_four_under_load_and_start_again_without_any_founder()
+    public async Task Three_nodes_grow_to_five_and_shrink_to_four_under_load_and_restart_without_the_initial_members()
     {
-        await using var load = new HttpLoad("load", 300, Nodes.Urls([0, 1, 2]), OnTwo);
+        await using var load = new HttpLoad("load", 300, Nodes.Urls([0, 1, 2]), QuorumOfTwo);
         load.Start(workers: 6);
         await Written(load);
 
-        // Two more run, and are asked for; only the commit makes them members.
+        // Two more nodes start and a join is staged. Only the commit makes them members.
         Nodes.Start(3);
         Nodes.Start(4);
         await Nodes.WhenUp(3);
@@ -35,7 +35,7 @@ public sealed class GrowAndShrinkTests(ITestOutputHelper output)
         Clean(load.Switch("on five", Nodes.Urls([0, 1, 2, 3, 4])));
         await Requests(load, 1500);
 
-        // The first founder goes: no node is special.
+        // The first initial member leaves: no node is special.
         Clean(load.Switch("five become four", Nodes.Urls([1, 2, 3, 4])));
         var leave = await Nodes.Membership.Change(Nodes.Url(3), ("leave", Node(0)));
         await Nodes.WhenTheRingIs(1, 2, 3, 4);
@@ -46,11 +46,11 @@ public sealed class GrowAndShrinkTests(ITestOutputHelper output)
         Clean(await load.Stop());
         await StoresAreRight([1, 2, 3, 4], load);
 
-        // Those come first whom no configuration names: each knows from before where the other is.
+        // Start the nodes that are in no configuration first. Each has persisted the other's address.
         Nodes.Start(4);
         Nodes.Start(3);
         await Nodes.WhenSettled();
-        // Asked of an owner: of four nodes each key has three, so that one of these two is one.
+        // pr=1 succeeds: each key has three owners among four nodes, so one of these two is an owner.
         await EverythingIsRead(load, 4, "?r=1&pr=1");
         Nodes.Start(2);
         Nodes.Start(1);

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Five node processes of the operating system, killed with SIGKILL under load. Sections 4.5 and 4.6.</summary>
+/// <summary>Five node processes, killed with SIGKILL under load. Sections 4.5 and 4.6.</summary>
 public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly NodeProcesses _nodes = new(nodes: 5);
@@ -18,13 +18,13 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     public Task DisposeAsync() => _nodes.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task One_killed_at_N3_R2_W2_loses_and_hides_nothing()
+    public async Task Killing_one_node_at_N3_R2_W2_causes_no_lost_writes_or_stale_reads()
     {
         int[] alive = [0, 1, 3, 4];
         await using var load = new HttpLoad("one", 300, _nodes.Urls(alive));
         load.Start(workers: 8);
-        await Progress(load, 200);
-        Clean(load.Switch("detecting"));
+        await AwaitKeysWritten(load, 200);
+        AssertClean(load.Switch("detecting"));
 
         await _nodes.Kill(2);
         await _nodes.WhenSettled();
@@ -32,9 +32,9 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine(detecting.ToString());
         Assert.Empty(detecting.Stale);
 
-        await Progress(load, 250);
-        await Busy();
-        Clean(load.Switch("returning"));
+        await AwaitKeysWritten(load, 250);
+        await AwaitRequests();
+        AssertClean(load.Switch("returning"));
 
         _nodes.Start(2);
         await _nodes.WhenSettled();
@@ -43,10 +43,10 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine(returning.ToString());
         Assert.Empty(returning.Failures);
 
-        await Busy();
-        Clean(await load.Stop());
+        await AwaitRequests();
+        AssertClean(await load.Stop());
         await _nodes.WhenHintsAreDrained();
-        output.WriteLine($"node3 owns and holds {await HeldByItsOwner(load, 2)} of {load.KeysWritten} keys");
+        output.WriteLine($"node3 owns and holds {await CountOwnedAndStored(load, 2)} of {load.KeysWritten} keys");
     }
 
     [Fact]
@@ -54,44 +54,44 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     {
         await using var load = new HttpLoad("two", 200, _nodes.Urls([0, 1, 4]), "w=1&r=1");
         load.Start(workers: 8);
-        await Progress(load, 150);
+        await AwaitKeysWritten(load, 150);
         load.Switch("detecting");
         await _nodes.Kill(2);
         await _nodes.Kill(3);
         await _nodes.WhenSettled();
         output.WriteLine(load.Switch("two dead").ToString());
-        await Busy();
+        await AwaitRequests();
         var dead = load.Switch("one back");
         output.WriteLine(dead.ToString());
         Assert.Empty(dead.Failures);
 
-        // One comes back while the other stays dead: it must serve, whatever Akka's membership thinks of it.
+        // One node restarts while the other stays down. It must serve regardless of its Akka.Cluster status.
         _nodes.Start(2);
         await _nodes.WhenSettled();
         await _nodes.WhenHintsAreDrained();
         load.Switch("served by it", _nodes.Urls([2]));
-        await Busy();
+        await AwaitRequests();
         var served = await load.Stop();
         output.WriteLine(served.ToString());
         Assert.Empty(served.Failures);
         Assert.True(served.Puts > 50, served.ToString());
-        output.WriteLine($"node3 owns and holds {await HeldByItsOwner(load, 2)} of {load.KeysWritten} keys");
+        output.WriteLine($"node3 owns and holds {await CountOwnedAndStored(load, 2)} of {load.KeysWritten} keys");
 
         _nodes.Start(3);
         await _nodes.WhenSettled();
         await _nodes.WhenHintsAreDrained();
-        await Everything(load, "?r=3");
+        await AssertAllReadable(load, "?r=3");
     }
 
     [Fact]
-    public async Task A_write_that_only_a_killed_node_holds_is_back_when_it_is()
+    public async Task A_write_held_only_by_a_killed_node_reappears_when_the_node_restarts()
     {
         // Written with w=1 at one node while it is the only one left.
         await using var load = new HttpLoad("alone", 50, _nodes.Urls([0]), "w=1&r=1");
         for (var i = 1; i < 5; i++) await _nodes.Kill(i);
         await _nodes.WhenSettled();
         load.Start(workers: 4);
-        await Progress(load, 50);
+        await AwaitKeysWritten(load, 50);
         await load.Stop();
         await _nodes.Kill(0);
 
@@ -103,8 +103,8 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         _nodes.Start(0);
         await _nodes.WhenSettled();
         await _nodes.WhenHintsAreDrained();
-        // With w=1 one owner alone may hold the last write, so all are asked.
-        await Everything(load, "?r=3");
+        // With w=1 a single owner may hold the last write, so read from all of them.
+        await AssertAllReadable(load, "?r=3");
     }
 
     [Fact]
@@ -112,19 +112,19 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     {
         await using var load = new HttpLoad("all", 200, _nodes.Urls(Enumerable.Range(0, 5)));
         load.Start(workers: 8);
-        await Progress(load, 200);
+        await AwaitKeysWritten(load, 200);
         await load.Stop();
         for (var i = 0; i < 5; i++) await _nodes.Kill(i);
         foreach (var i in new[] { 3, 1, 4, 2 }) _nodes.Start(i);
         await _nodes.WhenSettled();
-        await Everything(load, "?r=2");
+        await AssertAllReadable(load, "?r=2");
         _nodes.Start(0);
         await _nodes.WhenSettled();
         await _nodes.WhenHintsAreDrained();
-        await Everything(load, "?r=3");
+        await AssertAllReadable(load, "?r=3");
     }
 
-    private async Task Everything(HttpLoad load, string query)
+    private async Task AssertAllReadable(HttpLoad load, string query)
     {
         foreach (var key in load.Keys.Where(k => load.Acknowledged(k) > 0))
         {
@@ -136,8 +136,8 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         }
     }
 
-    // The node's own store, asked of nobody else. An owner whose answer W did not need may still be writing.
-    private async Task<int> HeldByItsOwner(HttpLoad load, int node)
+    // Reads only the node's local store. It polls, because an owner outside the write quorum may still be writing.
+    private async Task<int> CountOwnedAndStored(HttpLoad load, int node)
     {
         var owned = 0;
         foreach (var key in load.Keys.Where(k => load.Acknowledged(k) > 0))
@@ -152,11 +152,11 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         return owned;
     }
 
-    private static Task Progress(HttpLoad load, int keysWritten) =>
+    private static Task AwaitKeysWritten(HttpLoad load, int keysWritten) =>
         NodeProcesses.Until(() => Task.FromResult(load.KeysWritten >= keysWritten));
 
-    // Lets the load run for a while that is counted in requests of a node, not in seconds.
-    private async Task Busy()
+    // Lets the load run for a number of requests rather than for a duration.
+    private async Task AwaitRequests()
     {
         async Task<double> Done()
         {
@@ -176,9 +176,9 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         await NodeProcesses.Until(async () => await Done() >= before + 1500);
     }
 
-    private void Clean(LoadPhase phase)
+    private void AssertClean(LoadPhase phase)
     {
         output.WriteLine(phase.ToString());
-        Assert.True(phase.IsClean, $"{phase}\nThe nodes said:\n{_nodes.Log}");
+        Assert.True(phase.IsClean, $"{phase}\nNode logs:\n{_nodes.Log}");
     }
 }

@@ -4,16 +4,16 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Begins with the classes that take longest, so that none of them is left over to run alone in the end.</summary>
+/// <summary>Runs the slowest test classes first, so that none of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
-    private static readonly string[] Long = [nameof(GrowAndShrinkTests), nameof(KillTests), nameof(TransferKillTests), nameof(TlsTests), nameof(StrangerTests)];
+    private static readonly string[] Slowest = [nameof(GrowAndShrinkTests), nameof(KillTests), nameof(TransferKillTests), nameof(TlsTests), nameof(StrangerTests)];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
         testCollections.OrderBy(static collection =>
         {
-            // A class without a collection of its own is one, by a name that ends with the class's.
-            var place = Array.FindIndex(Long, name => collection.DisplayName.EndsWith($".{name}", StringComparison.Ordinal));
-            return place < 0 ? Long.Length : place;
+            // A class without an explicit collection gets one whose name ends with the class name.
+            var index = Array.FindIndex(Slowest, name => collection.DisplayName.EndsWith($".{name}", StringComparison.Ordinal));
+            return index < 0 ? Slowest.Length : index;
         });
 }

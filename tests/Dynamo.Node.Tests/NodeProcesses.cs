@@ -5,27 +5,27 @@ using Dynamo.Testing;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>A cluster of real node processes on free ports of this machine, over a folder that goes with it.</summary>
+/// <summary>A cluster of real node processes on free local ports, with a temporary data directory.</summary>
 public sealed class NodeProcesses : IAsyncDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-nodes-").FullName;
     private readonly Process?[] _processes;
     private readonly int[] _httpPorts, _remotePorts;
-    private readonly int _founders;
+    private readonly int _initialMembers;
     private readonly string[] _settings;
     private readonly string _members;
     private readonly ConcurrentQueue<string> _log = new();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
 
-    /// <summary>A cluster none of whose nodes runs yet.</summary>
-    /// <param name="nodes">The first members.</param>
-    /// <param name="more">Nodes that are none of them and may join; numbered on from the members.</param>
+    /// <summary>Creates a cluster without starting any node.</summary>
+    /// <param name="nodes">The number of initial members.</param>
+    /// <param name="more">The number of additional nodes that can join, numbered after the members.</param>
     /// <param name="settings">Settings of every node, <c>key=value</c> each.</param>
     public NodeProcesses(int nodes, int more = 0, params string[] settings)
     {
         var count = nodes + more;
         _processes = new Process?[count];
-        _founders = nodes;
+        _initialMembers = nodes;
         _settings = settings;
         var ports = FreePorts.Next(count * 2);
         (_httpPorts, _remotePorts) = (ports[..count], ports[count..]);
@@ -34,13 +34,13 @@ public sealed class NodeProcesses : IAsyncDisposable
 
     public int Count => _processes.Length;
 
-    /// <summary>A file of settings that all nodes read; "" for none.</summary>
+    /// <summary>A configuration file that all nodes read, or "" for none.</summary>
     public string Config { get; init; } = "";
 
-    /// <summary>What the nodes' environment has besides this process's own.</summary>
+    /// <summary>Additional environment variables for the nodes.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The administration of the membership.</summary>
+    /// <summary>A client for the membership administration API.</summary>
     public HttpMembership Membership { get; } = new();
 
     public IEnumerable<int> Alive => Enumerable.Range(0, Count).Where(i => _processes[i] is { HasExited: false });
@@ -58,43 +58,43 @@ public sealed class NodeProcesses : IAsyncDisposable
 
     public int ProcessId(int node) => _processes[node]!.Id;
 
-    /// <summary>Where a node keeps its data.</summary>
+    /// <summary>Returns a node's data directory.</summary>
     public string Folder(int node) => Path.Combine(_folder, Name(node));
 
     /// <summary>Starts a node.</summary>
     /// <param name="node">Its number.</param>
-    /// <param name="settings">Settings that it alone has, <c>key=value</c> each.</param>
+    /// <param name="settings">Settings for this node only, <c>key=value</c> each.</param>
     public void Start(int node, params string[] settings)
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
         foreach (var argument in Arguments(node, settings)) start.ArgumentList.Add(argument);
-        // They live for seconds, and would spend a tenth of their processor time on compiling what they call two hundred times. The
-        // number is hexadecimal: ten thousand.
+        // Short-lived nodes would spend a tenth of their CPU time recompiling methods that are called only 200 times.
+        // The value is hexadecimal for 10,000.
         start.Environment["DOTNET_TC_CallCountThreshold"] = "2710";
         foreach (var (name, value) in Environment) start.Environment[name] = value;
         var process = Process.Start(start)!;
-        // Read, so that a full pipe never stops a node, and kept for whoever asks why a test failed.
-        process.OutputDataReceived += (_, line) => Said(node, line.Data);
-        process.ErrorDataReceived += (_, line) => Said(node, line.Data);
+        // Drain the pipes so that a node never blocks on them, and keep the output to diagnose failures.
+        process.OutputDataReceived += (_, line) => AppendLog(node, line.Data);
+        process.ErrorDataReceived += (_, line) => AppendLog(node, line.Data);
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         _processes[node] = process;
     }
 
-    /// <summary>What the nodes said so far, oldest first.</summary>
+    /// <summary>The output of all nodes so far, oldest first.</summary>
     public string Log => string.Join('\n', _log);
 
-    /// <summary>kill -9.</summary>
+    /// <summary>Kills a node with SIGKILL.</summary>
     public async Task Kill(int node)
     {
         _processes[node]!.Kill();
         await _processes[node]!.WaitForExitAsync();
     }
 
-    /// <summary>The port of a node that the others talk to.</summary>
+    /// <summary>Returns a node's Akka.Remote port.</summary>
     public int RemotePort(int node) => _remotePorts[node];
 
-    /// <summary>Completes with the exit code of a process that ends by itself.</summary>
+    /// <summary>Waits for a process to exit on its own and returns its exit code.</summary>
     public async Task<int> WhenEnded(int node)
     {
         await UntilOrLog(() => Task.FromResult(_processes[node] is { HasExited: true }));
@@ -126,7 +126,7 @@ public sealed class NodeProcesses : IAsyncDisposable
         return true;
     });
 
-    /// <summary>Completes when these nodes, all alive, work by the ring that has exactly them as members and have copied and dropped what they must.</summary>
+    /// <summary>Completes when exactly these running nodes form the settled ring and no transfers remain.</summary>
     public Task WhenTheRingIs(params int[] nodes) => UntilOrLog(async () =>
     {
         foreach (var node in nodes)
@@ -141,7 +141,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     /// <summary>Completes when a node that is alive serves HTTP.</summary>
     public Task WhenUp(int node) => UntilOrLog(async () => await Membership.Seen(Url(node)) is not null);
 
-    /// <summary>Completes when a node has said something.</summary>
+    /// <summary>Completes when a node has logged the given text.</summary>
     public Task WhenSaid(int node, string text) => UntilOrLog(() => Task.FromResult(_log.Any(line =>
         line.StartsWith($"{Name(node)}: ", StringComparison.Ordinal) && line.Contains(text, StringComparison.Ordinal))));
 
@@ -177,7 +177,7 @@ public sealed class NodeProcesses : IAsyncDisposable
         return [.. preflist!.Value.GetProperty("primaries").EnumerateArray().Select(static p => p.GetProperty("node").GetString()!)];
     }
 
-    /// <summary>Waits for a condition; tells what the nodes said when it does not come.</summary>
+    /// <summary>Waits for a condition, and includes the node logs in the exception on timeout.</summary>
     public async Task UntilOrLog(Func<Task<bool>> condition)
     {
         try
@@ -187,7 +187,7 @@ public sealed class NodeProcesses : IAsyncDisposable
         catch (OperationCanceledException)
         {
             throw new TimeoutException(
-                $"Alive: {string.Join(", ", Alive.Select(Name))}. The nodes said:\n{Log}");
+                $"Alive: {string.Join(", ", Alive.Select(Name))}. Node logs:\n{Log}");
         }
     }
 
@@ -206,7 +206,7 @@ public sealed class NodeProcesses : IAsyncDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private void Said(int node, string? line)
+    private void AppendLog(int node, string? line)
     {
         if (line is not null) _log.Enqueue($"{Name(node)}: {line}");
     }
@@ -220,13 +220,13 @@ public sealed class NodeProcesses : IAsyncDisposable
         "-D", $"dynamo.storage.folder={Folder(node)}",
         "-D", "dynamo.cluster.partitions=64",
         "-D", $"dynamo.cluster.members=[{_members}]",
-        .. node < _founders ? (string[])[] : ["-D", $"dynamo.node.address=127.0.0.1:{_remotePorts[node]}"],
-        // Requests wait where a dozen nodes share two processors, and what is waited for here is background work.
+        .. node < _initialMembers ? (string[])[] : ["-D", $"dynamo.node.address=127.0.0.1:{_remotePorts[node]}"],
+        // With a dozen nodes on two cores requests queue up, which would throttle the background work that tests await.
         "-D", "dynamo.background.queue-target=1s",
         .. _settings.Concat(settings).SelectMany(static setting => (string[])["-D", setting]),
     ];
 
-    /// <summary>A node's answer to a GET; null while there is none.</summary>
+    /// <summary>Returns a node's JSON response to a GET, or null if the request fails.</summary>
     public async Task<JsonElement?> Admin(int node, string path)
     {
         try

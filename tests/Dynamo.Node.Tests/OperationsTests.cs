@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Three node processes under load: one is told to stop, one is backed up, loses its disk and is restored.</summary>
+/// <summary>Graceful shutdown, backup and restore with three node processes under load.</summary>
 public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly NodeProcesses _nodes = new(3, 0, "dynamo.tombstones.reap-every=1s", "dynamo.tombstones.reap-after=1s", "dynamo.tombstones.fence-every=50ms");
@@ -27,47 +27,47 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_told_to_stop_answers_what_it_has_begun_refuses_the_rest_and_ends_with_0()
+    public async Task A_graceful_shutdown_completes_requests_in_flight_rejects_new_ones_and_exits_with_0()
     {
         using var http = new HttpClient();
         Assert.Equal(HttpStatusCode.OK, (await http.GetAsync(new Uri(_nodes.Url(1) + "/health/ready"))).StatusCode);
-        var (acknowledged, torn, statuses) = (new ConcurrentBag<string>(), new ConcurrentBag<string>(), new ConcurrentBag<int>());
-        using var enough = new CancellationTokenSource();
+        var (acknowledged, incomplete, statuses) = (new ConcurrentBag<string>(), new ConcurrentBag<string>(), new ConcurrentBag<int>());
+        using var stop = new CancellationTokenSource();
         var clients = Enumerable.Range(0, 16).Select(client => Task.Run(async () =>
         {
-            for (var i = 0; !enough.IsCancellationRequested; i++)
+            for (var i = 0; !stop.IsCancellationRequested; i++)
             {
                 var key = $"c{client}-{i}";
-                HttpResponseMessage? answer = null;
+                HttpResponseMessage? response = null;
                 try
                 {
                     using var request = new HttpRequestMessage(HttpMethod.Put, $"{_nodes.Url(1)}/buckets/stop/keys/{key}?returnbody=true")
                     {
                         Content = new StringContent(new string('x', 2000), Encoding.UTF8, "text/plain"),
                     };
-                    answer = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-                    var body = await answer.Content.ReadAsStringAsync();
-                    statuses.Add((int)answer.StatusCode);
-                    if (answer.StatusCode == HttpStatusCode.OK && body.Length == 2000) acknowledged.Add(key);
-                    else if (answer.StatusCode != HttpStatusCode.ServiceUnavailable) torn.Add($"{answer.StatusCode} {body.Length}");
+                    response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+                    var body = await response.Content.ReadAsStringAsync();
+                    statuses.Add((int)response.StatusCode);
+                    if (response.StatusCode == HttpStatusCode.OK && body.Length == 2000) acknowledged.Add(key);
+                    else if (response.StatusCode != HttpStatusCode.ServiceUnavailable) incomplete.Add($"{response.StatusCode} {body.Length}");
                 }
                 catch (Exception fault) when (fault is HttpRequestException or IOException or SocketException)
                 {
-                    // Nobody listens any more; but an answer that has begun must end.
-                    if (answer is not null) torn.Add(fault.Message);
+                    // A refused connection is expected, but a response that has started must be complete.
+                    if (response is not null) incomplete.Add(fault.Message);
                 }
                 finally
                 {
-                    answer?.Dispose();
+                    response?.Dispose();
                 }
             }
         })).ToArray();
         await NodeProcesses.Until(() => Task.FromResult(acknowledged.Count > 300));
         Assert.Equal(0, await _nodes.Terminate(1));
-        await enough.CancelAsync();
+        await stop.CancelAsync();
         await Task.WhenAll(clients);
-        output.WriteLine($"{acknowledged.Count} acknowledged, {statuses.Count(static s => s == 503)} refused with 503");
-        Assert.Empty(torn);
+        output.WriteLine($"{acknowledged.Count} acknowledged, {statuses.Count(static s => s == 503)} rejected with 503");
+        Assert.Empty(incomplete);
         foreach (var key in acknowledged)
             Assert.Equal(HttpStatusCode.OK, (await http.GetAsync(new Uri($"{_nodes.Url(0)}/buckets/stop/keys/{key}"))).StatusCode);
     }
@@ -79,11 +79,11 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
         await using var load = new HttpLoad("kept", 300, _nodes.Urls([0, 2]));
         load.Start(workers: 8);
         await NodeProcesses.Until(() => Task.FromResult(load.KeysWritten > 150));
-        // Keys that are in the backup, deleted after it, and forgotten by everybody before the restoration.
+        // These keys are in the backup, but are deleted and reaped on every node before the restore.
         for (var i = 0; i < 30; i++) (await http.PutAsync(new Uri($"{_nodes.Url(0)}/buckets/gone/keys/k{i}"), new StringContent("v"))).EnsureSuccessStatusCode();
         var folder = Path.Combine(_backups, "node2");
-        using var order = new StringContent($$"""{"folder":"{{folder}}"}""", Encoding.UTF8, "application/json");
-        Assert.Equal(HttpStatusCode.Accepted, (await http.PostAsync(new Uri(_nodes.Url(1) + "/admin/backup"), order)).StatusCode);
+        using var backupRequest = new StringContent($$"""{"folder":"{{folder}}"}""", Encoding.UTF8, "application/json");
+        Assert.Equal(HttpStatusCode.Accepted, (await http.PostAsync(new Uri(_nodes.Url(1) + "/admin/backup"), backupRequest)).StatusCode);
         await _nodes.UntilOrLog(async () =>
             await _nodes.Admin(1, "/admin/backup") is { } seen && !seen.GetProperty("backup").GetProperty("running").GetBoolean());
         Assert.Null((await _nodes.Admin(1, "/admin/backup"))!.Value.GetProperty("backup").GetProperty("error").GetString());

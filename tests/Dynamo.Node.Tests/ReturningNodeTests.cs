@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>A process that was removed while it was down joins again over its old folder, and brings nothing of that back.</summary>
+/// <summary>A node that was removed while down rejoins with its old data directory and resurrects no keys.</summary>
 public sealed class ReturningNodeTests : IAsyncLifetime
 {
     private const int Keys = 30;
@@ -24,16 +24,16 @@ public sealed class ReturningNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_store_is_emptied_before_it_takes_part()
+    public async Task The_store_of_a_rejoining_node_is_erased_before_it_serves_requests()
     {
         for (var i = 0; i < Keys; i++) await Send(HttpMethod.Put, 0, $"/buckets/b/keys/k{i}", new StringContent("v"));
-        await _nodes.UntilOrLog(async () => await Held(3) > 5);
+        await _nodes.UntilOrLog(async () => await KeyCount(3) > 5);
         await _nodes.Kill(3);
         await _nodes.WhenSettled();
         await Change("remove", new { node = "node4" });
         await _nodes.UntilOrLog(() => IsSettled(1, Members));
         for (var i = 0; i < Keys; i++) await Send(HttpMethod.Delete, 0, $"/buckets/b/keys/k{i}", null);
-        foreach (var node in Members) await _nodes.UntilOrLog(async () => await Held(node) == 0);
+        foreach (var node in Members) await _nodes.UntilOrLog(async () => await KeyCount(node) == 0);
 
         await Change("join", new { node = "node4" });
         _nodes.Start(3);
@@ -42,7 +42,7 @@ public sealed class ReturningNodeTests : IAsyncLifetime
             _nodes.Log.Contains("node4 joins the cluster anew, and first drops what it held", StringComparison.Ordinal)));
         foreach (var node in All)
         {
-            Assert.Equal(0, await Held(node));
+            Assert.Equal(0, await KeyCount(node));
             for (var i = 0; i < Keys; i++)
             {
                 using var got = await _http.GetAsync(new Uri($"{_nodes.Url(node)}/buckets/b/keys/k{i}?r=1"));
@@ -50,12 +50,12 @@ public sealed class ReturningNodeTests : IAsyncLifetime
             }
         }
 
-        // Its new actor system has yet to reach the others; then it is as good a member as they are.
+        // Once its new actor system has connected to the peers, it is a regular member.
         await _nodes.WhenSettled();
         await Send(HttpMethod.Put, 3, "/buckets/b/keys/k0?w=all", new StringContent("new"));
     }
 
-    private async Task<long?> Held(int node) => (await _nodes.Admin(node, "/admin/node"))?.GetProperty("keys").GetInt64();
+    private async Task<long?> KeyCount(int node) => (await _nodes.Admin(node, "/admin/node"))?.GetProperty("keys").GetInt64();
 
     private async Task<bool> IsSettled(int version, int[] nodes)
     {
@@ -80,7 +80,7 @@ public sealed class ReturningNodeTests : IAsyncLifetime
     private async Task Send(HttpMethod method, int node, string path, HttpContent? content)
     {
         using var request = new HttpRequestMessage(method, new Uri(_nodes.Url(node) + path)) { Content = content };
-        using var answer = await _http.SendAsync(request);
-        Assert.True(answer.IsSuccessStatusCode, $"{method} {path}: {answer.StatusCode} {await answer.Content.ReadAsStringAsync()}");
+        using var response = await _http.SendAsync(request);
+        Assert.True(response.IsSuccessStatusCode, $"{method} {path}: {response.StatusCode} {await response.Content.ReadAsStringAsync()}");
     }
 }

@@ -4,11 +4,13 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Processes that do not belong are refused and told so; one that is stopped in order still belongs.</summary>
+/// <summary>
+/// Processes that do not belong to the cluster are rejected, and a gracefully stopped node stays a member.
+/// </summary>
 public sealed class StrangerTests(ITestOutputHelper output) : ChangingProcesses(output, new NodeProcesses(nodes: 3, more: 5), 3)
 {
     [Fact]
-    public async Task Who_does_not_belong_is_refused_in_a_sentence_and_who_is_stopped_in_order_stays_a_member()
+    public async Task Foreign_nodes_are_rejected_with_a_reason_and_a_gracefully_stopped_node_stays_a_member()
     {
         if (OperatingSystem.IsWindows()) return;
         await using var load = new HttpLoad("load", 50, Nodes.Urls([0, 1, 2]), "r=2&w=2");
@@ -20,24 +22,24 @@ public sealed class StrangerTests(ITestOutputHelper output) : ChangingProcesses(
 
         Nodes.Start(4, "dynamo.cluster.name=another");
         Nodes.Start(5, "dynamo.cluster.partitions=128");
-        // A folder and an address of its own, and the name of a member that is there.
+        // This process has its own directory and address, but the name of a running member.
         Nodes.Start(6, "dynamo.node.name=node4");
         await Nodes.WhenTheRingIs(0, 1, 2, 3);
         await Kept(join, 0, 1, 2, 3);
-        foreach (var (node, why) in ((int, string)[])[(4, "it belongs to another cluster"), (5, "it belongs to another cluster"), (6, "its name is taken")])
-            await Nodes.WhenSaid(node, $"does not listen to this node: {why}");
-        // A second process over the port of one that is there ends; the two would hear each other's peers.
+        foreach (var (node, reason) in ((int, string)[])[(4, "it belongs to another cluster"), (5, "it belongs to another cluster"), (6, "its name is taken")])
+            await Nodes.WhenSaid(node, $"does not listen to this node: {reason}");
+        // A second process on a running node's port must exit, or the two would receive each other's messages.
         Nodes.Start(7, $"dynamo.remote.port={Nodes.RemotePort(0)}");
         Assert.Equal(3, await Nodes.WhenEnded(7));
         await Nodes.WhenSaid(7, "is in use by another process.");
-        foreach (var stranger in (int[])[4, 5, 6])
+        foreach (var foreign in (int[])[4, 5, 6])
         {
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await load.Read(Nodes.Url(stranger), "key0001")).Status);
-            await Nodes.Kill(stranger);
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await load.Read(Nodes.Url(foreign), "key0001")).Status);
+            await Nodes.Kill(foreign);
         }
 
         Assert.Equal(["node1", "node2", "node3", "node4"], (await Seen(0)).Reachable);
-        Clean(load.Switch("one stopped in order", Nodes.Urls([0, 1, 3])));
+        Clean(load.Switch("one stopped gracefully", Nodes.Urls([0, 1, 3])));
         Assert.Equal(0, await Nodes.Terminate(2));
         await Nodes.WhenSettled();
         await Requests(load, 200);

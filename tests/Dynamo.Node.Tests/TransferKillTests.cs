@@ -10,11 +10,11 @@ public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProces
     private const int Joiner = 3, Source = 1;
 
     [Fact]
-    public async Task A_joiner_killed_twice_and_a_source_killed_once_in_the_middle_and_all_is_there_in_the_end()
+    public async Task A_transfer_completes_although_the_joining_node_is_killed_twice_and_a_source_once()
     {
-        // What nobody writes any more comes by transfer alone; what is written comes under both rings as well.
-        await using var still = new HttpLoad("still", 400, Nodes.Urls([0, 1, 2]), "r=2&w=2");
-        await Fill(still);
+        // Keys that are no longer written arrive only by transfer. Keys under load are also written to both rings.
+        await using var idle = new HttpLoad("still", 400, Nodes.Urls([0, 1, 2]), "r=2&w=2");
+        await Fill(idle);
         await using var load = new HttpLoad("load", 100, Nodes.Urls([0, 2]), "r=2&w=2");
         load.Start(workers: 4);
         await Written(load);
@@ -26,18 +26,18 @@ public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProces
         var held = 0L;
         for (var kill = 0; kill < 2; kill++)
         {
-            await InTheMiddle();
+            await AwaitMidTransfer();
             Assert.InRange(held, 0, held = await Nodes.Membership.Keys(Nodes.Url(Joiner)));
             await Nodes.Kill(Joiner);
             await Requests(load, 200);
             Assert.True((await Seen(0)).IsChanging, "The transfer had ended before the joiner was killed.");
             Nodes.Start(Joiner);
             await Nodes.WhenUp(Joiner);
-            // It goes on with what it has.
+            // It resumes with the data that it has already received.
             Assert.InRange(await Nodes.Membership.Keys(Nodes.Url(Joiner)), Math.Max(held, 1), 500);
         }
 
-        await InTheMiddle();
+        await AwaitMidTransfer();
         Clean(load.Switch("a source is killed"));
         await Nodes.Kill(Source);
         await Requests(load, 500);
@@ -48,18 +48,18 @@ public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProces
         Clean(load.Switch("on four", Nodes.Urls([0, 1, 2, 3])));
         await Requests(load, 500);
         Clean(await load.Stop());
-        await StoresAreRight([0, 1, 2, 3], still, load);
+        await StoresAreRight([0, 1, 2, 3], idle, load);
     }
 
-    // Some of what this run of the joiner began with is compared, and some is not.
-    private async Task InTheMiddle()
+    // Waits until the joining node has finished some, but not all, of the transfers that it started with.
+    private async Task AwaitMidTransfer()
     {
-        var most = 0;
+        var maxLeft = 0;
         await Nodes.UntilOrLog(async () =>
         {
             if (await Nodes.Membership.Seen(Nodes.Url(Joiner)) is not { IsChanging: true, TransfersLeft: var left }) return false;
-            most = Math.Max(most, left);
-            return left > 0 && left < most * 3 / 4;
+            maxLeft = Math.Max(maxLeft, left);
+            return left > 0 && left < maxLeft * 3 / 4;
         });
     }
 }

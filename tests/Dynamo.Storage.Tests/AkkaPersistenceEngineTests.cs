@@ -47,7 +47,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
     }
 
     [Fact]
-    public void A_write_made_from_reads_before_a_failure_is_rejected_and_the_store_recovers_by_itself()
+    public void A_write_based_on_reads_before_a_failure_is_rejected_and_the_store_recovers_automatically()
     {
         var storage = _store.Options.Storage with { RetryInterval = TimeSpan.FromMilliseconds(20) };
         _store.Options = _store.Options with { Storage = storage };
@@ -179,9 +179,9 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
     {
         using var other = new TempFolder();
         using var engine = _store.Open();
-        var stranger = _store.SharedWith(other) with { Owner = "node2" };
+        var otherNode = _store.SharedWith(other) with { Owner = "node2" };
         Assert.Contains(
-            "belongs to node1", Assert.Throws<StorageOpenException>(() => PersistenceFixture.Open(stranger)).Message);
+            "belongs to node1", Assert.Throws<StorageOpenException>(() => PersistenceFixture.Open(otherNode)).Message);
         Assert.Contains("in use", Assert.Throws<StorageOpenException>(_store.Open).Message);
         engine.Store(Put(KeyOf(1), Stored(1)));
     }

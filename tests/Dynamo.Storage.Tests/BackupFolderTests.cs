@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>Where a backup may be written, and what it leaves there.</summary>
+/// <summary>Valid backup target directories, and the state that a backup leaves them in.</summary>
 public sealed class BackupFolderTests : IDisposable
 {
     private static readonly BackupMark Mark = new(Ann, "cluster", 1, new Instant(1));
@@ -29,11 +29,11 @@ public sealed class BackupFolderTests : IDisposable
     [InlineData("lost+found")]
     [InlineData("System Volume Information")]
     [InlineData("dynamo-backup.part")]
-    public async Task A_mounted_disk_is_filled_as_it_is(string found)
+    public async Task A_backup_is_written_into_a_mount_point_without_replacing_it(string existingEntry)
     {
-        // A mount point can be neither removed nor renamed: the folder must stay the one that it was.
-        Directory.CreateDirectory(Path.Combine(Target, found));
-        if (found == "dynamo-backup.part") await File.WriteAllTextAsync(Path.Combine(Target, "store.db"), "half");
+        // A mount point can be neither removed nor renamed, so the backup must keep the directory itself.
+        Directory.CreateDirectory(Path.Combine(Target, existingEntry));
+        if (existingEntry == "dynamo-backup.part") await File.WriteAllTextAsync(Path.Combine(Target, "store.db"), "half");
         var created = File.GetLastWriteTimeUtc(_root.Path);
         Assert.Equal("", await Backup(Target));
         Assert.Equal(created, File.GetLastWriteTimeUtc(_root.Path));
@@ -43,7 +43,7 @@ public sealed class BackupFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_backup_that_fails_leaves_a_folder_as_it_was()
+    public async Task A_failed_backup_leaves_the_directory_unchanged()
     {
         Directory.CreateDirectory(Target);
         SqliteEngine.Delete(_data.Path);
@@ -55,7 +55,7 @@ public sealed class BackupFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_that_holds_something_is_refused_and_stays()
+    public async Task A_non_empty_directory_is_rejected_and_left_unchanged()
     {
         Directory.CreateDirectory(Target);
         await File.WriteAllTextAsync(Path.Combine(Target, "store.db"), "somebody's");
@@ -65,7 +65,7 @@ public sealed class BackupFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_backup_of_the_former_format_opens_whole()
+    public async Task A_backup_in_the_previous_format_passes_verification()
     {
         Assert.Equal("", await Backup(Target));
         var manifest = Path.Combine(Target, BackupManifest.FileName);
@@ -78,7 +78,7 @@ public sealed class BackupFolderTests : IDisposable
     private async Task<string> Backup(string target)
     {
         using var job = new BackupJob(_data.Path, "akka");
-        if (job.Begin(target, BackupJob.StandardRate, Mark) is { Length: > 0 } refusal) return refusal;
+        if (job.Begin(target, BackupJob.StandardRate, Mark) is { Length: > 0 } error) return error;
         await job.WhenOver.WaitAsync(Patience);
         return job.Progress!.Error;
     }

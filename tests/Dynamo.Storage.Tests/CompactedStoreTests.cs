@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>What deletes have left free goes back to the disk, and nothing else goes.</summary>
+/// <summary>Compaction returns the space of deleted records to the file system and loses no data.</summary>
 public sealed class CompactedStoreTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -14,7 +14,7 @@ public sealed class CompactedStoreTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void A_store_gets_shorter_and_keeps_every_record_short_or_long()
+    public void Compaction_shrinks_the_file_and_keeps_small_and_large_records()
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
@@ -36,20 +36,20 @@ public sealed class CompactedStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_store_that_is_open_or_somebody_elses_is_left_alone()
+    public void An_open_store_or_a_foreign_database_is_not_compacted()
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
             engine.Store(Put(KeyOf(1), Stored(1, "a")));
-            Assert.Contains("in use by another node process", Refused(), StringComparison.Ordinal);
+            Assert.Contains("in use by another node process", CompactionError(), StringComparison.Ordinal);
         }
 
         SqliteEngine.Delete(_folder.Options.Folder);
-        Assert.Contains("holds no store", Refused(), StringComparison.Ordinal);
+        Assert.Contains("holds no store", CompactionError(), StringComparison.Ordinal);
         using (var other = new Connection(Database, _folder.Options, readOnly: false)) other.Execute("CREATE TABLE t (x)");
-        Assert.Contains("not a Dynamo store", Refused(), StringComparison.Ordinal);
+        Assert.Contains("not a Dynamo store", CompactionError(), StringComparison.Ordinal);
         Assert.Equal([Database], Directory.GetFiles(_folder.Options.Folder, "store.db*"));
 
-        string Refused() => Assert.Throws<StorageOpenException>(() => CompactedStore.Write(_folder.Options.Folder)).Message;
+        string CompactionError() => Assert.Throws<StorageOpenException>(() => CompactedStore.Write(_folder.Options.Folder)).Message;
     }
 }

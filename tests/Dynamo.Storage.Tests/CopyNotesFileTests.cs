@@ -1,6 +1,6 @@
 namespace Dynamo.Storage.Tests;
 
-/// <summary>The files that the notes of a copy create.</summary>
+/// <summary>The files in which a migration records its progress.</summary>
 public class CopyNotesFileTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>What every engine must do.</summary>
+/// <summary>The contract that every storage engine must satisfy.</summary>
 public abstract class EngineContract : IDisposable
 {
     private readonly Lazy<IStorageEngine> _engine;
@@ -37,7 +37,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public async Task A_write_is_read_as_soon_as_it_is_handed_over_and_after_it_is_durable()
+    public async Task A_write_is_readable_as_soon_as_it_is_enqueued_and_after_it_is_durable()
     {
         var written = Engine.Start(Put(KeyOf(1), Stored(1, "x", floor: 7)));
         Assert.Equal("x", TextOf(Engine.Read(P0, KeyOf(1))));
@@ -50,9 +50,10 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void What_was_read_stays_as_it_was_whatever_is_written_later()
+    public void A_read_result_is_not_affected_by_later_writes()
     {
-        // Nobody looks into a record before the next is in its place; both sides of the length up to which bytes are copied.
+        // Records are decoded only after they have been overwritten. The lengths straddle the threshold for copying
+        // bytes.
         int[] lengths = [20, 10, 800, 790, 0, 1100, 5000, 700, 940, 930, 1010, 3000, 2990, 40, 39];
         var reads = new List<StoreRead>();
         for (var i = 0; i < lengths.Length; i++)
@@ -82,7 +83,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Removing_what_is_not_there_does_nothing()
+    public void Removing_a_missing_record_or_hint_does_nothing()
     {
         Engine.Store(Remove(KeyOf(1)), new StoreChange.RemoveHint(Ann, KeyOf(1), 5));
         Assert.Equal(default, Engine.Counts());
@@ -90,7 +91,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Scans_give_every_key_once_in_order_over_many_pages()
+    public void Paged_scans_return_every_key_once_and_in_order()
     {
         // Out of order, and with buckets whose order differs from their length and from UTF-16's.
         string[] buckets = ["b", "a", "aa", "z", "\uFFEE", "\U0001F600", "a\0", TypedBucket.Name("a", "b"), TypedBucket.Name("a", "ba"), TypedBucket.Name("ab", "a")];
@@ -117,7 +118,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void A_scan_goes_on_after_a_key_that_is_not_there_and_after_another_bucket()
+    public void A_scan_resumes_after_a_missing_key_or_a_key_in_another_bucket()
     {
         foreach (var bucket in new[] { "a", "b", "c" }) Engine.Store(Put(KeyOf(5, bucket), Stored(1)));
         Assert.Equal([KeyOf(5, "b"), KeyOf(5, "c")], Engine.Scan(P0, KeyOf(3, "b"), 9).Select(x => x.Key));
@@ -128,7 +129,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Keys_of_any_bytes_and_the_longest_lengths_are_kept_apart()
+    public void Binary_and_maximum_length_keys_stay_distinct()
     {
         var names = new byte[][] { [0], [0, 0], [0, 1], [255], [255, 255], new byte[4096], [.. new byte[4095], 1] };
         var keys = names.Select(n => Key.TryCreate(new string('b', 255), n, out var k, out _) ? k : null!).ToList();
@@ -138,7 +139,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Values_of_every_size_come_back_as_they_were()
+    public void Values_of_every_size_round_trip()
     {
         var random = new Prng(1);
         foreach (var size in new[] { 0, 1, 7, 8, 9, 900, 1100, 4000, 4096, 70_000, 1 << 20 })
@@ -184,7 +185,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Listings_say_which_keys_are_deleted()
+    public void Key_scans_report_which_keys_are_deleted()
     {
         Engine.Store(Put(KeyOf(1), Stored(1)), Put(KeyOf(2), Stored(2, null)));
         Assert.Equal([(KeyOf(1), false), (KeyOf(2), true)], Engine.ScanKeys(P0, null, null, 9));
@@ -193,7 +194,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void A_hint_is_removed_only_under_its_present_stamp()
+    public void A_hint_is_removed_only_with_its_current_stamp()
     {
         var first = HintOf(Ann, KeyOf(1), Engine.NextHintStamp());
         var grown = HintOf(Ann, KeyOf(1), Engine.NextHintStamp());
@@ -235,7 +236,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Leases_and_cells_are_replaced_by_the_latest()
+    public void Leases_and_metadata_entries_are_replaced_by_the_latest_write()
     {
         Engine.Store(new StoreChange.PutLease(P1, new GenerationLease(ulong.MaxValue, 1000)));
         Engine.Store(new StoreChange.PutLease(P1, new GenerationLease(7, ulong.MaxValue)));
@@ -249,7 +250,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void Answers_come_in_the_order_of_the_writes_barriers_among_them()
+    public void Writes_and_barriers_complete_in_order()
     {
         var order = new List<int>();
         for (var i = 0; i < 500; i++)
@@ -269,7 +270,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public async Task An_answer_may_hand_over_the_next_write()
+    public async Task A_completion_callback_can_enqueue_the_next_write()
     {
         var done = new TaskCompletionSource();
         void Next(int i) => Engine.Enqueue([Put(KeyOf(i), Stored(1))], _ =>
@@ -283,7 +284,7 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public void A_closed_store_says_so_instead_of_hanging()
+    public void A_closed_store_returns_an_error_instead_of_hanging()
     {
         Engine.Dispose();
         Engine.Dispose();
@@ -292,13 +293,13 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
-    public async Task Readers_beside_writers_see_whole_records_that_never_go_back_behind_what_was_answered_for()
+    public async Task Concurrent_readers_see_complete_records_that_are_never_older_than_the_last_acknowledged_write()
     {
         const int Keys = 8, Rounds = 300;
-        var answered = 1L;
+        var acknowledged = 1L;
         using var stop = new CancellationTokenSource();
         for (var k = 0; k < Keys; k++) Engine.Store(Put(KeyOf(k), Stored(1, "1")));
-        // On threads of their own: the pool's are as few as processors, and the answers to writes would wait for one.
+        // Dedicated threads, because the pool has only one per core and the readers would starve write completions.
         var readers = Enumerable.Range(0, 4).Select(r => Task.Factory.StartNew(
             () =>
             {
@@ -307,7 +308,7 @@ public abstract class EngineContract : IDisposable
                 while (!stop.IsCancellationRequested || reads == 0)
                 {
                     var k = reads++ % Keys;
-                    seen[k] = Math.Max(seen[k], Volatile.Read(ref answered));
+                    seen[k] = Math.Max(seen[k], Volatile.Read(ref acknowledged));
                     var read = Engine.Read(P0, KeyOf(k));
                     Assert.Equal(StoreReadStatus.Found, read.Status);
                     var value = long.Parse(TextOf(read)!);
@@ -326,7 +327,7 @@ public abstract class EngineContract : IDisposable
             last = Engine.Start([.. Enumerable.Range(0, Keys).Select(k => Put(KeyOf(k), Stored((ulong)i, $"{i}")))]);
             if (i % 10 != 0) continue;
             Assert.True((await last.WaitAsync(Patience)).Ok);
-            Volatile.Write(ref answered, i);
+            Volatile.Write(ref acknowledged, i);
         }
 
         await last!.WaitAsync(Patience);

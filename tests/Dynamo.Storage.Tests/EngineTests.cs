@@ -6,7 +6,7 @@ namespace Dynamo.Storage.Tests;
 public sealed class MemoryEngineTests : EngineContract
 {
     [Fact]
-    public void A_new_engine_knows_nothing_but_goes_on_with_hint_stamps()
+    public void A_new_engine_is_empty_but_continues_the_hint_stamp_sequence()
     {
         using var first = new MemoryEngine();
         first.Store(Put(KeyOf(1), Stored(1)));

@@ -2,34 +2,34 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>What the tests say to an engine.</summary>
+/// <summary>Helpers for calling a storage engine from tests.</summary>
 internal static class Engines
 {
-    // Long enough for any machine; a test that needs it has failed.
+    // Long enough for any machine, so only a failing test reaches it.
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Writes and waits for the answer.</summary>
+    /// <summary>Writes and waits for the result.</summary>
     public static WriteResult Write(this IStorageEngine engine, params StoreChange[] changes)
     {
-        var answer = engine.Start(changes);
-        Assert.True(answer.Wait(Patience), "The write was not answered.");
-        return answer.Result;
+        var result = engine.Start(changes);
+        Assert.True(result.Wait(Patience), "The write did not complete.");
+        return result.Result;
     }
 
     /// <summary>Writes without waiting.</summary>
     public static Task<WriteResult> Start(this IStorageEngine engine, params StoreChange[] changes)
     {
-        var answer = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        // SetResult, not TrySetResult: a second answer is a failure.
-        engine.Enqueue(changes, answer.SetResult);
-        return answer.Task;
+        var result = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        // SetResult rather than TrySetResult, so that a second completion throws.
+        engine.Enqueue(changes, result.SetResult);
+        return result.Task;
     }
 
     /// <summary>Writes and expects it to be durable.</summary>
     public static void Store(this IStorageEngine engine, params StoreChange[] changes) =>
         Assert.Null(engine.Write(changes).Error);
 
-    /// <summary>The rows of a data type, read page by page; null stands for a damaged one.</summary>
+    /// <summary>Reads the rows of a CRDT page by page. A corrupt row has a null record.</summary>
     public static List<(Key Key, Core.Record? Record)> RowsOf(this IStorageEngine engine, PartitionId partition, Key whole, int limit = 2)
     {
         var rows = new List<(Key Key, Core.Record? Record)>();
@@ -63,7 +63,7 @@ internal static class Engines
     public static StoreChange Remove(Hint hint) => new StoreChange.RemoveHint(hint.Owner, hint.Key, hint.Stamp);
 }
 
-/// <summary>A folder that goes with the test.</summary>
+/// <summary>A temporary directory that is deleted on disposal.</summary>
 internal sealed class TempFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("dynamo-storage-").FullName;
@@ -85,48 +85,48 @@ internal sealed class TempFolder : IDisposable
     }
 }
 
-/// <summary>Holds the writer thread before each transaction until the test lets it go on.</summary>
+/// <summary>Blocks the writer thread before each transaction until the test releases it.</summary>
 internal sealed class Turnstile
 {
     private readonly object _lock = new();
     private int _outstanding;
-    private bool _standing, _permit, _open;
-    private Action<SQLitePCL.sqlite3>? _mishap;
+    private bool _isWaiting, _permit, _open;
+    private Action<SQLitePCL.sqlite3>? _fault;
 
     /// <summary>For <see cref="SqliteOptions.BeforeTransaction"/>.</summary>
     public void Pass(SQLitePCL.sqlite3 connection)
     {
         lock (_lock)
         {
-            _standing = true;
+            _isWaiting = true;
             Monitor.PulseAll(_lock);
             while (!_open && !_permit) Monitor.Wait(_lock);
-            (_standing, _permit) = (false, false);
+            (_isWaiting, _permit) = (false, false);
         }
 
-        // The test thread waits meanwhile, so nobody else touches it.
-        var mishap = _mishap;
-        _mishap = null;
-        mishap?.Invoke(connection);
+        // No lock is needed, because the test thread is waiting.
+        var fault = _fault;
+        _fault = null;
+        fault?.Invoke(connection);
     }
 
     /// <summary>Makes the transaction fail before it begins.</summary>
     public static void FullDisk(SQLitePCL.sqlite3 connection) =>
         throw new SqliteFailure(SQLitePCL.raw.SQLITE_FULL, "planted");
 
-    /// <summary>Makes the transaction fail when all of it is done and only the commit is missing.</summary>
+    /// <summary>Makes the transaction fail at commit, after all its statements have run.</summary>
     public static void NoCommit(SQLitePCL.sqlite3 connection)
     {
-        var refuse = true;
+        var shouldFail = true;
         SQLitePCL.raw.sqlite3_commit_hook(connection, _ =>
         {
-            var answer = refuse ? 1 : 0;
-            refuse = false;
-            return answer;
+            var result = shouldFail ? 1 : 0;
+            shouldFail = false;
+            return result;
         }, null!);
     }
 
-    /// <summary>Hands a write over and counts it until it is answered.</summary>
+    /// <summary>Enqueues a write and counts it as outstanding until it completes.</summary>
     public void Enqueue(
         IStorageEngine engine, IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf = null)
     {
@@ -142,26 +142,26 @@ internal sealed class Turnstile
         }, asOf);
     }
 
-    /// <summary>Waits until the writer stands here, or nothing is left to do.</summary>
+    /// <summary>Waits until the writer is blocked at the gate or no write is outstanding.</summary>
     public void AwaitArrival()
     {
-        lock (_lock) Await(() => _standing || _outstanding == 0);
+        lock (_lock) Await(() => _isWaiting || _outstanding == 0);
     }
 
-    /// <summary>Lets one transaction go on, or fail, and waits until all its writes are answered.</summary>
-    public void Step(Action<SQLitePCL.sqlite3>? mishap = null)
+    /// <summary>Lets one transaction run, optionally with a fault, and waits until its writes complete.</summary>
+    public void Step(Action<SQLitePCL.sqlite3>? fault = null)
     {
         lock (_lock)
         {
-            Await(() => _standing || _outstanding == 0);
-            if (!_standing) return;
-            (_standing, _permit, _mishap) = (false, true, mishap);
+            Await(() => _isWaiting || _outstanding == 0);
+            if (!_isWaiting) return;
+            (_isWaiting, _permit, _fault) = (false, true, fault);
             Monitor.PulseAll(_lock);
-            Await(() => _standing || _outstanding == 0);
+            Await(() => _isWaiting || _outstanding == 0);
         }
     }
 
-    /// <summary>Holds nobody any more.</summary>
+    /// <summary>Opens the gate permanently.</summary>
     public void Open()
     {
         lock (_lock)

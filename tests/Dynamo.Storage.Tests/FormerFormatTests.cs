@@ -4,10 +4,10 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>A store of format 1, which had every body in its row, becomes one of today's while it serves.</summary>
+/// <summary>Online migration from format 1, which stored every value inline in its row.</summary>
 public sealed class FirstFormatTests() : FormerFormatTests(1);
 
-/// <summary>A store of format 2, which had no index and no index fields beside long values, becomes one of today's while it serves.</summary>
+/// <summary>Online migration from format 2, which had no index and kept no index fields for large values.</summary>
 public sealed class SecondFormatTests() : FormerFormatTests(2);
 
 public abstract class FormerFormatTests : IDisposable
@@ -21,7 +21,7 @@ public abstract class FormerFormatTests : IDisposable
     protected FormerFormatTests(int format)
     {
         _format = format;
-        Write();
+        CreateLegacyStore();
     }
 
     public void Dispose()
@@ -31,7 +31,7 @@ public abstract class FormerFormatTests : IDisposable
     }
 
     [Fact]
-    public void Everything_is_there_at_once_and_long_bodies_move_meanwhile()
+    public void All_data_is_readable_immediately_while_large_values_migrate_in_the_background()
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
@@ -41,7 +41,7 @@ public abstract class FormerFormatTests : IDisposable
             CheckIndex(engine, RowOf);
         }
 
-        AssertMoved();
+        AssertMigrated();
         using var again = SqliteEngine.Open(_folder.Options);
         Assert.Equal((0, 0), (again.Measures().KeysToMigrate, again.KeysToIndex));
         Check(again);
@@ -49,9 +49,9 @@ public abstract class FormerFormatTests : IDisposable
     }
 
     [Fact]
-    public void A_move_that_was_cut_short_goes_on_where_it_was()
+    public void An_interrupted_migration_resumes_where_it_stopped()
     {
-        // Keys that no step has looked at.
+        // Counts the keys that the migration has not reached.
         const string Left = "SELECT COUNT(*) FROM record WHERE (p, b, n) > (SELECT p, b, n FROM unmoved)";
         var (runs, left) = (0, (long)Rows);
         do
@@ -72,21 +72,21 @@ public abstract class FormerFormatTests : IDisposable
             }
 
             runs++;
-            if (Ask("SELECT COUNT(*) FROM sqlite_master WHERE name = 'unmoved'") == 0) break;
-            var now = Ask(Left);
+            if (QueryNumber("SELECT COUNT(*) FROM sqlite_master WHERE name = 'unmoved'") == 0) break;
+            var now = QueryNumber(Left);
             Assert.True(now < left || now == 0);
             left = now;
         }
         while (true);
 
         Assert.InRange(runs, 2, Rows);
-        AssertMoved();
+        AssertMigrated();
         using var moved = SqliteEngine.Open(_folder.Options);
         CheckIndex(moved, RowOf);
     }
 
     [Fact]
-    public void What_is_written_and_removed_meanwhile_stays_so()
+    public void Writes_and_removals_during_the_migration_are_preserved()
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
@@ -97,12 +97,12 @@ public abstract class FormerFormatTests : IDisposable
             CheckIndex(engine, static i => i % 2 == 0 ? NewRow(i) : null);
         }
 
-        AssertMoved();
+        AssertMigrated();
 
         static StoredRecord NewRow(int i) => WithNumber(100 + i, i * 100, i % 3);
     }
 
-    // Every other one has a number, also of the long ones, and some have two versions.
+    // Half of the records, including large ones, have an index term, and some have two siblings.
     private static StoredRecord RowOf(int i) => i % 4 < 2 ? WithNumber(i, i % 4 == 0 ? 200_000 : i, i) : StoredBytes((ulong)i + 1, new byte[i % 8 == 2 ? 3000 : i]);
 
     private static StoredRecord WithNumber(int i, int length, int number) => Siblings(
@@ -128,7 +128,7 @@ public abstract class FormerFormatTests : IDisposable
     private static Hint LongHint => HintOf(Ann, KeyOf(1), 7, new string('h', 5000));
 
     [Fact]
-    public void A_backup_is_read_as_it_is()
+    public void A_backup_in_an_old_format_is_read_without_being_modified()
     {
         var before = File.ReadAllBytes(_folder.Database);
         using (var backup = new ReaderConnection(_folder.Database, _folder.Options with { IsBackup = true }))
@@ -147,22 +147,22 @@ public abstract class FormerFormatTests : IDisposable
             foreach (var row in page) yield return row;
     }
 
-    private void AssertMoved()
+    private void AssertMigrated()
     {
-        Assert.Equal(0, Ask("SELECT COUNT(*) FROM record WHERE LENGTH(body) > 1000"));
-        Assert.Equal(0, Ask("SELECT COUNT(*) FROM sqlite_master WHERE name = 'unmoved'"));
-        Assert.Equal(Ask("SELECT COUNT(large) FROM record"), Ask("SELECT COUNT(*) FROM large"));
-        Assert.Equal(3, Ask("PRAGMA user_version"));
+        Assert.Equal(0, QueryNumber("SELECT COUNT(*) FROM record WHERE LENGTH(body) > 1000"));
+        Assert.Equal(0, QueryNumber("SELECT COUNT(*) FROM sqlite_master WHERE name = 'unmoved'"));
+        Assert.Equal(QueryNumber("SELECT COUNT(large) FROM record"), QueryNumber("SELECT COUNT(*) FROM large"));
+        Assert.Equal(3, QueryNumber("PRAGMA user_version"));
     }
 
-    private long Ask(string sql)
+    private long QueryNumber(string sql)
     {
         using var connection = new Connection(_folder.Database, _folder.Options, readOnly: false);
         return connection.Number(sql);
     }
 
-    // As the released version left it.
-    private void Write()
+    // Creates the store as the released version wrote it.
+    private void CreateLegacyStore()
     {
         var large = _format == 1 ? "" : ", large INTEGER";
         using var store = new Connection(_folder.Database, _folder.Options, readOnly: false);
@@ -189,18 +189,18 @@ public abstract class FormerFormatTests : IDisposable
         {
             var (key, stored) = (KeyOf(i), RowOf(i));
             var body = RecordCodec.ToBytes(stored.Record);
-            long? apart = _format > 1 && body.Length > LargeBodies.LongestBeside ? 1000 + i : null;
-            if (apart is { } id)
+            long? largeId = _format > 1 && body.Length > LargeBodies.LongestBeside ? 1000 + i : null;
+            if (largeId is { } id)
             {
                 new LargeBodies(store).Put(id, body);
-                body = RecordCodec.ToBytes(FormerOutlineOf(stored));
+                body = RecordCodec.ToBytes(LegacyVersionMetadata(stored));
             }
 
             var sum = Storage.Rows.SumOfRecord(
-                P0, key.BucketUtf8, key.Name, RowKind.Plain, stored.Generation, stored.Floor, body, apart);
+                P0, key.BucketUtf8, key.Name, RowKind.Plain, stored.Generation, stored.Floor, body, largeId);
             put.Bind(1, key.BucketUtf8).Bind(2, key.Name).Bind(3, sum).Bind(4, stored.Generation)
                 .Bind(5, stored.Floor).Bind(6, body);
-            if (_format > 1) put.Bind(7, apart);
+            if (_format > 1) put.Bind(7, largeId);
             put.Run();
         }
 
@@ -212,8 +212,8 @@ public abstract class FormerFormatTests : IDisposable
         keep.Bind(1, where.BucketUtf8).Bind(2, where.Name).Bind(3, LongHint.Stamp).Bind(4, sumOfHint)
             .Bind(5, kept.Generation).Bind(6, kept.Floor).Bind(7, hint).Run();
     }
-    // Without index fields.
-    private static Core.Record FormerOutlineOf(StoredRecord stored)
+    // The old formats stored version metadata without index fields.
+    private static Core.Record LegacyVersionMetadata(StoredRecord stored)
     {
         var versions = stored.Record.Siblings;
         var nothing = versions.Select(static _ => ((Value?)new Value { ContentType = "" }, 0L));

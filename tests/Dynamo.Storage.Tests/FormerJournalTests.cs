@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>What nodes remembered of their cluster in a journal beside the store.</summary>
+/// <summary>Migration of cluster state from the legacy journal file into the store.</summary>
 public sealed class FormerJournalTests : IDisposable
 {
     private static readonly byte[] Founding = [9], Old = [1, 2], New = [3, 4, 5];
@@ -13,7 +13,7 @@ public sealed class FormerJournalTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task The_last_event_of_each_kind_lies_in_the_store_afterwards_and_the_journal_is_gone()
+    public async Task The_last_event_of_each_kind_is_moved_into_the_store_and_the_journal_is_deleted()
     {
         Write((1, "F", Founding), (2, "P", Old), (3, "M", Old), (4, "M", New));
         Assert.Equal([Old, New], await Move());
@@ -22,7 +22,7 @@ public sealed class FormerJournalTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_stands_for_the_events_before_it_which_may_still_be_there()
+    public async Task A_snapshot_supersedes_earlier_events_that_are_still_in_the_journal()
     {
         Write((63, "P", New), (64, "M", Old));
         Snapshot(64, version: 2);
@@ -30,7 +30,7 @@ public sealed class FormerJournalTests : IDisposable
     }
 
     [Fact]
-    public async Task The_first_snapshots_knew_no_membership()
+    public async Task Version_1_snapshots_contain_no_membership()
     {
         Write((63, "P", New), (65, "M", Old));
         Snapshot(64, version: 1);
@@ -38,7 +38,7 @@ public sealed class FormerJournalTests : IDisposable
     }
 
     [Fact]
-    public async Task What_the_store_says_itself_is_newer()
+    public async Task State_in_the_store_takes_precedence_over_the_journal()
     {
         Write((1, "P", Old), (2, "M", Old));
         using (var engine = SqliteEngine.Open(_folder.Options)) engine.Store(new StoreChange.PutCell(Membership.Cell, New));
@@ -46,7 +46,7 @@ public sealed class FormerJournalTests : IDisposable
     }
 
     [Fact]
-    public async Task A_journal_that_cannot_be_read_is_named_and_stays()
+    public async Task An_unreadable_journal_is_reported_and_kept()
     {
         await File.WriteAllTextAsync(Journal, string.Join('\n', Enumerable.Repeat("This is no database.", 100)));
         var fault = await Assert.ThrowsAsync<StorageOpenException>(Move);
@@ -58,7 +58,7 @@ public sealed class FormerJournalTests : IDisposable
         Assert.Contains("snapshot", (await Assert.ThrowsAsync<StorageOpenException>(Move)).Message, StringComparison.Ordinal);
     }
 
-    // Properties and membership.
+    // Migrates the journal and returns the stored bucket properties and membership.
     private async Task<byte[]?[]> Move()
     {
         using var engine = SqliteEngine.Open(_folder.Options);

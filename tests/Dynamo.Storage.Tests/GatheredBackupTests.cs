@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>A node's last backup stays until the next is whole.</summary>
+/// <summary>A node's previous backup is kept until the next one is complete.</summary>
 public sealed class GatheredBackupTests : IDisposable
 {
     private static readonly BackupMark Mark = new(Ann, "cluster", 1, new Instant(1));
@@ -17,7 +17,7 @@ public sealed class GatheredBackupTests : IDisposable
         Assert.Equal(50, Gather(File.ReadAllBytes(_data.Database)).Records);
     }
 
-    private string Whole => Path.Combine(_all.Path, Ann.Name);
+    private string BackupPath => Path.Combine(_all.Path, Ann.Name);
 
     public void Dispose()
     {
@@ -26,23 +26,23 @@ public sealed class GatheredBackupTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_one_does_not_take_its_place()
+    public void A_corrupt_backup_does_not_replace_the_previous_one()
     {
         var bytes = File.ReadAllBytes(_data.Database);
         bytes.AsSpan(8192, bytes.Length - 8192).Fill(0xEE);
         var fault = Assert.Throws<IOException>(() => Gather(bytes));
         Assert.Matches("^The database of ann is damaged: .+[^.]\\. Its last backup stays\\.$", fault.Message);
-        Assert.Equal([Whole], Directory.GetFileSystemEntries(_all.Path).Where(static of => !of.EndsWith(".part", StringComparison.Ordinal)));
-        Assert.Equal(50, BackupManifest.Verify(Whole).Records);
+        Assert.Equal([BackupPath], Directory.GetFileSystemEntries(_all.Path).Where(static of => !of.EndsWith(".part", StringComparison.Ordinal)));
+        Assert.Equal(50, BackupManifest.Verify(BackupPath).Records);
     }
 
     [Fact]
-    public void What_broke_off_while_they_changed_places_is_put_right()
+    public void An_interrupted_directory_swap_is_recovered()
     {
         var old = Directory.CreateDirectory(Path.Combine(_all.Path, "dynamo-backup.old")).FullName;
-        Directory.Move(Whole, Path.Combine(old, Ann.Name));
+        Directory.Move(BackupPath, Path.Combine(old, Ann.Name));
         Assert.Equal(50, Gather(File.ReadAllBytes(_data.Database)).Records);
-        Assert.Equal([Whole], Directory.GetFileSystemEntries(_all.Path));
+        Assert.Equal([BackupPath], Directory.GetFileSystemEntries(_all.Path));
     }
 
     private BackupManifest Gather(byte[] database)

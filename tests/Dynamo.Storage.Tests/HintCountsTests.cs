@@ -4,13 +4,13 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>Which keys have no hints, told without a look into the database.</summary>
+/// <summary>The in-memory filter that rules out hints for a key without a database query.</summary>
 public sealed class HintCountsTests : IDisposable
 {
     private readonly TempFolder _folder = new();
 
     [Fact]
-    public void A_key_with_a_hint_may_have_one_and_nearly_no_other_may()
+    public void The_filter_has_no_false_negatives_and_few_false_positives()
     {
         var counts = new HintCounts();
         Assert.False(counts.MayHave(KeyOf(0)));
@@ -23,7 +23,7 @@ public sealed class HintCountsTests : IDisposable
     }
 
     [Fact]
-    public void More_hints_of_a_key_than_a_slot_counts_are_not_forgotten()
+    public void A_slot_overflow_causes_no_false_negatives()
     {
         var counts = new HintCounts();
         var rows = Enumerable.Range(0, 400).Select(static i => new HintRow(new NodeId($"n{i}"), KeyOf(1))).ToList();
@@ -35,7 +35,7 @@ public sealed class HintCountsTests : IDisposable
     }
 
     [Fact]
-    public void Hints_of_an_earlier_opening_are_found_beside_new_ones_until_all_have_gone()
+    public void Hints_from_before_a_restart_are_found_together_with_new_ones_until_they_are_removed()
     {
         var (old, young) = (HintOf(Ann, KeyOf(1), 7), HintOf(Bob, KeyOf(2), 8));
         using (var first = SqliteEngine.Open(_folder.Options)) first.Store(Put(old));

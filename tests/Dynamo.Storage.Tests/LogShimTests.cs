@@ -3,7 +3,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>How the write-ahead log is written and synced.</summary>
+/// <summary>Writing and syncing of the write-ahead log.</summary>
 public sealed class LogShimTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -11,7 +11,7 @@ public sealed class LogShimTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Each_commit_syncs_the_log_once_and_what_it_has_written_is_there_when_it_is_detached()
+    public void Each_commit_syncs_the_log_once_and_its_data_is_kept_after_the_shim_is_detached()
     {
         using var connection = Open();
         using (var shim = LogShim.TryAttach(connection.Handle, Database + LogShim.Suffix))
@@ -21,7 +21,7 @@ public sealed class LogShimTests : IDisposable
             for (var i = 1; i <= 5; i++)
             {
                 Put(connection, i);
-                // The log's head is synced as well, with the first commit alone.
+                // The first commit also syncs the log header.
                 Assert.Equal(i + 1, shim.Syncs);
             }
         }
@@ -31,14 +31,14 @@ public sealed class LogShimTests : IDisposable
     }
 
     [Fact]
-    public void A_sync_that_fails_fails_the_commit_and_nothing_of_it_can_be_read()
+    public void A_failed_sync_fails_the_commit_and_leaves_no_data_visible()
     {
         using var connection = Open();
         using (var shim = LogShim.TryAttach(connection.Handle, "/dev/null"))
         {
             Assert.Equal(OperatingSystem.IsLinux(), shim is not null);
             if (shim is null) return;
-            // SQLite does the first one itself, so that it tells of the second.
+            // SQLite performs the first sync itself, so the second commit checks that the shim's failure is reported.
             Assert.Throws<SqliteFailure>(() => Put(connection, 1));
             _ = raw.sqlite3_exec(connection.Handle, "ROLLBACK");
             Assert.Throws<SqliteFailure>(() => Put(connection, 2));
@@ -51,7 +51,7 @@ public sealed class LogShimTests : IDisposable
     }
 
     [Fact]
-    public void A_commit_that_changes_a_dozen_pages_is_written_at_once()
+    public void A_commit_that_changes_a_dozen_pages_uses_one_write_call()
     {
         using var connection = Open();
         using var shim = LogShim.TryAttach(connection.Handle, Database + LogShim.Suffix);
@@ -63,12 +63,12 @@ public sealed class LogShimTests : IDisposable
         Assert.Equal(1, shim.Writes - before);
     }
 
-    // A page cache of sixteen pages: while a transaction is open most of its pages go to the log, are read from there, and some are written again.
+    // With a 16-page cache, an open transaction spills most pages to the log, reads them back and rewrites some.
     [Theory]
     [InlineData(1)]
     [InlineData(20)]
     [InlineData(400)]
-    public void After_a_commit_the_files_have_all_of_it(int rows)
+    public void A_commit_is_fully_written_to_the_files(int rows)
     {
         using var connection = Open();
         using var shim = LogShim.TryAttach(connection.Handle, Database + LogShim.Suffix);
@@ -89,18 +89,18 @@ public sealed class LogShimTests : IDisposable
     }
 
     [Fact]
-    public async Task What_another_connection_reads_is_committed_as_a_whole()
+    public async Task Another_connection_sees_only_complete_transactions()
     {
         using var connection = Open();
         using var shim = LogShim.TryAttach(connection.Handle, Database + LogShim.Suffix);
         using var reader = new Connection(Database, _folder.Options, readOnly: true);
-        var (isOver, seen) = (false, new HashSet<long>());
+        var (isDone, seen) = (false, new HashSet<long>());
         var reading = Task.Run(() =>
         {
-            while (!Volatile.Read(ref isOver)) seen.Add(reader.Number("SELECT COUNT(*) FROM t"));
+            while (!Volatile.Read(ref isDone)) seen.Add(reader.Number("SELECT COUNT(*) FROM t"));
         });
         for (var round = 0; round < 100; round++) Fill(connection, from: round * 20, rows: 20);
-        Volatile.Write(ref isOver, true);
+        Volatile.Write(ref isDone, true);
         await reading;
         Assert.All(seen, static rows => Assert.Equal(0, rows % 20));
         Assert.Equal(2000, reader.Number("SELECT COUNT(*) FROM t"));
@@ -109,7 +109,7 @@ public sealed class LogShimTests : IDisposable
     [Theory]
     [InlineData(SyncMode.Full)]
     [InlineData(SyncMode.Process)]
-    public void A_store_that_survives_the_loss_of_power_syncs_so(SyncMode mode)
+    public void Only_full_sync_mode_syncs_the_log_on_each_commit(SyncMode mode)
     {
         var options = _folder.Options with { Sync = mode };
         using (var engine = SqliteEngine.Open(options)) engine.Store(Engines.Put(KeyOf(1), Stored(1, "text")));
@@ -135,7 +135,7 @@ public sealed class LogShimTests : IDisposable
     {
         var connection = new Connection(Database, _folder.Options, readOnly: false);
         connection.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; CREATE TABLE t (x, body)");
-        // All of the log is in the database, so that the next transaction begins it anew.
+        // Checkpoint everything, so that the next transaction restarts the log.
         connection.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
         return connection;
     }

@@ -3,18 +3,18 @@ using Dynamo.Core;
 namespace Dynamo.Storage.Tests;
 
 /// <summary>
-/// The dumb version: what is durable, the writes under way, and everything recomputed at every question.
+/// The reference model: durable state and in-flight writes, with every query recomputed from scratch.
 /// </summary>
 internal sealed class ModelStore
 {
     private State _durable = new();
 
-    /// <summary>Writes handed over and not answered, oldest first.</summary>
+    /// <summary>Writes that are enqueued but not complete, oldest first.</summary>
     public List<IReadOnlyList<StoreChange>> Pending { get; } = [];
 
     public State Durable => _durable;
 
-    /// <summary>What reads must see.</summary>
+    /// <summary>Returns the state that reads must see.</summary>
     public State Visible()
     {
         var state = _durable.Copy();
@@ -22,7 +22,7 @@ internal sealed class ModelStore
         return state;
     }
 
-    /// <summary>The oldest write under way was answered.</summary>
+    /// <summary>Completes the oldest in-flight write.</summary>
     public void Answered(IReadOnlyList<StoreChange> write, bool ok)
     {
         Assert.Same(Pending[0], write);

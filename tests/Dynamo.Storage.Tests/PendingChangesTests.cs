@@ -4,11 +4,11 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>What is pending is found whatever has come and gone before.</summary>
+/// <summary>The table of pending changes stays correct as it grows and shrinks.</summary>
 public class PendingChangesTests
 {
     [Fact]
-    public void After_a_burst_what_is_left_is_found()
+    public void Remaining_changes_are_found_after_a_burst()
     {
         const int burst = 5_000;
         var changes = new PendingChanges<int>();

@@ -1,7 +1,7 @@
 using Dynamo.Storage;
 using Dynamo.Storage.Tests;
 
-// The child of ProcessTests: writes without end and says what became durable, until somebody kills it.
+// The child process of SqliteReopenTests: writes until it is killed, and prints each write that became durable.
 using var engine = SqliteEngine.Open(new SqliteOptions { Folder = args[0] });
 var output = Console.Out;
 for (var i = 0; ; i++)

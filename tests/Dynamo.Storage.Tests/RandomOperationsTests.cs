@@ -5,7 +5,7 @@ using static Dynamo.Storage.Tests.Samples;
 namespace Dynamo.Storage.Tests;
 
 /// <summary>
-/// Random writes, failures and restarts against <see cref="ModelStore"/>; every question after every step.
+/// Random writes, failures and restarts, with every query checked against <see cref="ModelStore"/> after each step.
 /// </summary>
 public sealed partial class RandomOperationsTests(ITestOutputHelper output)
 {
@@ -14,7 +14,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
     private static readonly PartitionId[] Partitions = [P0, P1, P7];
     private static readonly NodeId[] Owners = [Ann, Bob];
 
-    // A map with a map in it, and what lies beside both.
+    // A map with a nested map, and neighboring keys for both.
     private static readonly DataPath Root = DataPath.Root(DataKind.Map), Home = Root.Field(DataKind.Map, "h"u8);
     private static readonly Key Map = Key.OfData(TypedBucket.Default, "a", "k"), Other = Key.OfData(TypedBucket.Default, "a", "l");
     private static readonly Key[] Keys =
@@ -24,13 +24,13 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             .Append(Other.At(Root)).Order(),
     ];
 
-    // Numbers are texts as well.
+    // Integer terms are also valid string terms.
     private static readonly string[] Fields = ["x_bin", "x_int", "y_int"], Terms = ["-700", "-1", "0", "7", "70", "800"];
 
     private readonly SortedDictionary<string, int> _seen = new(StringComparer.Ordinal);
 
     [Fact]
-    public void Sqlite_answers_like_the_model()
+    public void Sqlite_matches_the_model()
     {
         for (var seed = 1UL; seed <= Seeds; seed++) RunSqlite(new Prng(seed), seed);
         Report("write", "barrier", "barrier failed", "step", "step with several writes", "failed before",
@@ -41,7 +41,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Memory_answers_like_the_model()
+    public void Memory_matches_the_model()
     {
         for (var seed = 1UL; seed <= Seeds; seed++)
         {
@@ -64,10 +64,10 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
     private void RunSqlite(Prng random, ulong seed)
     {
         using var folder = new TempFolder();
-        var turnstile = new Turnstile();
+        var gate = new Turnstile();
         var options = folder.Options with
         {
-            BeforeTransaction = turnstile.Pass, MaxBatch = 3, DistrustAfterFailure = TimeSpan.Zero,
+            BeforeTransaction = gate.Pass, MaxBatch = 3, DistrustAfterFailure = TimeSpan.Zero,
             RetryInterval = TimeSpan.FromDays(1),
             // No record in memory, a few of them, or all.
             RowCacheBytes = (seed % 3) switch { 0 => 0, 1 => 3_000, _ => 1 << 20 },
@@ -89,7 +89,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
                         break;
                     default:
                         if (!random.Chance(0.3)) break;
-                        while (model.Pending.Count > 0) turnstile.Step();
+                        while (model.Pending.Count > 0) gate.Step();
                         engine.Dispose();
                         engine = SqliteEngine.Open(options);
                         Count("restart");
@@ -101,7 +101,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         }
         finally
         {
-            turnstile.Open();
+            gate.Open();
             engine.Dispose();
         }
 
@@ -116,7 +116,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         {
             var before = failures;
             model.Pending.Add(write);
-            turnstile.Enqueue(engine, write, result =>
+            gate.Enqueue(engine, write, result =>
             {
                 if (write.Count == 0)
                 {
@@ -127,28 +127,28 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
                 model.Answered(write, result.Ok);
             });
 
-            // An idle writer takes what it finds at once: waiting for it makes the batches the same in every run.
-            turnstile.AwaitArrival();
+            // An idle writer takes queued writes immediately, so waiting for it makes the batches deterministic.
+            gate.AwaitArrival();
         }
 
         void Step()
         {
             var before = model.Pending.ToList();
             if (before.Count == 0) return;
-            var mishap = random.Below(8);
-            if (before.TakeWhile(w => w.Count == 0).Count() is var barriers && barriers == before.Count) mishap = 9;
-            // Counted before its barriers are answered, as the engine does.
-            if (mishap < 2) failures++;
-            turnstile.Step(mishap switch { 0 => Turnstile.FullDisk, 1 => Turnstile.NoCommit, _ => null });
-            var answered = before.Take(before.Count - model.Pending.Count).ToList();
+            var fault = random.Below(8);
+            if (before.TakeWhile(w => w.Count == 0).Count() is var barriers && barriers == before.Count) fault = 9;
+            // The engine, too, counts a failure before it completes the barriers.
+            if (fault < 2) failures++;
+            gate.Step(fault switch { 0 => Turnstile.FullDisk, 1 => Turnstile.NoCommit, _ => null });
+            var completed = before.Take(before.Count - model.Pending.Count).ToList();
             Count("step");
-            if (answered.Count > 1) Count("step with several writes");
-            if (mishap == 0) Count("failed before");
-            if (mishap == 1) Count("failed at commit");
-            if (mishap >= 2) return;
+            if (completed.Count > 1) Count("step with several writes");
+            if (fault == 0) Count("failed before");
+            if (fault == 1) Count("failed at commit");
+            if (fault >= 2) return;
             Assert.Empty(model.Pending);
-            for (var i = 1; i < answered.Count; i++)
-                if (answered[i].Any(x => answered.Take(i).Any(w => w.Any(y => SameRow(x, y)))))
+            for (var i = 1; i < completed.Count; i++)
+                if (completed[i].Any(x => completed.Take(i).Any(w => w.Any(y => SameRow(x, y)))))
                     Count("failed under later writes of the same rows");
         }
     }
@@ -199,7 +199,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             return Siblings(number, versions);
         }
 
-        // On both sides of the length from which values lie elsewhere, and a few of several pages.
+        // Lengths straddle the threshold for storing values out of line, and a few span several pages.
         string Text(ulong number, string what)
         {
             var length = random.Below(6) switch { 0 => 400 + random.Below(200), 1 => 9_000, _ => 0 };

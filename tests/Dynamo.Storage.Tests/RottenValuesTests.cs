@@ -5,7 +5,10 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>A long value that has rotted, and that nobody reads, is found by the hash trees and comes back from another owner. Section 4.7.</summary>
+/// <summary>
+/// Rebuilding a Merkle tree detects bit rot in a large value that is never read, so that anti-entropy can repair it.
+/// Section 4.7.
+/// </summary>
 public sealed class RottenValuesTests : IDisposable
 {
     private const int Partitions = 8;
@@ -17,7 +20,7 @@ public sealed class RottenValuesTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Its_key_is_missing_until_it_is_written_again(bool isRenewed)
+    public void A_key_with_a_corrupt_value_is_missing_from_the_tree_until_it_is_rewritten(bool isRenewed)
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
             for (var i = 1; i <= 3; i++) engine.Store(Put(KeyOf(i), StoredBytes((ulong)i, new byte[5000])));
@@ -29,10 +32,10 @@ public sealed class RottenValuesTests : IDisposable
         var trees = new ReplicaTrees(P0, damaged, settings, static (_, _, _) => { });
         Assert.True(Founding.TryCreate("c", Partitions, 3, [new RingMember(Ann)], out var founding, out _));
         trees.OnView(new ClusterView(Ann, founding.ToRing(), static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty, null));
-        // At first the versions are read alone, as soon as somebody asks.
+        // The first build is triggered by a request and reads only version metadata.
         Assert.Equal([1, 2, 3], Listed());
 
-        // Whoever looks for keys that expire has them all read now and then, which is no look at the values.
+        // The TTL sweep rescans all keys periodically, but that does not verify the values.
         for (var passed = 0; passed <= 60; passed += 10)
         {
             _now += TimeSpan.FromMinutes(10);
@@ -41,12 +44,12 @@ public sealed class RottenValuesTests : IDisposable
         }
 
         Assert.Equal([1, 3], Listed());
-        var mended = StoredBytes(2, new byte[5000]);
-        trees.OnChange(KeyOf(2), mended.Record, mended.Record);
-        damaged.Store(Put(KeyOf(2), mended));
+        var repaired = StoredBytes(2, new byte[5000]);
+        trees.OnChange(KeyOf(2), repaired.Record, repaired.Record);
+        damaged.Store(Put(KeyOf(2), repaired));
         Assert.Equal([1, 2, 3], Listed());
 
-        // Its root was asked for, as an exchange does.
+        // Requests the root, as an anti-entropy exchange does, until the tree is built.
         void Build()
         {
             for (var turn = 0; turn < 20; turn++)

@@ -3,11 +3,11 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>The records that are kept in memory beside the database.</summary>
+/// <summary>The in-memory cache of records.</summary>
 public sealed class RowCacheTests
 {
     [Fact]
-    public void What_was_committed_is_there_and_what_was_removed_is_not()
+    public void Committed_rows_are_cached_and_removed_rows_are_not()
     {
         var cache = new RowCache(1 << 20);
         Assert.Null(cache.Read(At(1)));
@@ -21,7 +21,7 @@ public sealed class RowCacheTests
     }
 
     [Fact]
-    public void What_a_reader_found_is_kept_only_when_nothing_was_committed_since_it_began_to_look()
+    public void A_read_is_cached_only_if_nothing_was_committed_since_it_started()
     {
         var cache = new RowCache(1 << 20);
         var before = cache.Commits;
@@ -31,14 +31,14 @@ public sealed class RowCacheTests
         before = cache.Commits;
         cache.AddRead(At(1), Row(7), before);
         Assert.Equal(7UL, cache.Read(At(1))!.Floor);
-        // Nor after a failure.
+        // Clearing the cache after a failure also invalidates reads in flight.
         cache.Clear();
         cache.AddRead(At(1), Row(7), before);
         Assert.Null(cache.Read(At(1)));
     }
 
     [Fact]
-    public void It_holds_no_more_than_it_may_and_what_is_asked_for_longest()
+    public void The_cache_stays_within_its_limit_and_keeps_frequently_read_rows()
     {
         var cache = new RowCache(100 * 400);
         for (var i = 0; i < 10_000; i++)
@@ -54,7 +54,7 @@ public sealed class RowCacheTests
     }
 
     [Fact]
-    public void What_is_read_is_a_copy_that_later_rows_do_not_change()
+    public void A_read_returns_a_copy_that_later_commits_do_not_change()
     {
         var cache = new RowCache(1 << 20);
         cache.Commit([(At(1), Row(1) with { Body = [1, 2, 3] })]);
@@ -65,7 +65,7 @@ public sealed class RowCacheTests
     }
 
     [Fact]
-    public void Equal_keys_of_two_partitions_and_names_that_join_to_the_same_bytes_are_rows_of_their_own()
+    public void Keys_in_different_partitions_or_with_the_same_concatenated_bytes_are_distinct()
     {
         var cache = new RowCache(1 << 20);
         RecordRow[] rows =
@@ -77,7 +77,7 @@ public sealed class RowCacheTests
     }
 
     [Fact]
-    public void Rows_on_several_pages_are_all_there_as_long_as_there_is_room()
+    public void Rows_on_several_pages_are_all_cached_while_there_is_space()
     {
         var (cache, random, rows) = (new RowCache(16L * RowSlab.PageBytes), new Random(5), new List<PackedRow>());
         for (var (i, bytes) = (0, 0); bytes < 6 * RowSlab.PageBytes; i++)
@@ -92,13 +92,13 @@ public sealed class RowCacheTests
         for (var i = 0; i < rows.Count; i++) Assert.Equal((rows[i].Floor, true), (cache.Read(At(i))!.Floor, cache.Read(At(i))!.Body.AsSpan().SequenceEqual(rows[i].Body)));
     }
 
-    // Beside a dictionary that forgets nothing: the cache may not know a row, but must not know it otherwise.
+    // Compared with a dictionary that evicts nothing: the cache may miss a row, but must never return a stale one.
     [Theory]
     [InlineData(600, 1, 100)]
     [InlineData(6_000, 2, 500)]
     [InlineData(60_000, 3, 5_000)]
     [InlineData(10 << 20, 4, 15_000)]
-    public void Whatever_happens_a_row_is_as_it_was_committed_last_or_not_here(int size, int seed, int fewestHits)
+    public void Under_random_operations_a_row_is_either_current_or_absent(int size, int seed, int fewestHits)
     {
         var (cache, random, model) = (new RowCache(size), new Random(seed), new Dictionary<RecordRow, PackedRow>());
         var (hits, reads, longest) = (0, 0, (int)Math.Clamp(cache.LongestBody, 8, 300));
@@ -113,15 +113,15 @@ public sealed class RowCacheTests
             else if (act < 45)
             {
                 reads++;
-                var (look, read) = (cache.Peek(where), cache.Read(where));
-                Assert.Equal(look is null, read is null);
+                var (peeked, read) = (cache.Peek(where), cache.Read(where));
+                Assert.Equal(peeked is null, read is null);
                 if (read is null) continue;
                 hits++;
-                var right = model[where];
-                Assert.Equal((right.Generation, right.Floor, right.Kind), (read.Generation, read.Floor, read.Kind));
-                Assert.Equal((right.Kind, right.Body.Length), (look!.Value.Kind, look.Value.BodyBytes));
-                Assert.Equal(right.Kind == RowKind.Indexed ? right.Body : null, look.Value.Indexed);
-                Assert.Equal(right.Body, read.Body);
+                var expected = model[where];
+                Assert.Equal((expected.Generation, expected.Floor, expected.Kind), (read.Generation, read.Floor, read.Kind));
+                Assert.Equal((expected.Kind, expected.Body.Length), (peeked!.Value.Kind, peeked.Value.BodyBytes));
+                Assert.Equal(expected.Kind == RowKind.Indexed ? expected.Body : null, peeked.Value.Indexed);
+                Assert.Equal(expected.Body, read.Body);
             }
             else if (act < 55)
             {
@@ -130,7 +130,7 @@ public sealed class RowCacheTests
             }
             else if (act < 70)
             {
-                // Every other reader looked before something was committed.
+                // Half of the reads start before a concurrent commit.
                 var commits = cache.Commits;
                 var row = model.GetValueOrDefault(where) ?? RandomRow();
                 if (random.Next(2) == 0)
@@ -168,7 +168,7 @@ public sealed class RowCacheTests
     }
 
     [Fact]
-    public void The_store_counts_which_reads_found_their_record_in_memory()
+    public void The_store_counts_cache_hits_and_misses()
     {
         using var folder = new TempFolder();
         var options = folder.Options;
@@ -190,7 +190,7 @@ public sealed class RowCacheTests
     [Theory]
     [InlineData(0, 100)]
     [InlineData(4 << 10, 3 << 10)]
-    public void What_is_too_long_is_read_from_the_database_and_takes_the_place_of_what_was_kept(int size, int length)
+    public void An_oversized_row_is_read_from_the_database_and_evicts_the_cached_version(int size, int length)
     {
         using var folder = new TempFolder();
         using var engine = SqliteEngine.Open(folder.Options with { RowCacheBytes = size });

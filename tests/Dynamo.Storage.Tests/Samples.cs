@@ -22,7 +22,7 @@ internal static class Samples
         return Stored(new Sibling(dot, (long)counter, value), floor);
     }
 
-    /// <summary>A record with a few versions that nobody has merged, the first being the latest.</summary>
+    /// <summary>Creates a record with concurrent siblings, the latest first.</summary>
     public static StoredRecord Siblings(ulong counter, params (Value? Value, long ExpiresAt)[] versions)
     {
         var record = Record.Empty;
@@ -35,14 +35,14 @@ internal static class Samples
         return new StoredRecord(record, 1, 0);
     }
 
-    /// <summary>A record whose text is a number, which it has in an index field, and the number's last digit in another.</summary>
+    /// <summary>Creates a record whose value is a number, indexed by the number and by its last digit.</summary>
     public static StoredRecord Numbered(int number)
     {
         var value = new Value { Body = Encoding.UTF8.GetBytes($"{number}") };
         return Siblings((ulong)number + 1, (value.WithIndex("number_int", number).WithIndex("digit_int", number % 10), 0));
     }
 
-    /// <summary>What an index must say of some records, in order.</summary>
+    /// <summary>Returns the index rows expected for the records, in order.</summary>
     public static IEnumerable<IndexRow> IndexOf(IEnumerable<(PartitionId Partition, Key Key, StoredRecord Stored)> records, IndexRange range) => records
         .SelectMany(row => IndexRows.Of(range, row.Partition, row.Key, row.Stored.Record)).OrderBy(static row => row.Place).ThenBy(static row => row.Partition);
 
@@ -50,7 +50,7 @@ internal static class Samples
         new(bucket, field, TermOf(field, from), TermOf(field, to));
 
     public static byte[] TermOf(string field, string text) => IndexField.TryRead(field, Encoding.UTF8.GetBytes(text), out var term)
-        ? term : throw new ArgumentException($"'{text}' is no number.");
+        ? term : throw new ArgumentException($"'{text}' is not a number.");
 
     public static StoredRecord StoredBytes(ulong counter, byte[] body) =>
         Stored(new Sibling(new Dot(Writer, counter), 1, new Value { Body = body }), 0);

@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>Flipped bits and files that are no store.</summary>
+/// <summary>Flipped bits, and files that are not a valid store.</summary>
 public sealed class SqliteDamageTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -12,7 +12,7 @@ public sealed class SqliteDamageTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void A_flipped_bit_in_a_body_is_detected_never_served_and_mended_by_a_put()
+    public void A_flipped_bit_in_a_value_is_detected_never_served_and_repaired_by_a_put()
     {
         Fill(engine => engine.Store(Put(KeyOf(1), Stored(1, "one")), Put(KeyOf(2), Stored(2, "needle-2")),
             Put(KeyOf(3), Stored(3, "three")), Put(KeyOf(2), Stored(9), P1)));
@@ -21,7 +21,7 @@ public sealed class SqliteDamageTests : IDisposable
         Assert.Equal(new StoreRead(StoreReadStatus.Corrupt), engine.Read(P0, KeyOf(2)));
         Assert.Equal("one", TextOf(engine.Read(P0, KeyOf(1))));
         Assert.Equal([KeyOf(1), KeyOf(3)], engine.Scan(P0, null, 9).Select(x => x.Key));
-        // A page is full or the last: a damaged record in it must not make it look like the last.
+        // A short page signals the end of a scan, so a corrupt record must not shorten the page.
         Assert.Equal(2, engine.Scan(P0, null, 2).Count);
         Assert.Equal([P0, P1], engine.Partitions());
         engine.Store(Put(KeyOf(2), Stored(4, "mended")));
@@ -30,7 +30,7 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_partition_with_nothing_but_damage_is_still_listed()
+    public void A_partition_with_only_corrupt_records_is_still_listed()
     {
         Fill(engine => engine.Store(Put(KeyOf(2), Stored(2, "needle-2"), P7)));
         Flip("needle-2");
@@ -40,7 +40,7 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_row_of_a_data_type_keeps_its_place()
+    public void A_corrupt_CRDT_row_is_reported_in_its_position()
     {
         var (cart, map) = (Key.OfData(TypedBucket.Default, "carts", "alice"), DataPath.Root(DataKind.Map));
         var milk = cart.At(map.Field(DataKind.Register, "milk"u8));
@@ -56,7 +56,7 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void Every_bit_of_a_row_counts()
+    public void The_checksum_covers_every_column_of_a_row()
     {
         Fill(engine => engine.Store(Put(KeyOf(1), Stored(1, "text", floor: 3))));
         foreach (var column in new[] { "deleted", "sum", "generation", "floor", "body" })
@@ -76,7 +76,7 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_hint_is_skipped_and_leaves_the_count()
+    public void A_corrupt_hint_is_skipped_and_no_longer_counted()
     {
         Fill(engine => engine.Store(
             Put(HintOf(Ann, KeyOf(1), 1)), Put(HintOf(Ann, KeyOf(2), 2)), Put(HintOf(Bob, KeyOf(1), 3))));
@@ -100,15 +100,15 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_cell_is_a_reason_not_to_open()
+    public void A_corrupt_metadata_entry_prevents_the_store_from_opening()
     {
         Fill(engine => engine.Store(new StoreChange.PutCell("founding", new byte[] { 1, 2 })));
         Sql("UPDATE cell SET bytes = x'0103'");
-        Refused($"{_folder.Database} is damaged: the checksum of its cell 'founding' fails.");
+        AssertOpenFails($"{_folder.Database} is damaged: the checksum of its cell 'founding' fails.");
     }
 
     [Fact]
-    public void A_page_of_rubbish_is_a_failure_that_is_reported_and_not_an_exception()
+    public void A_corrupt_page_fails_reads_with_a_status_instead_of_an_exception()
     {
         Fill(engine =>
         {
@@ -116,7 +116,7 @@ public sealed class SqliteDamageTests : IDisposable
         });
         using (var file = File.OpenWrite(_folder.Database))
         {
-            // Behind the first pages, which hold the schema and the roots: leaves of the records.
+            // Skip the schema and root pages, and overwrite the leaf pages of the record table.
             file.Position = 12 * 4096;
             while (file.Position < file.Length) file.Write(new byte[4096].Select((_, i) => (byte)(i * 31)).ToArray());
         }
@@ -133,14 +133,14 @@ public sealed class SqliteDamageTests : IDisposable
     [InlineData(10)]
     [InlineData(5000)]
     [InlineData(100_000)]
-    public void Garbage_instead_of_a_database_is_refused(int length)
+    public void A_file_that_is_not_a_database_is_rejected(int length)
     {
         File.WriteAllBytes(_folder.Database, [.. Enumerable.Range(0, length).Select(i => (byte)(i * 7 + 1))]);
-        Refused($"{_folder.Database} is not a database, or its beginning is damaged.");
+        AssertOpenFails($"{_folder.Database} is not a database, or its beginning is damaged.");
     }
 
     [Fact]
-    public void A_database_cut_short_is_refused_or_says_that_it_is_damaged()
+    public void A_truncated_database_is_rejected_or_reported_as_damaged()
     {
         Fill(engine =>
         {
@@ -166,31 +166,31 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void Another_programs_database_is_refused()
+    public void Another_programs_database_is_rejected()
     {
         Sql("CREATE TABLE their (own INTEGER)");
-        Refused($"{_folder.Database} is an SQLite database, but not a Dynamo store.");
+        AssertOpenFails($"{_folder.Database} is an SQLite database, but not a Dynamo store.");
     }
 
     [Fact]
-    public void A_newer_format_is_refused()
+    public void A_newer_format_is_rejected()
     {
         Fill(_ => { });
         Sql("PRAGMA user_version = 99");
-        Refused($"{_folder.Database} was written by a newer Dynamo: its format is 99, and this one knows up to 3.");
+        AssertOpenFails($"{_folder.Database} was written by a newer Dynamo: its format is 99, and this one knows up to 3.");
     }
 
     [Fact]
-    public void A_folder_that_is_a_file_is_refused()
+    public void A_data_directory_that_is_a_file_is_rejected()
     {
         var file = Path.Combine(_folder.Path, "file");
         File.WriteAllText(file, "");
-        var refused = Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(new SqliteOptions { Folder = file }));
-        Assert.StartsWith($"The data folder {file} cannot be ", refused.Message);
+        var error = Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(new SqliteOptions { Folder = file }));
+        Assert.StartsWith($"The data folder {file} cannot be ", error.Message);
     }
 
     [Fact]
-    public void A_database_that_is_a_folder_is_refused()
+    public void A_database_path_that_is_a_directory_is_rejected()
     {
         Directory.CreateDirectory(_folder.Database);
         Assert.StartsWith($"{_folder.Database} cannot be opened: ",
@@ -198,28 +198,28 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_folder_where_nothing_can_be_written_is_refused()
+    public void A_read_only_directory_is_rejected()
     {
         if (OperatingSystem.IsWindows()) return;
         // Root may write everywhere but in the kernel's own file system.
         var folder = Environment.IsPrivilegedProcess && Directory.Exists("/proc/1") ? "/proc/1" : _folder.Path;
         if (folder == _folder.Path) File.SetUnixFileMode(folder, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var refused = Assert.Throws<StorageOpenException>(
+        var error = Assert.Throws<StorageOpenException>(
             () => SqliteEngine.Open(new SqliteOptions { Folder = folder }));
-        Assert.StartsWith($"The data folder {folder} cannot be written: ", refused.Message);
+        Assert.StartsWith($"The data folder {folder} cannot be written: ", error.Message);
         if (folder == _folder.Path) File.SetUnixFileMode(folder, (UnixFileMode)0b111_000_000);
     }
 
     [Fact]
-    public void A_second_engine_on_the_folder_is_refused_until_the_first_is_closed()
+    public void A_second_engine_on_the_directory_is_rejected_until_the_first_is_closed()
     {
         using (SqliteEngine.Open(_folder.Options))
-            Refused($"The data folder {_folder.Path} is in use by another node process.");
+            AssertOpenFails($"The data folder {_folder.Path} is in use by another node process.");
         SqliteEngine.Open(_folder.Options).Dispose();
     }
 
     [Fact]
-    public void Options_out_of_range_are_all_named()
+    public void All_out_of_range_options_are_reported()
     {
         var options = new SqliteOptions { Folder = " ", MaxBatch = 0, CacheBytes = 1 };
         Assert.Equal(3, options.Check().Count);
@@ -232,8 +232,8 @@ public sealed class SqliteDamageTests : IDisposable
         fill(engine);
     }
 
-    private void Refused(string sentence) =>
-        Assert.Equal(sentence, Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(_folder.Options)).Message);
+    private void AssertOpenFails(string expected) =>
+        Assert.Equal(expected, Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(_folder.Options)).Message);
 
     private void Sql(string sql)
     {

@@ -4,9 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>
-/// Disks that are full, read-only or locked: every write is answered, reads go on, and the store gets well.
-/// </summary>
+/// <summary>Full, read-only and locked disks: every write completes, reads continue, and the store recovers.</summary>
 public sealed class SqliteFailureTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -15,19 +13,19 @@ public sealed class SqliteFailureTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void A_full_disk_fails_writes_with_a_sentence_and_writes_work_again_when_there_is_room()
+    public void A_full_disk_fails_writes_with_an_error_until_space_is_available()
     {
         using var engine = Open();
         engine.Store(Put(KeyOf(0), Stored(1, "before")), Put(HintOf(Ann, KeyOf(0), 1)));
         _pragma = "PRAGMA max_page_count = 1";
-        var sentence = $"The disk that holds {_folder.Database} is full.";
+        var expected = $"The disk that holds {_folder.Database} is full.";
         var big = StoredBytes(1, new byte[100_000]);
-        Assert.Equal(sentence, engine.Write(Put(KeyOf(1), big), Put(HintOf(Bob, KeyOf(1), 2))).Error);
-        Assert.Equal(sentence, engine.Error);
+        Assert.Equal(expected, engine.Write(Put(KeyOf(1), big), Put(HintOf(Bob, KeyOf(1), 2))).Error);
+        Assert.Equal(expected, engine.Error);
         Assert.Equal(StoreReadStatus.Missing, engine.Read(P0, KeyOf(1)).Status);
         Assert.Equal([Ann], engine.HintOwners());
         Assert.Equal("before", TextOf(engine.Read(P0, KeyOf(0))));
-        // What needs no room still works.
+        // A write that needs no new page still succeeds.
         engine.Store(Put(KeyOf(0), Stored(2, "during")));
         _pragma = "PRAGMA max_page_count = 1000000";
         engine.Store(Put(KeyOf(1), big));
@@ -36,7 +34,7 @@ public sealed class SqliteFailureTests : IDisposable
     }
 
     [Fact]
-    public void A_log_that_could_not_be_moved_is_moved_when_it_can_be_and_nobody_need_write_for_that()
+    public void A_failed_checkpoint_is_retried_without_a_further_write()
     {
         var isFull = true;
         using var engine = SqliteEngine.Open(_folder.Options with
@@ -54,12 +52,12 @@ public sealed class SqliteFailureTests : IDisposable
     }
 
     [Fact]
-    public void A_read_only_store_fails_writes_and_gets_well_by_itself_without_a_write()
+    public void A_read_only_store_fails_writes_and_recovers_automatically_without_a_write()
     {
         using var healed = new ManualResetEventSlim();
         using var engine = Open(retryInterval: TimeSpan.FromMilliseconds(1), then: () =>
         {
-            // The probe after the mending one proves that the mending one has ended.
+            // Signals that a recovery probe has run after the store became writable.
             if (_pragma == "PRAGMA query_only = OFF") healed.Set();
         });
         engine.Store(Put(KeyOf(0), Stored(1)));
@@ -93,7 +91,7 @@ public sealed class SqliteFailureTests : IDisposable
     }
 
     [Fact]
-    public void A_store_that_another_program_has_locked_for_itself_cannot_be_opened()
+    public void A_store_locked_exclusively_by_another_program_cannot_be_opened()
     {
         Open().Dispose();
         using var other = new Connection(_folder.Database, _folder.Options, readOnly: false);
@@ -103,7 +101,7 @@ public sealed class SqliteFailureTests : IDisposable
     }
 
     [Fact]
-    public void A_connection_that_breaks_is_made_anew()
+    public void A_broken_connection_is_reopened()
     {
         var failures = new Queue<int>(
             [SQLitePCL.raw.SQLITE_IOERR, SQLitePCL.raw.SQLITE_CORRUPT, SQLitePCL.raw.SQLITE_NOMEM]);
@@ -127,7 +125,7 @@ public sealed class SqliteFailureTests : IDisposable
     }
 
     [Fact]
-    public void A_callback_that_throws_costs_nobody_else_an_answer()
+    public void A_callback_that_throws_does_not_affect_other_writes()
     {
         using var engine = Open();
         engine.Enqueue([Put(KeyOf(0), Stored(1))], _ => throw new InvalidOperationException("planted"));

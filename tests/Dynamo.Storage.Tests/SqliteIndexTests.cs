@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>An index that disagrees with its records is never believed, and mends.</summary>
+/// <summary>Secondary index rows that disagree with their records are never returned, and are repaired.</summary>
 public sealed class SqliteIndexTests : IDisposable
 {
     private static readonly IndexRange All = RangeOf("colour_bin", "a", "z");
@@ -13,7 +13,7 @@ public sealed class SqliteIndexTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void A_row_that_is_missing_is_mended_when_somebody_doubts_it()
+    public void A_missing_index_row_is_repaired_on_request()
     {
         Fill();
         Sql("DELETE FROM term WHERE t = CAST('red' AS BLOB)");
@@ -26,20 +26,20 @@ public sealed class SqliteIndexTests : IDisposable
     }
 
     [Fact]
-    public void It_is_mended_from_within_an_answer_as_well()
+    public void The_index_can_be_repaired_from_a_write_callback()
     {
         Fill();
         Sql("DELETE FROM term");
         using var engine = SqliteEngine.Open(_folder.Options);
-        using var answered = new ManualResetEventSlim();
-        var isMended = false;
+        using var completed = new ManualResetEventSlim();
+        var isRepaired = false;
         engine.Enqueue([Put(KeyOf(7), Stored(1))], _ =>
         {
-            isMended = engine.MendIndex(P0, KeyOf(1));
-            answered.Set();
+            isRepaired = engine.MendIndex(P0, KeyOf(1));
+            completed.Set();
         });
-        Assert.True(answered.Wait(Patience));
-        Assert.True(isMended);
+        Assert.True(completed.Wait(Patience));
+        Assert.True(isRepaired);
         Assert.Equal(["red"], TermsIn(engine));
     }
 
@@ -49,23 +49,23 @@ public sealed class SqliteIndexTests : IDisposable
     [InlineData("INSERT INTO term SELECT f, CAST('black' AS BLOB), n, p FROM term")]
     [InlineData("INSERT INTO term SELECT f, t, CAST('k0000' AS BLOB), p FROM term WHERE t = CAST('red' AS BLOB)")]
     [InlineData("INSERT INTO term SELECT f, t, x'', p FROM term WHERE t = CAST('red' AS BLOB)")]
-    public void A_row_without_its_record_is_left_out_and_goes(string damage)
+    public void An_index_row_without_a_matching_record_is_skipped_and_removed(string damage)
     {
         Fill();
         Sql(damage);
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
             Assert.Equal(["blue", "green"], TermsIn(engine).Where(static term => term != "red"));
-            // The writer carries out what was left to it before this.
+            // The writer processes the removals that the scan queued before this repair.
             engine.MendIndex(P0, KeyOf(1));
             Assert.Equal(["blue", "green", "red"], TermsIn(engine));
         }
 
-        Assert.Equal(3, Ask("SELECT COUNT(*) FROM term"));
+        Assert.Equal(3, QueryNumber("SELECT COUNT(*) FROM term"));
     }
 
     [Fact]
-    public void A_damaged_record_keeps_its_rows_until_another_takes_its_place()
+    public void A_corrupt_record_keeps_its_index_rows_until_it_is_overwritten()
     {
         Fill();
         Sql("UPDATE record SET floor = floor + 1 WHERE n = CAST('k0001' AS BLOB)");
@@ -79,7 +79,7 @@ public sealed class SqliteIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_long_value_rots_and_keeps_its_terms()
+    public void A_corrupt_large_value_keeps_its_index_terms()
     {
         Fill();
         Sql("UPDATE large SET sum = sum + 1");
@@ -91,7 +91,7 @@ public sealed class SqliteIndexTests : IDisposable
     }
 
     [Fact]
-    public void An_index_whose_names_of_fields_are_damaged_is_made_anew()
+    public void An_index_with_corrupt_field_names_is_rebuilt()
     {
         Fill();
         Sql("UPDATE field SET name = CAST('odour_bin' AS BLOB)");
@@ -101,14 +101,14 @@ public sealed class SqliteIndexTests : IDisposable
     }
 
     [Fact]
-    public void Fields_without_terms_go_with_the_next_start()
+    public void Fields_without_terms_are_removed_at_the_next_start()
     {
         Fill();
         using (var engine = SqliteEngine.Open(_folder.Options))
             engine.Store(Put(KeyOf(5), Siblings(5, (new Value().WithIndex("other_bin", "x"), 0))), Remove(KeyOf(1)), Remove(KeyOf(2)), Remove(KeyOf(3)));
-        Assert.Equal(2, Ask("SELECT COUNT(*) FROM field"));
+        Assert.Equal(2, QueryNumber("SELECT COUNT(*) FROM field"));
         SqliteEngine.Open(_folder.Options).Dispose();
-        Assert.Equal(1, Ask("SELECT COUNT(*) FROM field"));
+        Assert.Equal(1, QueryNumber("SELECT COUNT(*) FROM field"));
         using var again = SqliteEngine.Open(_folder.Options);
         again.Store(Put(KeyOf(1), Coloured(7, "red")));
         Assert.Equal(["red"], TermsIn(again));
@@ -125,9 +125,9 @@ public sealed class SqliteIndexTests : IDisposable
         Assert.Equal(0, engine.KeysToIndex);
     }
 
-    // One search, and a look into each record that it finds: nothing is sorted or walked through.
+    // The plan is one index seek and one lookup per match, with no sort or table scan.
     [Fact]
-    public void A_scan_searches_for_its_first_row()
+    public void An_index_scan_seeks_to_its_first_row()
     {
         Fill();
         using var connection = new Connection(_folder.Database, _folder.Options, readOnly: true);
@@ -159,7 +159,7 @@ public sealed class SqliteIndexTests : IDisposable
         connection.Execute(sql);
     }
 
-    private long Ask(string sql)
+    private long QueryNumber(string sql)
     {
         using var connection = new Connection(_folder.Database, _folder.Options, readOnly: false);
         return connection.Number(sql);

@@ -4,9 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>
-/// Long values lie apart from their keys, cost no more room than they need, and are checked like short ones.
-/// </summary>
+/// <summary>Large values are stored out of line, waste no space, and are checksummed like small ones.</summary>
 public sealed class SqliteLongValuesTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -14,7 +12,7 @@ public sealed class SqliteLongValuesTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void No_row_is_long_however_long_its_value()
+    public void Rows_stay_small_regardless_of_the_value_size()
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
@@ -22,15 +20,15 @@ public sealed class SqliteLongValuesTests : IDisposable
             engine.Store(Put(HintOf(Ann, KeyOf(1), 1, new string('x', 100_000))));
         }
 
-        Assert.InRange(Ask("SELECT MAX(LENGTH(body)) FROM record"), 100, LargeBodies.LongestBeside);
-        Assert.InRange(Ask("SELECT MAX(LENGTH(body)) FROM hint"), 10, LargeBodies.LongestBeside);
+        Assert.InRange(QueryNumber("SELECT MAX(LENGTH(body)) FROM record"), 100, LargeBodies.LongestBeside);
+        Assert.InRange(QueryNumber("SELECT MAX(LENGTH(body)) FROM hint"), 10, LargeBodies.LongestBeside);
         using var again = SqliteEngine.Open(_folder.Options);
         for (var i = 0; i < 40; i++) Assert.Equal(i * i * 100, again.Read(P0, KeyOf(i)).Stored!.Record.BodyBytes);
         Assert.Equal(HintOf(Ann, KeyOf(1), 1, new string('x', 100_000)), again.ReadHint(Ann, KeyOf(1)));
     }
 
     [Fact]
-    public void Room_of_values_that_were_replaced_or_removed_is_used_again()
+    public void The_space_of_replaced_and_removed_values_is_reused()
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
@@ -42,12 +40,12 @@ public sealed class SqliteLongValuesTests : IDisposable
             }
         }
 
-        Assert.Equal(3, Ask("SELECT COUNT(*) FROM large"));
+        Assert.Equal(3, QueryNumber("SELECT COUNT(*) FROM large"));
         Assert.InRange(new FileInfo(_folder.Database).Length, 600_000, 2_000_000);
     }
 
     [Fact]
-    public void A_page_of_a_scan_is_short_where_values_are_long_and_leaves_none_out()
+    public void A_scan_of_large_values_returns_short_pages_and_skips_no_key()
     {
         using var engine = SqliteEngine.Open(_folder.Options);
         for (var i = 0; i < 12; i++) engine.Store(Put(KeyOf(i), StoredBytes(1, new byte[1 << 20])));
@@ -63,17 +61,17 @@ public sealed class SqliteLongValuesTests : IDisposable
     }
 
     [Fact]
-    public void Who_will_replace_a_long_value_reads_its_versions_alone()
+    public void The_version_metadata_of_a_large_value_can_be_read_without_the_value()
     {
         var (brief, lengthy) = (StoredBytes(1, new byte[10]), StoredBytes(2, new byte[100_000]));
         using (var engine = SqliteEngine.Open(_folder.Options)) engine.Store(Put(KeyOf(1), brief), Put(KeyOf(2), lengthy));
         using var again = SqliteEngine.Open(_folder.Options);
         Assert.Equal(new StoreRead(StoreReadStatus.Found, brief), again.ReadOutline(P0, KeyOf(1)));
-        var outline = again.ReadOutline(P0, KeyOf(2));
-        Assert.True(outline.IsOutline);
-        Assert.True(outline.Stored!.Record.HasSameVersions(lengthy.Record));
-        Assert.Equal(0, outline.Stored.Record.BodyBytes);
-        // What is kept in memory of it is no outline.
+        var metadata = again.ReadOutline(P0, KeyOf(2));
+        Assert.True(metadata.IsOutline);
+        Assert.True(metadata.Stored!.Record.HasSameVersions(lengthy.Record));
+        Assert.Equal(0, metadata.Stored.Record.BodyBytes);
+        // The metadata-only read must not have been cached as the full record.
         Assert.Equal(lengthy, again.Read(P0, KeyOf(2)).Stored);
         Assert.Equal(StoreReadStatus.Missing, again.ReadOutline(P0, KeyOf(3)).Status);
     }
@@ -84,11 +82,11 @@ public sealed class SqliteLongValuesTests : IDisposable
     [InlineData("DELETE FROM large")]
     [InlineData("UPDATE record SET large = (SELECT MAX(large) FROM record)")]
     [InlineData("UPDATE record SET large = NULL")]
-    public void Damage_of_a_long_value_is_found_and_mended_by_a_put(string damage)
+    public void Corruption_of_a_large_value_is_detected_and_repaired_by_a_put(string damage)
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
             engine.Store(Put(KeyOf(1), StoredBytes(1, new byte[5000])), Put(KeyOf(2), StoredBytes(2, new byte[6000])));
-        Ask(damage);
+        QueryNumber(damage);
         using var damaged = SqliteEngine.Open(_folder.Options);
         Assert.Equal(StoreReadStatus.Corrupt, damaged.Read(P0, KeyOf(1)).Status);
         Assert.DoesNotContain(damaged.Scan(P0, null, 9), static row => row.Key.Equals(KeyOf(1)));
@@ -97,23 +95,23 @@ public sealed class SqliteLongValuesTests : IDisposable
     }
 
     [Fact]
-    public void Many_long_writes_at_once_share_no_huge_transaction_and_are_all_there()
+    public void Concurrent_large_writes_are_split_into_small_transactions_and_all_succeed()
     {
-        var (most, all) = (0, 0);
+        var (largestBatch, all) = (0, 0);
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
-            engine.Watch((_, writes) => (most, all) = (Math.Max(most, writes), all + writes));
+            engine.Watch((_, writes) => (largestBatch, all) = (Math.Max(largestBatch, writes), all + writes));
             var value = StoredBytes(1, new byte[1 << 20]);
-            var answers = Enumerable.Range(0, 40).Select(i => engine.Start(Put(KeyOf(i), value))).ToArray();
+            var results = Enumerable.Range(0, 40).Select(i => engine.Start(Put(KeyOf(i), value))).ToArray();
             engine.Store();
-            Assert.All(answers, static answer => Assert.True(answer.Result.Ok));
+            Assert.All(results, static result => Assert.True(result.Result.Ok));
         }
 
-        Assert.InRange(most, 1, 5);
+        Assert.InRange(largestBatch, 1, 5);
         Assert.InRange(all, 40, 41);
     }
 
-    private long Ask(string sql)
+    private long QueryNumber(string sql)
     {
         using var connection = new Connection(_folder.Database, _folder.Options, readOnly: false);
         return connection.Number(sql);

@@ -4,28 +4,28 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>What reads see while the writer is held, and after a batch failed.</summary>
+/// <summary>Visibility of queued writes while the writer is blocked, and after a batch has failed.</summary>
 public sealed class SqliteOverlayTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Turnstile _turnstile = new();
-    private readonly List<string> _answers = [];
+    private readonly Turnstile _gate = new();
+    private readonly List<string> _results = [];
     private readonly SqliteEngine _engine;
 
     public SqliteOverlayTests() => _engine = SqliteEngine.Open(_folder.Options with
     {
-        BeforeTransaction = _turnstile.Pass, MaxBatch = 2, RetryInterval = TimeSpan.FromDays(1),
+        BeforeTransaction = _gate.Pass, MaxBatch = 2, RetryInterval = TimeSpan.FromDays(1),
     });
 
     public void Dispose()
     {
-        _turnstile.Open();
+        _gate.Open();
         _engine.Dispose();
         _folder.Dispose();
     }
 
     [Fact]
-    public void A_queued_record_is_found_and_said_to_be_queued_until_it_is_durable()
+    public void A_queued_record_is_readable_and_marked_as_queued_until_it_is_durable()
     {
         Enqueue("a", Put(KeyOf(1), Stored(1, "a")));
         var read = _engine.Read(P0, KeyOf(1));
@@ -37,35 +37,35 @@ public sealed class SqliteOverlayTests : IDisposable
         Assert.Equal(new StoreRead(StoreReadStatus.Missing, Queued: true), _engine.Read(P0, KeyOf(1)));
         Drain();
         Assert.Equal(new StoreRead(StoreReadStatus.Missing), _engine.Read(P0, KeyOf(1)));
-        Assert.Equal(["a ok", "b ok"], _answers);
+        Assert.Equal(["a ok", "b ok"], _results);
     }
 
     [Fact]
-    public void An_answer_is_carried_out_by_who_lends_himself_when_nothing_else_is_to_be_written()
+    public void A_completion_runs_through_the_supplied_executor_only_when_no_other_write_is_queued()
     {
-        var lent = 0;
-        _engine.AnswerThrough(answer =>
+        var executorCalls = 0;
+        _engine.AnswerThrough(complete =>
         {
-            lent++;
-            answer();
+            executorCalls++;
+            complete();
             throw new InvalidOperationException("planted");
         });
         Enqueue("a", Put(KeyOf(1), Stored(1, "a")));
         Drain();
-        Assert.Equal(1, lent);
+        Assert.Equal(1, executorCalls);
         Enqueue("b", Put(KeyOf(1), Stored(2, "b")));
-        // The writer stands there with the first while the others come, which it then takes together.
-        _turnstile.AwaitArrival();
+        // The writer is blocked on the first write while the others arrive, and then takes those as one batch.
+        _gate.AwaitArrival();
         Enqueue("c", Put(KeyOf(1), Stored(3, "c")));
         Enqueue("d", Put(KeyOf(1), Stored(4, "d")));
         Drain();
-        Assert.Equal(1, lent);
+        Assert.Equal(1, executorCalls);
         Assert.Contains("planted", _engine.Error, StringComparison.Ordinal);
-        Assert.Equal(["a ok", "b ok", "c ok", "d ok"], _answers);
+        Assert.Equal(["a ok", "b ok", "c ok", "d ok"], _results);
     }
 
     [Fact]
-    public void Scans_weave_queued_changes_into_stored_rows()
+    public void Scans_merge_queued_changes_with_stored_rows()
     {
         Enqueue("base", [.. Enumerable.Range(0, 10).Select(i => Put(KeyOf(i * 10), Stored(1, "old")))]);
         Drain();
@@ -104,7 +104,7 @@ public sealed class SqliteOverlayTests : IDisposable
     }
 
     [Fact]
-    public void Removing_a_hint_is_judged_in_the_order_of_the_writes()
+    public void Hint_removals_are_evaluated_in_write_order()
     {
         var (old, grown) = (HintOf(Ann, KeyOf(1), 1), HintOf(Ann, KeyOf(1), 2));
         Enqueue("", Put(old));
@@ -125,21 +125,21 @@ public sealed class SqliteOverlayTests : IDisposable
     }
 
     [Fact]
-    public void A_failed_batch_takes_with_it_what_was_handed_over_before_its_failure_was_known()
+    public void A_failed_batch_also_fails_the_writes_enqueued_before_the_failure_was_known()
     {
         Enqueue("base", Put(KeyOf(1), Stored(1, "base")), Put(HintOf(Ann, KeyOf(1), 1)));
         Drain();
         Enqueue("lost", Put(KeyOf(1), Stored(2, "lost")), Put(KeyOf(2), Stored(2, "lost")),
             Put(HintOf(Ann, KeyOf(1), 2)),
             Put(HintOf(Bob, KeyOf(1), 3)), new StoreChange.PutLease(P0, new GenerationLease(1, 9)));
-        _turnstile.AwaitArrival();
+        _gate.AwaitArrival();
         Enqueue("behind", Put(KeyOf(1), Stored(3, "behind")), Remove(HintOf(Ann, KeyOf(1), 2)));
         Assert.Equal("behind", TextOf(_engine.Read(P0, KeyOf(1))));
         Assert.Equal(0, _engine.HintCount(Ann));
         Assert.Equal(1, _engine.HintCount(Bob));
 
         var full = $"The disk that holds {_folder.Database} is full.";
-        _turnstile.Step(Turnstile.FullDisk);
+        _gate.Step(Turnstile.FullDisk);
         Assert.Equal(1, _engine.FailedTransactions);
         Assert.Equal("base", TextOf(_engine.Read(P0, KeyOf(1))));
         Assert.Equal(StoreReadStatus.Missing, _engine.Read(P0, KeyOf(2)).Status);
@@ -149,7 +149,7 @@ public sealed class SqliteOverlayTests : IDisposable
         Assert.Null(_engine.Lease(P0));
         Assert.Equal(full, _engine.Error);
 
-        // Made from what was read before the failure: refused. Made from what is there now: kept.
+        // A write based on reads from before the failure is rejected. One based on the current state succeeds.
         Enqueue(0, "late", Put(KeyOf(1), Stored(4, "late")));
         Enqueue(1, "kept", Put(KeyOf(1), Stored(5, "kept")));
         Drain();
@@ -158,58 +158,58 @@ public sealed class SqliteOverlayTests : IDisposable
         Assert.Null(_engine.Error);
         Assert.Equal(
             ["base ok", $"lost {full}", $"behind {full}", $"late A write that this one was made from failed: {full}", "kept ok"],
-            _answers);
+            _results);
     }
 
     [Fact]
-    public void A_barrier_fails_with_what_it_may_have_been_asked_for()
+    public void A_barrier_fails_if_a_write_that_it_may_cover_has_failed()
     {
         Enqueue("one", Put(KeyOf(1), Stored(1)));
-        _turnstile.AwaitArrival();
+        _gate.AwaitArrival();
         Enqueue("two", Put(KeyOf(2), Stored(1)));
         Enqueue("barrier one");
         Enqueue("barrier two");
-        _turnstile.Step(Turnstile.FullDisk);
+        _gate.Step(Turnstile.FullDisk);
         Drain();
-        // A moment after a failure: somebody may have read the lost record and asks only now.
+        // Shortly after a failure, a caller may have read the lost record and only now enqueue its barrier.
         Enqueue("barrier three");
         Drain();
         var full = $"The disk that holds {_folder.Database} is full.";
         Assert.Equal(
             [$"one {full}", $"two {full}", $"barrier one {full}", $"barrier two {full}",
                 $"barrier three A write failed a moment ago: {full}"],
-            _answers);
+            _results);
     }
 
     [Fact]
-    public void Writes_over_the_bound_are_refused_in_their_turn_and_leave_no_trace()
+    public void Writes_over_the_queue_limit_are_rejected_in_order_and_have_no_effect()
     {
         using var folder = new TempFolder();
-        var turnstile = new Turnstile();
+        var gate = new Turnstile();
         using var engine = SqliteEngine.Open(
-            folder.Options with { BeforeTransaction = turnstile.Pass, MaxQueued = 2, MaxQueuedBytes = 1000 });
+            folder.Options with { BeforeTransaction = gate.Pass, MaxQueued = 2, MaxQueuedBytes = 1000 });
         void Try(string name, StoreChange change) =>
-            turnstile.Enqueue(engine, [change], r => _answers.Add($"{name} {r.Error?.Split(':')[0] ?? "ok"}"));
+            gate.Enqueue(engine, [change], r => _results.Add($"{name} {r.Error?.Split(':')[0] ?? "ok"}"));
         Try("taken", Put(KeyOf(0), Stored(1)));
-        turnstile.AwaitArrival();
+        gate.AwaitArrival();
         Try("huge", Put(KeyOf(1), StoredBytes(1, new byte[5000])));
         Try("bytes", Put(KeyOf(2), Stored(1, "too much")));
         Try("count", Put(KeyOf(3), Stored(1)));
         Assert.Equal(StoreReadStatus.Found, engine.Read(P0, KeyOf(1)).Status);
         Assert.Equal(StoreReadStatus.Missing, engine.Read(P0, KeyOf(2)).Status);
-        turnstile.Step();
-        turnstile.Step();
-        turnstile.Open();
+        gate.Step();
+        gate.Step();
+        gate.Open();
         engine.Store(Put(KeyOf(4), Stored(1)));
-        const string Refused = "The store is overloaded";
-        Assert.Equal(["taken ok", "huge ok", $"bytes {Refused}", $"count {Refused}"], _answers);
+        const string Rejected = "The store is overloaded";
+        Assert.Equal(["taken ok", "huge ok", $"bytes {Rejected}", $"count {Rejected}"], _results);
     }
 
     [Fact]
     public void Several_writes_of_a_key_in_one_transaction_end_with_the_last_and_count_once()
     {
         Enqueue("", Put(KeyOf(9), Stored(1)));
-        _turnstile.AwaitArrival();
+        _gate.AwaitArrival();
         Enqueue("", Put(KeyOf(1), Stored(1)), Remove(KeyOf(1)), Put(KeyOf(1), Stored(2, null)));
         Enqueue("", Put(KeyOf(1), Stored(3, "last")), Put(KeyOf(2), Stored(1)), Remove(KeyOf(2)));
         Drain();
@@ -221,10 +221,10 @@ public sealed class SqliteOverlayTests : IDisposable
     private void Enqueue(string name, params StoreChange[] changes) => Enqueue(null, name, changes);
 
     private void Enqueue(long? asOf, string name, params StoreChange[] changes) =>
-        _turnstile.Enqueue(_engine, changes, result => _answers.Add($"{name} {result.Error ?? "ok"}"), asOf);
+        _gate.Enqueue(_engine, changes, result => _results.Add($"{name} {result.Error ?? "ok"}"), asOf);
 
     private void Drain()
     {
-        for (var i = 0; i < 10; i++) _turnstile.Step();
+        for (var i = 0; i < 10; i++) _gate.Step();
     }
 }

@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>Sizes of partitions across restarts: an estimate, and never far from the truth.</summary>
+/// <summary>Partition size estimates stay accurate across restarts.</summary>
 public sealed class SqliteSizesTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -12,7 +12,7 @@ public sealed class SqliteSizesTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Sizes_are_there_after_a_restart_in_order()
+    public void Sizes_survive_a_clean_restart()
     {
         var before = Fill();
         using var again = SqliteEngine.Open(_folder.Options);
@@ -20,7 +20,7 @@ public sealed class SqliteSizesTests : IDisposable
     }
 
     [Fact]
-    public void A_store_of_before_there_were_sizes_is_counted_once()
+    public void A_store_without_a_size_table_is_measured_once()
     {
         var before = Fill();
         Sql("DROP TABLE size");
@@ -30,14 +30,14 @@ public sealed class SqliteSizesTests : IDisposable
             Assert.Equal(before, again.Sizes());
         }
 
-        // The second run read what the first had written down.
+        // Later runs read the sizes that the first run saved instead of measuring again.
         Sql("UPDATE record SET body = x'00'");
         using var third = SqliteEngine.Open(_folder.Options);
         Assert.Equal(before, third.Sizes());
     }
 
     [Fact]
-    public void What_a_crash_forgot_is_set_right_in_proportion()
+    public void Sizes_that_are_stale_after_a_crash_are_scaled_to_the_record_count()
     {
         var before = Fill();
         Sql("UPDATE size SET records = records / 2, bytes = bytes / 2");
@@ -51,7 +51,7 @@ public sealed class SqliteSizesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_write_that_failed_counts_for_nothing()
+    public async Task A_failed_write_does_not_change_the_sizes()
     {
         using var engine = SqliteEngine.Open(_folder.Options with { BeforeTransaction = static _ => throw new IOException("no") });
         Assert.False((await engine.Start(Put(KeyOf(1), Stored(1))).WaitAsync(Patience)).Ok);

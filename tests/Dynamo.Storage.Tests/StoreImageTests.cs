@@ -4,7 +4,7 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>A database that is read as it lies on the disk, while it is written, is a whole one.</summary>
+/// <summary>An image of the database files is consistent even if it is read during writes.</summary>
 public sealed class StoreImageTests : IDisposable
 {
     private const int Chunk = 64 << 10, Pairs = 400;
@@ -18,7 +18,7 @@ public sealed class StoreImageTests : IDisposable
     }
 
     [Fact]
-    public async Task Whatever_is_written_and_moved_meanwhile()
+    public async Task An_image_is_consistent_despite_concurrent_writes_and_checkpoints()
     {
         // A log that starts over every few transactions.
         using var engine = SqliteEngine.Open(_data.Options with { CheckpointPages = 100 });
@@ -39,16 +39,16 @@ public sealed class StoreImageTests : IDisposable
         await writing;
     }
 
-    // What SQLite does differs: the log is left as it is, or begun anew over a database that nobody touches.
+    // SQLite appends to a log that has pending pages, but restarts a fully checkpointed one.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Whether_all_of_the_log_had_been_moved_or_not(bool isMoved)
+    public void An_image_is_consistent_whether_or_not_the_log_was_fully_checkpointed(bool isCheckpointed)
     {
         using var engine = SqliteEngine.Open(_data.Options);
         var written = 0;
         for (var i = 0; i < 3; i++) Write(engine, ref written);
-        if (isMoved)
+        if (isCheckpointed)
         {
             using var other = new Connection(_data.Database, _data.Options, readOnly: false);
             Assert.Equal(0, other.Number("PRAGMA wal_checkpoint(FULL)"));
@@ -58,11 +58,12 @@ public sealed class StoreImageTests : IDisposable
         {
             for (var i = 0; i < 3; i++) Write(engine, ref written);
         });
-        Assert.Equal(!isMoved, hasLog);
+        Assert.Equal(!isCheckpointed, hasLog);
         Assert.Equal(3, Check());
     }
 
-    // Two rows by a transaction, far apart: a copy of several moments would have one without the other. A third one fills the log.
+    // Each transaction writes two distant rows, so an inconsistent copy has only one of them. A third row fills the
+    // log.
     private static void Write(SqliteEngine engine, ref int written)
     {
         var n = written + 1;
@@ -91,7 +92,7 @@ public sealed class StoreImageTests : IDisposable
         return image.HasLog;
     }
 
-    // The last write that all rows have; some may have the one after it.
+    // Returns the last write that all rows reflect. Some rows may also reflect the next one.
     private int Check()
     {
         BackupStore.Finish(_copy.Database, Mark);

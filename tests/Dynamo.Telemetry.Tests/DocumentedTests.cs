@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Telemetry.Tests;
 
-/// <summary>The documents, the dashboard and the alert rules speak of the numbers that a running node tells, and of all of them.</summary>
+/// <summary>The documentation, dashboard and alert rules match the metrics that a running node exports.</summary>
 public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
 {
     private const string Metric = "(?:dynamo|process|dotnet)_[a-z0-9_]+";
 
     [Fact]
-    public void Every_metric_is_documented_and_every_documented_one_is_there()
+    public void The_documented_metrics_match_the_exported_ones()
     {
         var documented = Rows("docs/reference/metrics.md", "## Prometheus metrics", "\0").Select(static cells => cells[1]).ToList();
         Assert.True(documented.Count > 50, $"only {documented.Count} metrics were found in the document");
@@ -28,12 +28,12 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
                 .Where(static l => l != "le").Distinct().Order();
             // A label may be absent from a healthy node, as that of hints is; none may be undocumented.
             Assert.Empty(labels.Except(Regex.Matches(cells[3], "`([a-z_]+)`").Select(static m => m.Groups[1].Value)));
-            Assert.True(cells[4].Length > 4, $"{name} has no meaning");
+            Assert.True(cells[4].Length > 4, $"{name} has no description");
         }
     }
 
     [Fact]
-    public void Every_stat_is_documented_and_every_documented_one_is_there()
+    public void The_documented_stats_match_the_exported_ones()
     {
         var documented = Rows("docs/reference/stats.md", "# Riak-compatible statistics", "\0").SelectMany(static cells => Names(cells[1])).ToList();
         Assert.True(documented.Count > 90, $"only {documented.Count} stats were found in the document");
@@ -41,14 +41,14 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     }
 
     [Fact]
-    public void Every_event_is_documented_and_every_documented_one_is_there()
+    public void The_documented_events_match_the_defined_ones()
     {
         var documented = Rows("docs/reference/logs.md", "| Event |", "\0").Select(static cells => Regex.Match(cells[1], "`([a-z_]+)`").Groups[1].Value);
         Assert.Equal(EventNames.All.Order(), documented.Order());
     }
 
     [Fact]
-    public void The_dashboard_shows_only_what_is_there()
+    public void The_dashboard_queries_only_existing_metrics()
     {
         using var dashboard = JsonDocument.Parse(Repository.Text("config/grafana-dashboard.json"));
         var panels = dashboard.RootElement.GetProperty("panels").EnumerateArray().Where(static p => p.GetProperty("type").GetString() != "row").ToList();
@@ -66,7 +66,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     }
 
     [Fact]
-    public void Alerts_ask_for_what_is_there_and_each_is_explained()
+    public void Alerts_query_existing_metrics_and_each_has_a_runbook()
     {
         var rules = Regex.Split(Repository.Text("config/prometheus-alerts.yml"), @"^      - alert: ", RegexOptions.Multiline)[1..];
         Assert.True(rules.Length >= 12, $"only {rules.Length} rules");
@@ -77,7 +77,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
             var query = Regex.Match(rule, @"expr: (?:>-)?\s*(.+)").Groups[1].Value;
             AssertKnown(query.Replace("up{", "process_start_time_seconds{", StringComparison.Ordinal), name);
             Assert.Matches(@"summary: "".{10,}""", rule);
-            // Who reads the sentence takes its number for what is, and not for what is foretold.
+            // Readers take $value in a summary for the current value, so it must not be a prediction.
             if (rule.Contains("$value", StringComparison.Ordinal)) Assert.DoesNotMatch(@"(^|\bor )\(?predict_linear", query);
             var anchor = Regex.Match(rule, @"runbook: docs/operations/alerts\.md#(alert-[a-z-]+)").Groups[1].Value;
             Assert.Contains($"<a id=\"{anchor}\"></a>\n## {name}\n", sections, StringComparison.Ordinal);
@@ -89,7 +89,7 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
     }
 
     [Fact]
-    public void Histograms_are_whole()
+    public void Histograms_are_cumulative_and_have_a_count_and_a_sum()
     {
         foreach (var name in node.MetricNames.Where(name => node.Metrics.Contains($"# TYPE {name} histogram")))
         {
@@ -114,18 +114,18 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
 
     private void AssertKnown(string query, string where)
     {
-        // What stands in braces are labels and their values.
+        // Strip the label selectors in braces.
         var names = Regex.Matches(Regex.Replace(query, @"\{[^}]*\}", ""), Metric).Select(static m => m.Value).ToList();
-        Assert.True(names.Count > 0, $"{where} asks for nothing: {query}");
+        Assert.True(names.Count > 0, $"{where} queries no metric: {query}");
         foreach (var name in names)
         {
             var histogram = Regex.Match(name, "^(.*)_(bucket|sum|count)$") is { Success: true } part
                 && node.Metrics.Contains($"# TYPE {part.Groups[1].Value} histogram");
-            Assert.True(histogram || node.MetricNames.Contains(name), $"{where} asks for {name}, which no node tells");
+            Assert.True(histogram || node.MetricNames.Contains(name), $"{where} queries {name}, which no node exports");
         }
     }
 
-    // The cells of each row of the tables between two headings, and the first has names.
+    // Returns the cells of each table row between two headings whose first cell is a name in backticks.
     private static IEnumerable<string[]> Rows(string path, string from, string to) => Repository.Lines(path)
         .SkipWhile(l => !l.StartsWith(from, StringComparison.Ordinal)).TakeWhile(l => !l.StartsWith(to, StringComparison.Ordinal))
         .Where(static l => l.StartsWith("| `", StringComparison.Ordinal))

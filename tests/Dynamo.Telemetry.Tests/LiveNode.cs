@@ -4,7 +4,9 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Telemetry.Tests;
 
-/// <summary>Three nodes on disk that serve HTTP and have carried out one request of each kind, shared by the tests that only look.</summary>
+/// <summary>
+/// A shared, read-only fixture: three on-disk nodes with HTTP that have served one request of each kind.
+/// </summary>
 public sealed class LiveNode : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-telemetry-").FullName;

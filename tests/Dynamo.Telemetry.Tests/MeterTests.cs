@@ -4,14 +4,14 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Telemetry.Tests;
 
-/// <summary>What a listener of the meter hears is what /metrics says, of each node by itself.</summary>
+/// <summary>A meter listener receives the same values as /metrics, separately for each node.</summary>
 public class MeterTests
 {
     private readonly Lock _lock = new();
-    private readonly List<(string Instrument, double Value, Dictionary<string, string> Tags)> _heard = [];
+    private readonly List<(string Instrument, double Value, Dictionary<string, string> Tags)> _measurements = [];
 
     [Fact]
-    public async Task The_meter_tells_what_the_reading_says_of_each_node_by_its_tags()
+    public async Task The_meter_reports_each_nodes_values_under_its_tags()
     {
         var name = $"meter-{Guid.NewGuid():N}";
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 3, Partitions = 16, ClusterName = name });
@@ -25,23 +25,23 @@ public class MeterTests
             Assert.Equal(0, Value("dynamo_node_puts", "node2"));
             Assert.Equal(1, Value("dynamo_node_gets", "node2"));
             Assert.Equal(1, Value("dynamo_node_reachable", "node1", ("peer", "node3")));
-            var puts = _heard.Where(h => IsOf(h, "dynamo_request_duration", "node1")).ToList();
+            var puts = _measurements.Where(h => IsOf(h, "dynamo_request_duration", "node1")).ToList();
             Assert.Equal(5, puts.Count);
             Assert.All(puts, static p => Assert.Equal(("put", "stored"), (p.Tags["operation"], p.Tags["outcome"])));
             Assert.All(puts, static p => Assert.InRange(p.Value, 0, 60));
-            Assert.Equal([4, 4, 4, 4, 4], _heard.Where(h => IsOf(h, "dynamo_put", "node1")).Select(static h => h.Value));
+            Assert.Equal([4, 4, 4, 4, 4], _measurements.Where(h => IsOf(h, "dynamo_put", "node1")).Select(static h => h.Value));
             Assert.Equal(1, Value("dynamo_get_siblings", "node2"));
         }
 
-        bool IsOf((string Instrument, double Value, Dictionary<string, string> Tags) heard, string instrument, string node) =>
-            heard.Instrument == instrument && heard.Tags["node"] == node && heard.Tags["cluster"] == name;
+        bool IsOf((string Instrument, double Value, Dictionary<string, string> Tags) measurement, string instrument, string node) =>
+            measurement.Instrument == instrument && measurement.Tags["node"] == node && measurement.Tags["cluster"] == name;
 
         double Value(string instrument, string node, params (string Name, string Value)[] tags) =>
-            _heard.Last(h => IsOf(h, instrument, node) && tags.All(t => h.Tags[t.Name] == t.Value)).Value;
+            _measurements.Last(h => IsOf(h, instrument, node) && tags.All(t => h.Tags[t.Name] == t.Value)).Value;
     }
 
     [Fact]
-    public async Task A_node_that_was_stopped_is_told_of_no_more()
+    public async Task A_stopped_node_is_no_longer_reported()
     {
         var name = $"meter-{Guid.NewGuid():N}";
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 2, Partitions = 16, ClusterName = name });
@@ -54,15 +54,15 @@ public class MeterTests
 
         IEnumerable<string> Nodes()
         {
-            lock (_lock) _heard.Clear();
+            lock (_lock) _measurements.Clear();
             listener.RecordObservableInstruments();
             lock (_lock)
-                return [.. _heard.Where(h => h.Instrument == "dynamo_keys" && h.Tags["cluster"] == name).Select(static h => h.Tags["node"]).Order()];
+                return [.. _measurements.Where(h => h.Instrument == "dynamo_keys" && h.Tags["cluster"] == name).Select(static h => h.Tags["node"]).Order()];
         }
     }
 
     [Fact]
-    public void Every_metric_but_the_processs_is_an_instrument_with_its_unit()
+    public void Every_metric_except_the_process_metrics_is_an_instrument_with_its_unit()
     {
         var seen = new SortedDictionary<string, string>(StringComparer.Ordinal);
         using var listener = new MeterListener
@@ -97,8 +97,8 @@ public class MeterTests
         listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) =>
         {
             var named = new Dictionary<string, string>();
-            foreach (var (tag, said) in tags) named[tag] = said?.ToString() ?? "";
-            lock (_lock) _heard.Add((instrument.Name, value, named));
+            foreach (var (tag, tagValue) in tags) named[tag] = tagValue?.ToString() ?? "";
+            lock (_lock) _measurements.Add((instrument.Name, value, named));
         });
         listener.Start();
         return listener;

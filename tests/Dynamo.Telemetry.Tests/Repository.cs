@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Dynamo.Telemetry.Tests;
 
-/// <summary>Files of the repository that the tests hold against a running node.</summary>
+/// <summary>Repository files that the tests compare with a running node.</summary>
 internal static class Repository
 {
     public static string Text(string path, [CallerFilePath] string here = "") =>

@@ -4,7 +4,7 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Telemetry.Tests;
 
-/// <summary>Each request is an activity that says what became of it, and shows no key unless it is asked to.</summary>
+/// <summary>Each request is traced as an activity with its outcome. Keys are recorded only if enabled.</summary>
 public sealed class TraceTests : IDisposable
 {
     private readonly string _cluster = $"trace-{Guid.NewGuid():N}";
@@ -27,7 +27,7 @@ public sealed class TraceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_request_tells_its_counts_its_outcome_and_who_answered()
+    public async Task A_request_records_its_quorums_outcome_and_responding_replicas()
     {
         await using var cluster = EmbeddedCluster.Start(Options());
         Assert.IsType<Stored>(await cluster["node1"].Put("carts", "alice", "milk"));
@@ -38,9 +38,9 @@ public sealed class TraceTests : IDisposable
             (get.GetTagItem("dynamo.bucket"), get.GetTagItem("dynamo.node"), get.GetTagItem("dynamo.outcome"), get.GetTagItem("dynamo.n"),
                 get.GetTagItem("dynamo.r"), get.GetTagItem("dynamo.replicas_asked")));
         Assert.Equal(false, get.GetTagItem("dynamo.forwarded"));
-        var answer = Assert.Single(get.Events);
-        Assert.Equal("replica.answered", answer.Name);
-        Assert.Contains(answer.Tags, static t => t is { Key: "dynamo.said", Value: "found" });
+        var response = Assert.Single(get.Events);
+        Assert.Equal("replica.answered", response.Name);
+        Assert.Contains(response.Tags, static t => t is { Key: "dynamo.said", Value: "found" });
         var put = Ended("dynamo.put").Single();
         Assert.Equal(("stored", 2), (put.GetTagItem("dynamo.outcome"), put.GetTagItem("dynamo.w")));
         Assert.True(put.Events.Count() >= 2, "two acknowledgements make W");
@@ -48,7 +48,7 @@ public sealed class TraceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_search_tells_its_field_and_its_matches_and_no_term()
+    public async Task An_index_query_records_its_field_and_match_count_but_no_term()
     {
         await using var cluster = EmbeddedCluster.Start(Options());
         Assert.IsType<Stored>(await cluster["node1"].Put(Key.Of("carts", "k"), new Value { Body = "milk"u8.ToArray() }.WithIndex("name_bin", "alice")));
@@ -78,23 +78,23 @@ public sealed class TraceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_write_whose_version_another_node_names_says_so()
+    public async Task A_write_whose_dot_is_assigned_by_another_node_is_marked_as_forwarded()
     {
-        // Of five nodes two are no owners of a key.
+        // Two of the five nodes are not owners of the key.
         await using var cluster = EmbeddedCluster.Start(Options() with { Nodes = 5 });
         var key = Key.Of("carts", "alice");
         var ring = cluster["node1"].Port.Ring;
         var owners = ring.PreferenceList(ring.PartitionOf(key), 3);
-        var stranger = cluster.Nodes.First(n => !owners.Contains(n.Name));
-        Assert.IsType<Stored>(await stranger.Put("carts", "alice", "milk"));
+        var nonOwner = cluster.Nodes.First(n => !owners.Contains(n.Name));
+        Assert.IsType<Stored>(await nonOwner.Put("carts", "alice", "milk"));
         var put = Ended("dynamo.put").Single();
         Assert.Equal((true, 3), (put.GetTagItem("dynamo.forwarded"), put.GetTagItem("dynamo.replicas_asked")));
         Assert.Contains(put.Events, static e => e.Name == "forwarded");
-        Assert.Equal(1, stranger.Port.Reading().Counters[CounterNames.Redirects]);
+        Assert.Equal(1, nonOwner.Port.Reading().Counters[CounterNames.Redirects]);
     }
 
     [Fact]
-    public async Task Keys_are_shown_when_they_are_asked_for()
+    public async Task Keys_are_recorded_when_key_tracing_is_enabled()
     {
         await using var cluster = EmbeddedCluster.Start(Options() with { TraceKeys = true });
         await cluster["node1"].Get("carts", "alice");
@@ -102,18 +102,18 @@ public sealed class TraceTests : IDisposable
     }
 
     [Fact]
-    public async Task Http_goes_on_with_the_clients_trace_and_tells_no_path()
+    public async Task Http_continues_the_clients_trace_and_does_not_record_the_path()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(Options() with { HttpPort = 0 });
         using var http = new HttpClient(new SocketsHttpHandler { ActivityHeadersPropagator = null });
         const string trace = "0af7651916cd43dd8448eb211c80319c";
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri($"{cluster["node1"].Url}/buckets/carts/keys/alice"));
         request.Headers.Add("traceparent", $"00-{trace}-b7ad6b7169203331-01");
-        using var answer = await http.SendAsync(request);
+        using var response = await http.SendAsync(request);
         var get = Ended("dynamo.get").Single();
         Assert.Equal(trace, get.TraceId.ToString());
         Activity? server = null;
-        // The answer is on its way to the client before the server's activity ends.
+        // The response is sent before the server's activity ends.
         Assert.True(SpinWait.SpinUntil(() => (server = All().Find(a => a.SpanId == get.ParentSpanId)) is not null, TimeSpan.FromSeconds(30)));
         Assert.Equal(("GET /buckets/{bucket}/keys/{key}", ActivityKind.Server), (server!.DisplayName, server.Kind));
         Assert.Equal((404, "b7ad6b7169203331"), (server.GetTagItem("http.response.status_code"), server.ParentSpanId.ToString()));
