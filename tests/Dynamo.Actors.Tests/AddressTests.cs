@@ -56,8 +56,8 @@ public sealed class AddressTests
     }
 
     [Theory]
-    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "HTTP is spoken there")]
-    [InlineData("SSH-2.0-OpenSSH_9.2\r\n", "something else than Akka.Remote is spoken there")]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "it is an HTTP port")]
+    [InlineData("SSH-2.0-OpenSSH_9.2\r\n", "it is not an Akka.Remote port")]
     public async Task A_peer_port_that_speaks_another_protocol_is_reported(string response, string expected)
     {
         using var other = new TcpListener(IPAddress.Loopback, 0);

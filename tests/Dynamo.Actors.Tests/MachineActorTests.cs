@@ -127,7 +127,7 @@ public sealed class MachineActorTests : NodeTestKit
         wiring.Requests.Leave();
         Assert.Null(wiring.Requests.Refusal());
         wiring.Requests.Limit = 1;
-        Assert.Contains("Nothing was done", wiring.Requests.Enter()!.Sentence);
+        Assert.Contains("The request had no effect", wiring.Requests.Enter()!.Sentence);
         Assert.Equal((3L, 3L), (wiring.Counters()[CounterNames.ShedAtDoor], wiring.Counters()[CounterNames.Rejected]));
     }
 

@@ -104,7 +104,7 @@ public sealed class MembershipTests
         foreach (var gone in (int[])[4, 5])
         {
             var rejected = Assert.IsType<NotReady>(await cluster[gone].Execute(Get(Key.Of("b", "k"))));
-            Assert.Equal($"node{gone} is no member of the cluster any more: it was removed.", rejected.Sentence);
+            Assert.Equal($"node{gone} is no longer a member of the cluster: it was removed.", rejected.Sentence);
             Assert.Equal(rejected.Sentence, await cluster[gone].SetProperties("b", null));
         }
 
@@ -131,7 +131,7 @@ public sealed class MembershipTests
         var back = await cluster.Start(4);
         await LoopbackCluster.Until(() => back.StartsOver.IsCompleted, "node4 asks for an empty store");
         Assert.Equal(
-            "node4 joins the cluster anew, and first drops what it held before it had gone.",
+            "node4 is rejoining the cluster and must first discard its old data.",
             Assert.IsType<NotReady>(await back.Execute(Get(keys[0]))).Sentence);
         var first = await back.StartsOver;
         await cluster.Kill(4);

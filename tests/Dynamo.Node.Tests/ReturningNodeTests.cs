@@ -39,7 +39,7 @@ public sealed class ReturningNodeTests : IAsyncLifetime
         _nodes.Start(3);
         await _nodes.UntilOrLog(() => IsSettled(2, All));
         await _nodes.UntilOrLog(() => Task.FromResult(
-            _nodes.Log.Contains("node4 joins the cluster anew, and first drops what it held", StringComparison.Ordinal)));
+            _nodes.Log.Contains("node4 is rejoining the cluster and must first discard its old data", StringComparison.Ordinal)));
         foreach (var node in All)
         {
             Assert.Equal(0, await KeyCount(node));
