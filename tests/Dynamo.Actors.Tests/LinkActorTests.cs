@@ -36,7 +36,7 @@ public sealed class LinkActorTests : NodeTestKit
     public void Outgoing_messages_are_counted_by_purpose_and_frames_are_counted()
     {
         var link = StartLink(Wiring);
-        link.Tell(new ToNodes([new(Node2, new Ping(1)), new(Node2, new ReplicaGet(new RequestId(1), default, Key.FingerprintOf("b", "k"))), new(Node2, new Ping(2))]));
+        link.Tell(new ToNodes([new(Node2, new Ping(1)), new(Node2, new ReplicaGet(new RequestId(1), default, Key.Of("b", "k"))), new(Node2, new Ping(2))]));
         _wire.FishForMessage<LinkFrame>(static _ => true);
         AwaitAssert(() => Assert.Equal(new LinkCounts(1, 2, 1, 0), Wiring.Telemetry.Read().Link));
         link.Tell(new Effect.Send(Node2, new Ping(3)));
@@ -52,7 +52,7 @@ public sealed class LinkActorTests : NodeTestKit
         var body = new byte[300_000];
         new Random(1).NextBytes(body);
         var value = new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, new Value { Body = body });
-        var record = Core.Record.Empty.Put(VersionVector.Empty, value, DotRange.FingerprintOf(value.Dot));
+        var record = Core.Record.Empty.Put(VersionVector.Empty, value, DotRange.Of(value.Dot));
         sender.Tell(new Effect.Send(Node2, new ReplicaGetReply(new RequestId(5), StoreReadStatus.Found, record)));
         for (var chunks = 0; chunks < 5; chunks++)
         {
@@ -74,7 +74,7 @@ public sealed class LinkActorTests : NodeTestKit
         var link = StartLink(Wiring);
         var replicas = CreateTestProbe();
         Wiring.Replicas.Router = replicas.Ref;
-        var put = new ReplicaPut(new RequestId(5), new PartitionId(3), Key.FingerprintOf("b", "k"), Core.Record.Empty, default, PutReason.Write);
+        var put = new ReplicaPut(new RequestId(5), new PartitionId(3), Key.Of("b", "k"), Core.Record.Empty, default, PutReason.Write);
         link.Tell(FrameOf(Node2, 1, put));
         List<Message> received = [];
         _wire.FishForMessage<LinkFrame>(frame =>
@@ -95,7 +95,7 @@ public sealed class LinkActorTests : NodeTestKit
         var link = StartLink(Wiring);
         var replicas = CreateTestProbe();
         Wiring.Replicas.Router = replicas.Ref;
-        var key = Key.FingerprintOf("b", "k");
+        var key = Key.Of("b", "k");
         link.Tell(FrameOf(Node2, 1,
             new ReplicaGet(new RequestId(1), new PartitionId(3), key),
             new ReplicaGet(new RequestId(1), new PartitionId(60_000), key),

@@ -116,9 +116,9 @@ public sealed class SqliteFailureTests : IDisposable
             },
         });
         var errors = Enumerable.Range(0, 3).Select(i => engine.Write(Put(KeyOf(i), Stored(1))).Error).ToList();
-        Assert.StartsWith($"The disk that holds {_folder.Database} fails: planted", errors[0]);
+        Assert.StartsWith($"I/O error on the disk that holds {_folder.Database}: planted", errors[0]);
         Assert.StartsWith($"{_folder.Database} is damaged: planted", errors[1]);
-        Assert.Equal("SQLite found no memory.", errors[2]);
+        Assert.Equal("SQLite ran out of memory.", errors[2]);
         engine.Store(Put(KeyOf(9), Stored(1)));
         Assert.Equal(3, connections.Count);
         Assert.Equal([KeyOf(9)], engine.Scan(P0, null, 9).Select(x => x.Key));
@@ -130,7 +130,7 @@ public sealed class SqliteFailureTests : IDisposable
         using var engine = Open();
         engine.Enqueue([Put(KeyOf(0), Stored(1))], _ => throw new InvalidOperationException("planted"));
         engine.Store(Put(KeyOf(1), Stored(1)));
-        Assert.Equal("The answer to a write was not taken: planted", engine.Error);
+        Assert.Equal("A write's completion callback failed: planted", engine.Error);
         Assert.Equal(2, engine.Counts().Records);
     }
 

@@ -157,7 +157,7 @@ public sealed class SqliteOverlayTests : IDisposable
         Assert.Equal(new StoreCounts(1, 0, 1), _engine.Counts());
         Assert.Null(_engine.Error);
         Assert.Equal(
-            ["base ok", $"lost {full}", $"behind {full}", $"late A write that this one was made from failed: {full}", "kept ok"],
+            ["base ok", $"lost {full}", $"behind {full}", $"late A write that this one depends on failed: {full}", "kept ok"],
             _results);
     }
 
