@@ -60,7 +60,7 @@ internal sealed class SpecNode : IDisposable
     /// <summary>Takes a port, so that the others can be told where this node is.</summary>
     public async Task<NodeEndpoint> Listen()
     {
-        await OneByOne(MakeSystem);
+        await OneByOne(MakeSystem).ConfigureAwait(false);
         return new NodeEndpoint(Host, _port);
     }
 
@@ -69,21 +69,21 @@ internal sealed class SpecNode : IDisposable
     public Task Start(ImmutableSortedDictionary<NodeId, NodeEndpoint> endpoints) => OneByOne(async () =>
     {
         _endpoints = endpoints;
-        await StartActors();
+        await StartActors().ConfigureAwait(false);
     });
 
     /// <summary>Ends the node; requests are told so. What is on its disk stays.</summary>
     public Task Stop() => OneByOne(async () =>
     {
-        await StopActors();
+        await StopActors().ConfigureAwait(false);
         CloseStore();
     });
 
     /// <summary>Starts the node again, at its old address and over what is on its disk.</summary>
     public Task StartAgain() => OneByOne(async () =>
     {
-        await MakeSystem();
-        await StartActors();
+        await MakeSystem().ConfigureAwait(false);
+        await StartActors().ConfigureAwait(false);
     });
 
     /// <summary>
@@ -92,7 +92,7 @@ internal sealed class SpecNode : IDisposable
     public Task SetLine(NodeId from, LineState state) => OneByOne(async () =>
     {
         _lines[from] = state;
-        if (_system is not null) await Apply(from, state);
+        if (_system is not null) await Apply(from, state).ConfigureAwait(false);
     });
 
     public void Dispose()
@@ -104,10 +104,10 @@ internal sealed class SpecNode : IDisposable
 
     private async Task OneByOne(Func<Task> step)
     {
-        await _gate.WaitAsync();
+        await _gate.WaitAsync().ConfigureAwait(false);
         try
         {
-            await step();
+            await step().ConfigureAwait(false);
         }
         finally
         {
@@ -127,7 +127,7 @@ internal sealed class SpecNode : IDisposable
         _system = akka.CreateSystem(Insisted.WithFallback(ConfigurationFactory.ParseString(_config.Hocon)));
         _port = Provider.DefaultAddress.Port!.Value;
         // Before anybody here can be spoken to.
-        foreach (var (from, state) in _lines) await Apply(from, state);
+        foreach (var (from, state) in _lines) await Apply(from, state).ConfigureAwait(false);
     }
 
     private RemoteActorRefProvider Provider => (RemoteActorRefProvider)((ExtendedActorSystem)_system!).Provider;
@@ -144,13 +144,13 @@ internal sealed class SpecNode : IDisposable
             Endpoints = known.ToImmutableSortedDictionary(),
             Settings = _config.Settings,
         };
-        _current = await DynamoSystem.StartAsync(_system!, options, _store);
+        _current = await DynamoSystem.StartAsync(_system!, options, _store).ConfigureAwait(false);
         _ = Follow(_current);
     }
 
     private async Task StopActors()
     {
-        if (_system is not null) await _system.Terminate();
+        if (_system is not null) await _system.Terminate().ConfigureAwait(false);
         _system = null;
     }
 
@@ -163,19 +163,19 @@ internal sealed class SpecNode : IDisposable
     // What a node process does for its node: a new actor system over an empty store when it asks for that.
     private async Task Follow(DynamoSystem node)
     {
-        var happened = await Task.WhenAny(node.ActorSystem.WhenTerminated, node.StartsOver);
+        var happened = await Task.WhenAny(node.ActorSystem.WhenTerminated, node.StartsOver).ConfigureAwait(false);
         if (happened == node.ActorSystem.WhenTerminated) return;
         await OneByOne(async () =>
         {
             if (_current != node || _system is null) return;
-            await StopActors();
+            await StopActors().ConfigureAwait(false);
             CloseStore();
             SqliteEngine.Delete(Storage.Folder);
             _store = SqliteEngine.Open(Storage);
-            _store.Enqueue(await node.StartsOver, static _ => { });
-            await MakeSystem();
-            await StartActors();
-        });
+            _store.Enqueue(await node.StartsOver.ConfigureAwait(false), static _ => { });
+            await MakeSystem().ConfigureAwait(false);
+            await StartActors().ConfigureAwait(false);
+        }).ConfigureAwait(false);
     }
 
     private async Task Apply(NodeId from, LineState state)
@@ -183,7 +183,7 @@ internal sealed class SpecNode : IDisposable
         var there = _endpoints[from];
         var address = Provider.DefaultAddress.WithHost(there.Host).WithPort(there.Port);
         var command = new SetThrottle(address, ThrottleTransportAdapter.Direction.Receive, state.ToMode());
-        if (!await Provider.Transport.ManagementCommand(command))
+        if (!await Provider.Transport.ManagementCommand(command).ConfigureAwait(false))
             throw new InvalidOperationException($"The line from {from} to {Self} cannot be changed.");
     }
 

@@ -19,7 +19,8 @@ internal sealed class Whereabouts : ReceiveActor
 
     public static async Task<NodeEndpoint> Ask(MultiNodeSpec spec, RoleName node, TimeSpan patience)
     {
-        var answer = await spec.Sys.ActorSelection(spec.Node(node) / "user" / Name).Ask<string>(Question, patience);
+        var answer = await spec.Sys.ActorSelection(spec.Node(node) / "user" / Name).Ask<string>(Question, patience)
+            .ConfigureAwait(false);
         var colon = answer.LastIndexOf(':');
         return new NodeEndpoint(answer[..colon], int.Parse(answer[(colon + 1)..], CultureInfo.InvariantCulture));
     }
