@@ -75,7 +75,7 @@ public sealed class FailureDetector
         if (HearsNobody || IsCutOff) Revision++;
         HearsNobody = IsCutOff = false;
         peer.Missed = peer.SilentIntervals = 0;
-        peer.Heard = peer.WasEverHeard = true;
+        peer.Heard = peer.IsConfirmed = true;
         Evaluate(from, peer, effects);
     }
 
@@ -111,6 +111,8 @@ public sealed class FailureDetector
     internal void OnVerdict(NodeId node, PeerVerdict verdict, Effects effects)
     {
         if (!_peers.TryGetValue(node, out var peer) || peer.Verdict == verdict) return;
+        // Akka starts monitoring a new member with a synthetic heartbeat, which does not prove that it is reachable.
+        if (peer is { Verdict: PeerVerdict.None, IsReachable: false }) peer.IsConfirmed = false;
         peer.Verdict = verdict;
         // This node's unanswered heartbeats count as a missed probe. Another member's do not: one observer's bad
         // connection must not send the whole cluster to fallbacks.
@@ -129,7 +131,7 @@ public sealed class FailureDetector
             peer.Missed = Math.Min(peer.Missed + 1, _settings.SuspectAfter);
         if (!peer.Heard) peer.SilentIntervals = Math.Min(peer.SilentIntervals + 1, RecentIntervals);
         if (!peer.Pinged || peer.Heard) peer.PingedSince = now;
-        var isLeftToAkka = peer is { Verdict: PeerVerdict.Reachable, WasEverHeard: true } && !mayBeIsolated;
+        var isLeftToAkka = peer is { Verdict: PeerVerdict.Reachable, IsConfirmed: true } && !mayBeIsolated;
         peer.Pinged = !peer.Heard && !isLeftToAkka;
         if (peer.Pinged) effects.Send(node, new Ping(++_pings));
         peer.Heard = false;
@@ -150,7 +152,7 @@ public sealed class FailureDetector
     {
         var reachable = peer.Verdict switch
         {
-            PeerVerdict.Reachable => peer.WasEverHeard,
+            PeerVerdict.Reachable => peer.IsConfirmed,
             PeerVerdict.None => peer.Missed < _settings.SuspectAfter,
             _ => peer.Missed == 0,
         };
@@ -166,7 +168,8 @@ public sealed class FailureDetector
 
         public bool IsReachable { get; set; }
 
-        public bool WasEverHeard { get; set; }
+        /// <summary>Whether a message has confirmed the peer, without which a positive verdict is ignored.</summary>
+        public bool IsConfirmed { get; set; }
 
         /// <summary>Whether a message has arrived in the current interval.</summary>
         public bool Heard { get; set; }

@@ -33,6 +33,20 @@ public class VerdictTests
         Assert.True(_detector.IsReachable(Peer));
     }
 
+    [Fact]
+    public void The_start_of_monitoring_does_not_revive_a_peer_that_has_missed_its_probes()
+    {
+        _detector.OnHeard(Peer, _effects);
+        for (var i = 0; i < 20; i++) Tick();
+        Assert.False(_detector.IsReachable(Peer));
+
+        _detector.OnVerdict(Peer, PeerVerdict.Reachable, _effects);
+        Assert.Equal([Peer], Tick());
+        Assert.False(_detector.IsReachable(Peer));
+        _detector.OnHeard(Peer, _effects);
+        Assert.True(_detector.IsReachable(Peer));
+    }
+
     [Theory]
     [InlineData(true, 0)]
     [InlineData(true, 2)]
