@@ -62,7 +62,7 @@ public sealed class Trace
         Found found => 2 + (ulong)found.Siblings.Length + StableHash.Of(found.Context.Span),
         NotFound missing => 3 + StableHash.Of(missing.Context.Span),
         Stored stored => 4 + StableHash.Of(stored.Context.Span),
-        _ => StableHash.Of(outcome.Sentence),
+        _ => StableHash.Of(OutcomeNames.Of(outcome)),
     };
 
     private static ulong Of(Record record) =>
