@@ -20,29 +20,29 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         _wiring = wiring;
         _keys = new ClusterKeyFile(wiring);
         RemoteCertificate.Report(Context.System, wiring.Telemetry);
-        wiring.Link = Context.ActorOf(OfRequests(Props.Create(() => new LinkActor(wiring))), "link");
-        wiring.Replicas.Router = Context.ActorOf(OfRequests(Props.Create(() => new ReplicaRouter(wiring))), "replicas");
-        wiring.Lister = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.Lister(), false)), "lister");
-        wiring.Coordinator = Context.ActorOf(OfRequests(Props.Create(() => new CoordinatorActor(wiring))), "coordinator");
+        wiring.Link = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new LinkActor(wiring))), "link");
+        wiring.Replicas.Router = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new ReplicaRouter(wiring))), "replicas");
+        wiring.Lister = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.CreatePageReader(), false)), "lister");
+        wiring.Coordinator = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new CoordinatorActor(wiring))), "coordinator");
         wiring.Handoff = Context.ActorOf(Props.Create(() => new HandoffActor(wiring)), "handoff");
         // Anti-entropy steps are short enough for the request dispatcher, except when they read a backup.
         var sync = Props.Create(() => new MerkleSyncWorker(wiring));
-        wiring.Sync = Context.ActorOf(wiring.Backup is null ? OfRequests(sync) : sync, "anti-entropy");
-        wiring.Rehoming = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.Rehoming(), false)), "rehoming");
-        wiring.Reaper = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.Reaper(), false)), "reaper");
+        wiring.Sync = Context.ActorOf(wiring.Backup is null ? OnRequestDispatcher(sync) : sync, "anti-entropy");
+        wiring.Rehoming = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.CreateHintRehoming(), false)), "rehoming");
+        wiring.Reaper = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.CreateReaper(), false)), "reaper");
         wiring.Islands = Context.ActorOf(Props.Create(() => new IslandActor(wiring)), "islands");
-        wiring.Abroad = Context.ActorOf(OfRequests(Props.Create(() => new AbroadActor(wiring))), "abroad");
+        wiring.Abroad = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new RemoteClusterActor(wiring))), "abroad");
         wiring.RingActor = Context.ActorOf(Props.Create(() => new RingActor(wiring, ready)), "ring");
         if (wiring.Options.Link is { } link) Context.ActorOf(Props.Create(() => new LinkMaker(wiring, link)), "link-maker");
-        var gateway = Context.ActorOf(OfRequests(Props.Create(() => new ClientGateway(wiring))), "client");
+        var gateway = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new ClientGateway(wiring))), "client");
         ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
-        var commands = Context.ActorOf(OfRequests(Props.Create(() => new CommandActor(wiring))), CommandActor.Name);
+        var commands = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new CommandActor(wiring))), CommandActor.Name);
         ClusterClientReceptionist.Get(Context.System).RegisterService(commands);
         ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);
     }
 
     /// <summary>Assigns an actor on the request path to the dispatcher reserved for requests.</summary>
-    public static Props OfRequests(Props props) => props.WithDispatcher(ClientProtocol.Dispatcher);
+    public static Props OnRequestDispatcher(Props props) => props.WithDispatcher(ClientProtocol.Dispatcher);
 
     public ITimerScheduler Timers { get; set; } = null!;
 

@@ -19,8 +19,8 @@ namespace Dynamo.Actors;
 public sealed class DynamoSystem
 {
     private readonly NodeWiring _wiring;
-    private readonly ConcurrentDictionary<IAnswer, byte> _pending = new();
-    private readonly Action<IAnswer> _untrack, _release;
+    private readonly ConcurrentDictionary<IOutcomeReceiver, byte> _pending = new();
+    private readonly Action<IOutcomeReceiver> _untrack, _release;
 
     private DynamoSystem(ActorSystem system, NodeWiring wiring)
     {
@@ -124,7 +124,7 @@ public sealed class DynamoSystem
     }
 
     /// <summary>Returns and counts the rejection that a request would get now; null if it would be admitted.</summary>
-    public Overloaded? Refusal() => _wiring.Requests.Refusal();
+    public Overloaded? Refusal() => _wiring.Requests.PeekRejection();
 
     /// <summary>Streams a listing, fetching pages on demand.</summary>
     /// <remarks>The last item is a <see cref="Listing"/> with <c>Last</c> set, or a failure.</remarks>
@@ -142,13 +142,13 @@ public sealed class DynamoSystem
                 isComplete = page is not Listing { Last: false };
                 yield return page;
                 if (isComplete) yield break;
-                _wiring.Coordinator.Tell(new ReadOn(answer), ActorRefs.NoSender);
+                _wiring.Coordinator.Tell(new ReadNextPage(answer), ActorRefs.NoSender);
             }
         }
         finally
         {
             _untrack(answer);
-            if (!isComplete) _wiring.Coordinator.Tell(new LeaveListing(answer), ActorRefs.NoSender);
+            if (!isComplete) _wiring.Coordinator.Tell(new CancelNodeListing(answer), ActorRefs.NoSender);
         }
     }
 
@@ -251,7 +251,7 @@ public sealed class DynamoSystem
     });
 
     /// <summary>Runs a function on the ring actor; returns null if the node has stopped.</summary>
-    internal async Task<T?> Membership<T>(Func<RingKeeper, Effects, T> query)
+    internal async Task<T?> Membership<T>(Func<ClusterViewManager, Effects, T> query)
         where T : class
     {
         var answer = new TaskCompletionSource<T?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -260,7 +260,7 @@ public sealed class DynamoSystem
         return first == answer.Task ? await answer.Task.ConfigureAwait(false) : null;
     }
 
-    private void Begin(ClientRequest request, IAnswer answer)
+    private void Begin(ClientRequest request, IOutcomeReceiver answer)
     {
         _pending.TryAdd(answer, 0);
         _wiring.Coordinator.Tell(_wiring.Ask(request, answer), ActorRefs.NoSender);
@@ -269,7 +269,7 @@ public sealed class DynamoSystem
 
     private void FailPending()
     {
-        foreach (var answer in _pending.Keys) answer.Give(new NotReady($"{Self} has stopped."));
+        foreach (var answer in _pending.Keys) answer.Complete(new NotReady($"{Self} has stopped."));
     }
 
     private static async Task<NodeIdentity> Identify(IStorageEngine store, Founding founding, NodeClock clock)

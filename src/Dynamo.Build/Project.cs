@@ -72,7 +72,7 @@ internal static partial class ProjectBuild
 
     /// <summary>Restores and builds one program, reporting progress and the path of its assembly.</summary>
     public static DotNetRun Program(string project, BuildProgress progress) =>
-        DotNet.Run(Limit, progress.Hear, "build", Repository.At(project), "-c", Repository.Configuration, "-v:minimal", "-tl:off", "-nologo");
+        DotNet.Run(Limit, progress.OnLine, "build", Repository.At(project), "-c", Repository.Configuration, "-v:minimal", "-tl:off", "-nologo");
 
     /// <summary>
     /// The packages of Akka's multi-node test kit that no package feed holds; empty unless a build failed for that reason alone.
@@ -109,7 +109,7 @@ internal sealed partial class BuildProgress : IDisposable
     }
 
     /// <summary>Processes a line of SDK output.</summary>
-    public void Hear(string line)
+    public void OnLine(string line)
     {
         if (RestoredLine().IsMatch(line)) _hasPackages = true;
         if (BuiltLine().Match(line) is { Success: true } match)

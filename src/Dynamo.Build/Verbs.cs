@@ -9,7 +9,7 @@ internal static class BenchVerb
 {
     /// <summary>Runs the verb; every argument is passed on.</summary>
     /// <returns>The program's exit code; 1 when something could not be built.</returns>
-    public static int Run(string[] args) => ProgramOfNodes.Start(
+    public static int Run(string[] args) => ProgramLauncher.Start(
         "tests/Dynamo.Bench/Dynamo.Bench.csproj", args,
         ("--node-program", "src/Dynamo.Node/Dynamo.Node.csproj"),
         ("--load-program", "tests/Dynamo.Actors.Benchmarks/Dynamo.Actors.Benchmarks.csproj"),
@@ -21,7 +21,7 @@ internal static class ChaosVerb
 {
     /// <summary>Runs the verb; every argument is passed on.</summary>
     /// <returns>The program's exit code; 1 when something could not be built.</returns>
-    public static int Run(string[] args) => ProgramOfNodes.Start(
+    public static int Run(string[] args) => ProgramLauncher.Start(
         "tests/Dynamo.Chaos/Dynamo.Chaos.csproj", args,
         ("--node-program", "src/Dynamo.Node/Dynamo.Node.csproj"),
         ("--client-program", "tests/Dynamo.Actors.Benchmarks/Dynamo.Actors.Benchmarks.csproj"));
@@ -36,8 +36,8 @@ internal static class UpVerb
     {
         const string Tool = "src/Dynamo.Cli/Dynamo.Cli.csproj";
         return args.Any(static a => a is "--embedded" or "--node-program")
-            ? ProgramOfNodes.Start(Tool, ["up", .. args])
-            : ProgramOfNodes.Start(Tool, ["up", .. args], ("--node-program", "src/Dynamo.Node/Dynamo.Node.csproj"));
+            ? ProgramLauncher.Start(Tool, ["up", .. args])
+            : ProgramLauncher.Start(Tool, ["up", .. args], ("--node-program", "src/Dynamo.Node/Dynamo.Node.csproj"));
     }
 }
 
@@ -184,13 +184,13 @@ internal static class TestVerb
 }
 
 /// <summary>Runs a child program in the foreground until it exits.</summary>
-internal static class HandedOver
+internal static class ForegroundProcess
 {
     /// <summary>Starts the program and returns its exit code.</summary>
     /// <remarks>
     /// It inherits the terminal and working directory. Signals are forwarded, and this process waits for its clean exit.
     /// </remarks>
-    public static int To(IEnumerable<string> arguments)
+    public static int Run(IEnumerable<string> arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(DotNet.Host, arguments))!;
         // A terminal sends Ctrl-C to the whole group, so the program has it already; SIGTERM is for this process alone.
@@ -206,7 +206,7 @@ internal static class HandedOver
 }
 
 /// <summary>Builds and runs a program that takes the paths of other programs as options.</summary>
-internal static class ProgramOfNodes
+internal static class ProgramLauncher
 {
     /// <summary>Builds the program and those that it starts, then runs it.</summary>
     /// <param name="project">Its project.</param>
@@ -228,7 +228,7 @@ internal static class ProgramOfNodes
             }
         }
 
-        return HandedOver.To(arguments);
+        return ForegroundProcess.Run(arguments);
     }
 
     private static int Fail(DotNetRun build)

@@ -62,11 +62,11 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
 
     private string? Token(ParseResult parse)
     {
-        if (Files.Tidy(parse.GetValue(_token) ?? "") is { Length: > 0 } given) return RequireSingleLine(given, _token.Name);
+        if (Files.Trim(parse.GetValue(_token) ?? "") is { Length: > 0 } given) return RequireSingleLine(given, _token.Name);
         if (parse.GetValue(_tokenFile) is null && terminal.Variable($"{variables}TOKEN") is { } set) return RequireSingleLine(set, $"{variables}TOKEN");
         if (PathOf(parse, _tokenFile, "TOKEN_FILE") is not { } file) return null;
         // A node's own token file works here: of several tokens, the first is valid on every node.
-        List<string> lines = [.. Files.ReadText(new FileInfo(file)).Split('\n').Select(Files.Tidy)
+        List<string> lines = [.. Files.ReadText(new FileInfo(file)).Split('\n').Select(Files.Trim)
             .Where(static line => line.Length > 0)];
         if (lines.Find(static line => !TokenFile.IsComment(line)) is { } token) return RequireSingleLine(token, file);
         // The source of a copy can be Riak, whose passwords may start with #.

@@ -42,9 +42,9 @@ internal static class CommandLine
         var parse = Parse(args, terminal);
         if (parse.Errors.Count > 0 && parse.Action is ParseErrorAction)
         {
-            foreach (var message in Slips.Explain(parse))
+            foreach (var message in UsageErrors.Explain(parse))
                 await terminal.Error.WriteLineAsync(MaskPasswords(message, args));
-            await terminal.Error.WriteLineAsync($"See '{Slips.NameOf(parse.CommandResult)} --help'.");
+            await terminal.Error.WriteLineAsync($"See '{UsageErrors.FullNameOf(parse.CommandResult)} --help'.");
             return ExitCode.Usage;
         }
 
@@ -93,9 +93,9 @@ internal static class CommandLine
     {
         var root = new RootCommand(Summary);
         var session = new Session(terminal);
-        TeachingHelp.Install(root, Details, session.ForNodes);
+        DetailedHelpAction.Install(root, Details, session.ConnectionOptions);
         root.Options.Add(session.Json);
-        foreach (var option in session.ForNodes) root.Options.Add(option);
+        foreach (var option in session.ConnectionOptions) root.Options.Add(option);
         root.Subcommands.Add(UpCommand.Create(session));
         root.Subcommands.Add(GetCommand.Create(session));
         root.Subcommands.Add(PutCommand.Create(session));
@@ -130,7 +130,7 @@ internal static class CommandLine
 }
 
 /// <summary>Formats command line errors, with spelling suggestions.</summary>
-internal static class Slips
+internal static class UsageErrors
 {
     /// <summary>Returns the error messages for a failed parse.</summary>
     public static IEnumerable<string> Explain(ParseResult parse)
@@ -143,7 +143,7 @@ internal static class Slips
     }
 
     /// <summary>Returns a command's full name, such as <c>dynamo cluster join</c>.</summary>
-    public static string NameOf(SymbolResult? result)
+    public static string FullNameOf(SymbolResult? result)
     {
         List<string> names = [];
         for (; result is not null; result = result.Parent)
@@ -183,34 +183,34 @@ internal static class Slips
 /// <param name="summary">A one-line description, also shown in the parent's help.</param>
 /// <param name="details">The text shown after the options.</param>
 /// <param name="asksNodes">Whether the command contacts a node. If not, its help omits the connection options.</param>
-internal sealed class TaughtCommand(string name, string summary, string details, bool asksNodes = true) : Command(name, summary)
+internal sealed class DocumentedCommand(string name, string summary, string details, bool asksNodes = true) : Command(name, summary)
 {
     public string Details { get; } = details;
 
-    public bool AsksNodes { get; } = asksNodes;
+    public bool ContactsNodes { get; } = asksNodes;
 }
 
 /// <summary>Prints the standard help, followed by the command's details and examples.</summary>
 /// <remarks>The details cannot go in the description, which the parent prints in its list of commands.</remarks>
-internal sealed class TeachingHelp(HelpAction standardHelp, string rootDetails, IReadOnlyList<Option> connectionOptions) : SynchronousCommandLineAction
+internal sealed class DetailedHelpAction(HelpAction standardHelp, string rootDetails, IReadOnlyList<Option> connectionOptions) : SynchronousCommandLineAction
 {
     /// <summary>Replaces the root command's help action.</summary>
     public static void Install(RootCommand root, string details, IReadOnlyList<Option> connectionOptions)
     {
         var help = root.Options.OfType<HelpOption>().Single();
-        help.Action = new TeachingHelp((HelpAction)help.Action!, details, connectionOptions);
+        help.Action = new DetailedHelpAction((HelpAction)help.Action!, details, connectionOptions);
         foreach (var alias in (string[])["/h", "/?"]) help.Aliases.Remove(alias);
     }
 
     public override int Invoke(ParseResult parseResult)
     {
-        if (parseResult.CommandResult.Command is TaughtCommand { AsksNodes: false })
+        if (parseResult.CommandResult.Command is DocumentedCommand { ContactsNodes: false })
             foreach (var option in connectionOptions) option.Hidden = true;
         var result = standardHelp.Invoke(parseResult);
         var details = parseResult.CommandResult.Command switch
         {
             RootCommand => rootDetails,
-            TaughtCommand documented => documented.Details,
+            DocumentedCommand documented => documented.Details,
             _ => null,
         };
         if (details is not null) parseResult.InvocationConfiguration.Output.WriteLine(details);

@@ -55,8 +55,8 @@ internal sealed class Terminal
     /// <summary>The lookup function for environment variables.</summary>
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
-    /// <summary>Returns an environment variable, trimmed by <see cref="Files.Tidy"/>; null if unset or empty.</summary>
-    public string? Variable(string name) => Files.Tidy(Environment(name) ?? "") is { Length: > 0 } set ? set : null;
+    /// <summary>Returns an environment variable, trimmed by <see cref="Files.Trim"/>; null if unset or empty.</summary>
+    public string? Variable(string name) => Files.Trim(Environment(name) ?? "") is { Length: > 0 } set ? set : null;
 
     /// <summary>Returns the terminal of this process.</summary>
     public static Terminal Standard() =>
@@ -108,7 +108,7 @@ internal sealed class Session(Terminal terminal)
     };
 
     /// <summary>The options for the node's address, authentication and TLS.</summary>
-    public IReadOnlyList<Option> ForNodes => [Url, .. _access.All];
+    public IReadOnlyList<Option> ConnectionOptions => [Url, .. _access.All];
 
     /// <summary>Returns whether <c>--json</c> was given.</summary>
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
@@ -118,7 +118,7 @@ internal sealed class Session(Terminal terminal)
     public NodeAccess Access(ParseResult parse) => _access.Read(parse);
 
     /// <summary>Reads an option's HTTP address.</summary>
-    public static Uri Address(ArgumentResult result) => Parse(Files.Tidy(result.Tokens[0].Value), result);
+    public static Uri Address(ArgumentResult result) => Parse(Files.Trim(result.Tokens[0].Value), result);
 
     /// <summary>Sets a command's action, which receives a client for the node at <c>--url</c>.</summary>
     public void Bind(Command command, Func<ParseResult, NodeClient, CancellationToken, Task<int>> action)
@@ -164,5 +164,5 @@ internal sealed class CommandFailure(int exitCode, string message) : Exception(m
     public int ExitCode { get; } = exitCode;
 
     /// <summary>Whether a node other than the expected one responded.</summary>
-    public bool IsOfAnother { get; init; }
+    public bool IsWrongNode { get; init; }
 }

@@ -24,6 +24,6 @@ public static class EmbeddedClientServices
     {
         ArgumentNullException.ThrowIfNull(cluster);
         _ = cluster[node];
-        return services.AddSingleton(new ClientNetwork(system => cluster.Lead(system, node)));
+        return services.AddSingleton(new ClientNetwork(system => cluster.RedirectClients(system, node)));
     }
 }

@@ -43,7 +43,7 @@ public static class EmbeddedClients
         var system = ActorSystem.Create("dynamo-client", Settings);
         try
         {
-            cluster.Lead(system, node);
+            cluster.RedirectClients(system, node);
             var client = DynamoClient.Start(system, configure is null ? options : configure(options));
             system.ActorOf(Props.Create(() => new SystemTerminator(client.Actor)));
             return client;
@@ -56,7 +56,7 @@ public static class EmbeddedClients
     }
 
     /// <summary>Redirects all clients that start in the actor system from now on to a node.</summary>
-    internal static void Lead(this EmbeddedCluster cluster, ActorSystem system, string node)
+    internal static void RedirectClients(this EmbeddedCluster cluster, ActorSystem system, string node)
     {
         var member = cluster[node];
         var gateway = system.ActorOf(Props.Create(() => new EmbeddedGateway(cluster, member)));

@@ -48,7 +48,7 @@ internal sealed class EmbeddedGateway(EmbeddedCluster cluster, EmbeddedMember pr
 
     private async Task Respond(INodePort node, ulong correlation, ClientRequest request, IActorRef client, IActorRef self)
     {
-        var outcome = await (request is ReadListing step ? _listings.Take(node, step) : node.Execute(request)).ConfigureAwait(false);
+        var outcome = await (request is ReadListing step ? _listings.Execute(node, step) : node.Execute(request)).ConfigureAwait(false);
         var response = new WireWriter();
         ClientCodec.WriteReplyHead(response, ringVersion: 0, count: 1);
         ClientCodec.Write(response, correlation, outcome);

@@ -24,10 +24,10 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly ClientClock _clock = new();
     private readonly DynamoClientOptions _options;
     private readonly string _protocol;
-    private readonly List<Place> _contacts;
-    private readonly Ways _connections;
-    private readonly OwnSystem _privateSystem;
-    private readonly OpenQuestions _asyncRequests;
+    private readonly List<EndpointState> _contacts;
+    private readonly NodeConnections _connections;
+    private readonly PrivateActorSystem _privateSystem;
+    private readonly AsyncRequestTracker _asyncRequests;
     private readonly RequestRouter _router;
     private readonly List<RouterEffect> _effects = [];
     private readonly SortedDictionary<NodeId, NodeOutbox> _outboxes = [];
@@ -36,7 +36,7 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly SortedSet<string> _loggedWarnings = new(StringComparer.Ordinal);
-    private readonly InnerWay? _localChannel;
+    private readonly LocalNodeChannel? _localChannel;
     private readonly IActorRef? _fallback;
     private readonly bool _isFallback;
     private bool _reportedAvailable;
@@ -46,8 +46,8 @@ internal sealed partial class ClientActor : UntypedActor
     private bool _flushing;
 
     public ClientActor(
-        DynamoClientOptions options, IReadOnlyList<Contact> contacts, DynamoClientTls? tls, ClientHandshake? handshake,
-        OpenQuestions asyncRequests, bool isFallback = false)
+        DynamoClientOptions options, IReadOnlyList<Contact> contacts, DynamoClientTls? tls, ClientTlsHandshake? handshake,
+        AsyncRequestTracker asyncRequests, bool isFallback = false)
     {
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
@@ -59,15 +59,15 @@ internal sealed partial class ClientActor : UntypedActor
         var isLocalContact = _contacts.Any(c => c.Address.Host == ownAddress.Host && c.Address.Port == ownAddress.Port);
         _isFallback = isFallback;
         _localChannel =
-            isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).WayOf(self, isLocalContact);
+            isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).GetLocalChannel(self, isLocalContact);
         _asyncRequests = asyncRequests;
         _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
-        _privateSystem = new OwnSystem(Context.System.Settings.Config, tls, handshake, self);
-        _connections = new Ways(Context.System, self, options, handshake, _privateSystem);
+        _privateSystem = new PrivateActorSystem(Context.System.Settings.Config, tls, handshake, self);
+        _connections = new NodeConnections(Context.System, self, options, handshake, _privateSystem);
         if (options.FallbackContacts.Count == 0) return;
         var fallbackOptions = options with { Contacts = options.FallbackContacts, FallbackContacts = [] };
         _fallback = Context.ActorOf(
-            Props.Create(() => new ClientActor(fallbackOptions, fallbackOptions.Check(), tls, handshake, asyncRequests, true)).WithDispatcher(Context.Props.Dispatcher).WithDeploy(Deploy.Local));
+            Props.Create(() => new ClientActor(fallbackOptions, fallbackOptions.ValidateAndParseContacts(), tls, handshake, asyncRequests, true)).WithDispatcher(Context.Props.Dispatcher).WithDeploy(Deploy.Local));
     }
 
     protected override void PreStart()
@@ -94,7 +94,7 @@ internal sealed partial class ClientActor : UntypedActor
         var now = _clock.Now;
         switch (message)
         {
-            case Question asyncRequest:
+            case AsyncRequest asyncRequest:
                 _router.Request(asyncRequest.Request, asyncRequest, now, _effects, asyncRequest.Coordinate);
                 break;
             case DynamoCommand command:
@@ -104,10 +104,10 @@ internal sealed partial class ClientActor : UntypedActor
                 StartNext(completed.Pending);
                 break;
             case FallbackAvailability seen:
-                _router.IsFallbackThere = seen.IsThere;
+                _router.IsFallbackAvailable = seen.IsAvailable;
                 break;
             case RouterEffect.FallBack request:
-                _router.Request(request.Request, request.Asker, now, _effects, left: request.Left);
+                _router.Request(request.Request, request.Caller, now, _effects, left: request.Remaining);
                 break;
             case ClientReplies replies:
                 OnReplies(replies.Bytes.Span, now);
@@ -126,11 +126,11 @@ internal sealed partial class ClientActor : UntypedActor
                 _dirty.Clear();
                 if (_effects.Count == 0) return;
                 break;
-            case Dialled dialled:
+            case DialResult dialled:
                 OnDialled(dialled, now);
                 break;
-            case LineEnded ended:
-                OnConnectionClosed(ended.Line, now);
+            case ClientConnectionClosed ended:
+                OnConnectionClosed(ended.Connection, now);
                 break;
             case TimerTick:
                 _timerDeadline = Instant.Never;
@@ -173,8 +173,8 @@ internal sealed partial class ClientActor : UntypedActor
                     _fallback!.Tell(request);
                     break;
                 case RouterEffect.AskRing or RouterEffect.AskContacts when _localChannel is not null:
-                    _contacts[0].Way = _localChannel;
-                    _localChannel.TryTell(_router.AskForRing());
+                    _contacts[0].Channel = _localChannel;
+                    _localChannel.TrySend(_router.AskForRing());
                     break;
                 case RouterEffect.AskRing ask:
                     Ask(_outboxes[ask.Node]);
@@ -183,15 +183,15 @@ internal sealed partial class ClientActor : UntypedActor
                     _privateSystem.AskReceptionists([.. _contacts.Select(static c => c.Address)], _router.AskForRing());
                     break;
                 case RouterEffect.AskContacts:
-                    foreach (var contact in _contacts) _connections.Ask(contact, _router.AskForRing(), _clock.Now);
+                    foreach (var contact in _contacts) _connections.RequestRing(contact, _router.AskForRing(), _clock.Now);
                     break;
             }
         }
 
         _effects.Clear();
         ScheduleTimer();
-        if (!_isFallback || _router.IsThere == _reportedAvailable) return;
-        _reportedAvailable = _router.IsThere;
+        if (!_isFallback || _router.IsAvailable == _reportedAvailable) return;
+        _reportedAvailable = _router.IsAvailable;
         Context.Parent.Tell(new FallbackAvailability(_reportedAvailable));
     }
 
@@ -199,8 +199,8 @@ internal sealed partial class ClientActor : UntypedActor
     private void Ask(NodeOutbox outbox)
     {
         var request = _router.AskForRing();
-        if (outbox.Own is { } own) _connections.Ask(own, request, _clock.Now);
-        if (outbox.Detour is { } detour && outbox.Via != outbox.Own) _connections.Ask(detour, request, _clock.Now);
+        if (outbox.RingEndpoint is { } own) _connections.RequestRing(own, request, _clock.Now);
+        if (outbox.ContactEndpoint is { } detour && outbox.ActiveEndpoint != outbox.RingEndpoint) _connections.RequestRing(detour, request, _clock.Now);
     }
 
     private void Enqueue(NodeId node, RouterEffect.Send send)
@@ -227,10 +227,10 @@ internal sealed partial class ClientActor : UntypedActor
 
     private void Complete(RouterEffect.Done done)
     {
-        switch (done.Asker)
+        switch (done.Caller)
         {
-            case Question asyncRequest:
-                _asyncRequests.End(asyncRequest, done.Outcome);
+            case AsyncRequest asyncRequest:
+                _asyncRequests.Complete(asyncRequest, done.Outcome);
                 break;
             case PendingCommand pending:
                 OnCompleted(pending, done.Outcome);
@@ -272,7 +272,7 @@ internal sealed partial class ClientActor : UntypedActor
         if (_loggedWarnings.Count < MaxWarnings && _loggedWarnings.Add(message)) _log.Warning("{0}", message);
     }
 
-    private sealed record FallbackAvailability(bool IsThere)
+    private sealed record FallbackAvailability(bool IsAvailable)
         : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
     private sealed class Flush : INoSerializationVerificationNeeded, IDeadLetterSuppression
@@ -293,28 +293,28 @@ internal sealed partial class ClientActor : UntypedActor
         {
             var (other, own) = (NameOf(snapshot.Founding), NameOf(founding));
             Warn("a ring", $"it belongs to a different cluster, {other}");
-            _router.Strangers = $"No node of cluster {own} responds, and the contacts lead to a different "
+            _router.WrongClusterError = $"No node of cluster {own} responds, and the contacts lead to a different "
                 + $"cluster, {other}. A client stays with the first cluster that it finds; restart the application.";
-            (Sender as ClientLine)?.Dispose();
+            (Sender as ClientConnection)?.Dispose();
             return;
         }
 
         // A ring from a node in this actor system has not passed through a connection, which would add the node's name.
-        if (_localChannel?.IsOf(Sender) == true) snapshot = snapshot with { Teller = _localChannel.Node };
+        if (_localChannel?.IsGateway(Sender) == true) snapshot = snapshot with { Teller = _localChannel.Node };
         // An older ring may have outdated addresses.
         if (snapshot.Version >= _router.RingVersion) UpdateAddresses(snapshot);
-        if (_localChannel is { } local && local.IsOf(Sender))
+        if (_localChannel is { } local && local.IsGateway(Sender))
         {
             Bind(local.Node, _contacts[0], now);
         }
-        else if (Sender is ClientLine connection)
+        else if (Sender is ClientConnection connection)
         {
             connection.Node = snapshot.Teller;
-            Bind(connection.Node, connection.Place!, now);
+            Bind(connection.Node, connection.Endpoint!, now);
         }
-        else if (_nodesAt.TryGetValue(Sender.Path.Address, out var node) && _outboxes[node].Own is { } own)
+        else if (_nodesAt.TryGetValue(Sender.Path.Address, out var node) && _outboxes[node].RingEndpoint is { } own)
         {
-            own.AnswersAkka = true;
+            own.RespondsOverAkka = true;
             Bind(node, own, now);
         }
 
@@ -327,64 +327,64 @@ internal sealed partial class ClientActor : UntypedActor
         {
             if (!_outboxes.TryGetValue(node.Id, out var outbox)) _outboxes.Add(node.Id, outbox = new NodeOutbox());
             // Nodes may spell the same address differently, so keep the current one while the node responds there.
-            if (outbox.Own is { IsOpen: true, AskedSince: null }) continue;
-            if (!Address.TryParse(node.Address, out var address) || address == outbox.Own?.Address) continue;
+            if (outbox.RingEndpoint is { IsOpen: true, AwaitingResponseSince: null }) continue;
+            if (!Address.TryParse(node.Address, out var address) || address == outbox.RingEndpoint?.Address) continue;
             if (Contact.Parse(node.Address) is not { } contact) continue;
-            if (outbox.Own is { } former) _nodesAt.Remove(former.Address);
-            outbox.Own = new Place(contact, address);
+            if (outbox.RingEndpoint is { } former) _nodesAt.Remove(former.Address);
+            outbox.RingEndpoint = new EndpointState(contact, address);
             _nodesAt[address] = node.Id;
         }
     }
 
     // Records that the node responded at an endpoint. Its ring address is preferred to a contact, which may add a hop.
-    private void Bind(NodeId node, Place endpoint, Instant now)
+    private void Bind(NodeId node, EndpointState endpoint, Instant now)
     {
         if (!_outboxes.TryGetValue(node, out var outbox)) return;
-        endpoint.AskedSince = null;
-        if (endpoint != outbox.Own && outbox.Own is { IsOpen: false } own && own.Contact.IsAt(endpoint.Way?.End))
+        endpoint.AwaitingResponseSince = null;
+        if (endpoint != outbox.RingEndpoint && outbox.RingEndpoint is { IsOpen: false } own && own.Contact.IsAt(endpoint.Channel?.RemoteEndPoint))
         {
-            own.Way = endpoint.Way;
+            own.Channel = endpoint.Channel;
             endpoint = own;
         }
 
-        if (endpoint != outbox.Own) outbox.Detour = endpoint;
-        if (outbox.Via == endpoint || (outbox.Via is { IsOpen: true } && endpoint != outbox.Own)) return;
-        if (outbox.Via is { } former && former != outbox.Detour) _connections.Retire(former.Way, now);
-        outbox.Via = endpoint;
+        if (endpoint != outbox.RingEndpoint) outbox.ContactEndpoint = endpoint;
+        if (outbox.ActiveEndpoint == endpoint || (outbox.ActiveEndpoint is { IsOpen: true } && endpoint != outbox.RingEndpoint)) return;
+        if (outbox.ActiveEndpoint is { } former && former != outbox.ContactEndpoint) _connections.Retire(former.Channel, now);
+        outbox.ActiveEndpoint = endpoint;
     }
 
-    private void OnDialled(Dialled dialled, Instant now)
+    private void OnDialled(DialResult dialled, Instant now)
     {
-        var endpoint = dialled.Place;
-        var wasUnresponsive = endpoint is { IsOpen: true, AskedSince: not null };
+        var endpoint = dialled.Endpoint;
+        var wasUnresponsive = endpoint is { IsOpen: true, AwaitingResponseSince: not null };
         _connections.OnDialled(dialled, _router.AskForRing(), now);
-        if (wasUnresponsive && dialled.Line is not null)
+        if (wasUnresponsive && dialled.Connection is not null)
         {
-            foreach (var (node, _) in _outboxes.Where(o => o.Value.Via == endpoint))
+            foreach (var (node, _) in _outboxes.Where(o => o.Value.ActiveEndpoint == endpoint))
                 _router.OnReconnected(node, now, _effects);
         }
 
-        if (dialled.Fault is { Ends: not null })
+        if (dialled.Error is { ClosedEndpoints: not null })
         {
             Warn($"{endpoint.Contact} closed the connection. Its node has not started yet, or runs an older version. "
                 + "The client will retry, and also try Akka.Remote, which needs the node to reach this host.");
         }
-        else if (endpoint.Trouble.Length > 0)
+        else if (endpoint.LastError.Length > 0)
         {
-            Warn($"Cannot connect to {endpoint.Contact}: {endpoint.Trouble}.");
+            Warn($"Cannot connect to {endpoint.Contact}: {endpoint.LastError}.");
         }
 
-        var failing = _contacts.Where(static c => c.Trouble.Length > 0);
-        _router.Trouble = string.Concat(failing.Select(static c => $" {c.Contact}: {c.Trouble}."));
+        var failing = _contacts.Where(static c => c.LastError.Length > 0);
+        _router.ContactErrors = string.Concat(failing.Select(static c => $" {c.Contact}: {c.LastError}."));
     }
 
-    private void OnConnectionClosed(ClientLine connection, Instant now)
+    private void OnConnectionClosed(ClientConnection connection, Instant now)
     {
         foreach (var (node, outbox) in _outboxes)
         {
-            if (outbox.Via?.Way != connection) continue;
-            outbox.Via = null;
-            _router.OnLost(node, now, _effects);
+            if (outbox.ActiveEndpoint?.Channel != connection) continue;
+            outbox.ActiveEndpoint = null;
+            _router.OnConnectionLost(node, now, _effects);
         }
     }
 
@@ -392,20 +392,20 @@ internal sealed partial class ClientActor : UntypedActor
     // arrived late from a node that no longer has an open connection.
     private NodeId SendingNode()
     {
-        if (_localChannel is { } local && local.IsOf(Sender)) return local.Node;
-        if (Sender is not ClientLine connection)
+        if (_localChannel is { } local && local.IsGateway(Sender)) return local.Node;
+        if (Sender is not ClientConnection connection)
             return Sender is { } sender ? _nodesAt.GetValueOrDefault(sender.Path.Address) : default;
-        if (connection.Place!.Way == connection) connection.Place.AskedSince = null;
-        return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.Via is { IsOpen: true }
+        if (connection.Endpoint!.Channel == connection) connection.Endpoint.AwaitingResponseSince = null;
+        return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.ActiveEndpoint is { IsOpen: true }
             ? connection.Node : default;
     }
 
     private static string NameOf(Founding founding) => $"{founding.ClusterName} ({founding.ClusterId})";
 
-    private Place EndpointOf(Contact contact)
+    private EndpointState EndpointOf(Contact contact)
     {
         var host = contact.Host.Contains(':', StringComparison.Ordinal) ? $"[{contact.Host}]" : contact.Host;
-        return new Place(contact, new Address(_protocol, _options.SystemName, host, contact.Port));
+        return new EndpointState(contact, new Address(_protocol, _options.SystemName, host, contact.Port));
     }
 }
 

@@ -25,10 +25,10 @@ internal static class ClientTelemetry
         });
 
     /// <summary>Whether the metric or the activities have a listener.</summary>
-    public static bool IsOn => Duration.Enabled || Source.HasListeners();
+    public static bool IsEnabled => Duration.Enabled || Source.HasListeners();
 
     /// <summary>Executes a request within an activity and records its duration.</summary>
-    public static async Task<Outcome> Watch(string operation, Key key, Func<Task<Outcome>> request)
+    public static async Task<Outcome> Measure(string operation, Key key, Func<Task<Outcome>> request)
     {
         var began = Stopwatch.GetTimestamp();
         var bucket = TypedBucket.Show(key.Bucket);

@@ -25,15 +25,15 @@ namespace Dynamo.Client;
 public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
-    private readonly OpenQuestions _asyncRequests;
+    private readonly AsyncRequestTracker _asyncRequests;
     private readonly ImmutableSortedDictionary<string, Resolver> _resolvers;
     private readonly ImmutableSortedDictionary<string, BucketIndex> _indexes;
     private readonly IValueFormat _format;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<string, bool> _warned = new(StringComparer.Ordinal);
-    private readonly KeyTurns _updateLocks = new();
+    private readonly KeyUpdateLocks _updateLocks = new();
 
-    private DynamoClient(IActorRef actor, OpenQuestions asyncRequests, DynamoClientOptions options, ILoggingAdapter log)
+    private DynamoClient(IActorRef actor, AsyncRequestTracker asyncRequests, DynamoClientOptions options, ILoggingAdapter log)
     {
         (Actor, Timeout, _log) = (actor, options.Timeout, log);
         _asyncRequests = asyncRequests;
@@ -75,7 +75,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         {
             Certificate = certificate, Password = password, VerifyNodes = verifyDialled, VerifyCallers = verifyCallers,
         };
-        return tls.ToConfig().WithFallback(OwnSystem.Tls(tls));
+        return tls.ToConfig().WithFallback(PrivateActorSystem.Tls(tls));
     }
 
     /// <summary>Starts a client and returns immediately. Requests wait until a contact has sent the ring.</summary>
@@ -86,10 +86,10 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(options);
-        var contacts = options.Check();
+        var contacts = options.ValidateAndParseContacts();
         var tls = options.Tls ?? DynamoClientTls.Of(system.Settings.Config);
-        var handshake = tls is null ? null : new ClientHandshake(tls);
-        var asyncRequests = new OpenQuestions();
+        var handshake = tls is null ? null : new ClientTlsHandshake(tls);
+        var asyncRequests = new AsyncRequestTracker();
         var props = Props.Create(() => new ClientActor(options, contacts, tls, handshake, asyncRequests)).WithDeploy(Deploy.Local);
         if (system.Dispatchers.HasDispatcher(ClientProtocol.Dispatcher)) props = props.WithDispatcher(ClientProtocol.Dispatcher);
         var actor = system.ActorOf(props);
@@ -182,10 +182,10 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var call = new Call(options?.Timeout ?? Timeout);
-        var outcome = await Ask("get", key, new Question(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
+        var outcome = await Ask("get", key, new AsyncRequest(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
         var merged = Merged(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);
-        var written = await Put(key, Indexed(key, merged), ((Found)outcome).Context, cancellationToken, new PutOptions { Timeout = call.Left }).ConfigureAwait(false);
+        var written = await Put(key, Indexed(key, merged), ((Found)outcome).Context, cancellationToken, new PutOptions { Timeout = call.Remaining }).ConfigureAwait(false);
         return new ReadAnswer(key, outcome, merged) { WrittenBack = written.Outcome };
     }
 
@@ -210,7 +210,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(value);
         var request = new PutRequest(key, context, value, options ?? PutOptions.None);
-        return new WriteAnswer(key, await Ask("put", key, new Question(request), cancellationToken).ConfigureAwait(false));
+        return new WriteAnswer(key, await Ask("put", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Deletes the versions of a key that the causal context covers.</summary>
@@ -230,7 +230,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var request = new DeleteRequest(key, context, options ?? PutOptions.None, GetOptions.None);
-        return new WriteAnswer(key, await Ask("delete", key, new Question(request), cancellationToken).ConfigureAwait(false));
+        return new WriteAnswer(key, await Ask("delete", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Adds to a counter; see <see cref="Increment(string,string,long,PutOptions)"/>.</summary>
@@ -249,15 +249,15 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var request = new IncrementRequest(key, delta, options ?? PutOptions.None);
-        return new WriteAnswer(key, await Ask("increment", key, new Question(request), cancellationToken).ConfigureAwait(false));
+        return new WriteAnswer(key, await Ask("increment", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
     }
 
-    private Task<Outcome> Ask(string operation, Key key, Question asyncRequest, CancellationToken cancellationToken)
+    private Task<Outcome> Ask(string operation, Key key, AsyncRequest asyncRequest, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<Outcome>(cancellationToken);
-        var outcome = ClientTelemetry.IsOn
-            ? ClientTelemetry.Watch(operation, key, () => _asyncRequests.Ask(asyncRequest, Actor))
-            : _asyncRequests.Ask(asyncRequest, Actor);
+        var outcome = ClientTelemetry.IsEnabled
+            ? ClientTelemetry.Measure(operation, key, () => _asyncRequests.Send(asyncRequest, Actor))
+            : _asyncRequests.Send(asyncRequest, Actor);
         return cancellationToken.CanBeCanceled ? outcome.WaitAsync(cancellationToken) : outcome;
     }
 
@@ -318,12 +318,12 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
             while (true)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                page = Ask("list", key, new Question(step), CancellationToken.None);
+                page = Ask("list", key, new AsyncRequest(step), CancellationToken.None);
                 var outcome = await page.WaitAsync(cancellationToken).ConfigureAwait(false);
                 if (outcome is not Listing listing) throw new DynamoException(key, outcome);
                 foreach (var name in listing.Names) yield return name;
                 if (listing.Last) yield break;
-                step = step with { Step = ListingStep.GoOn };
+                step = step with { Step = ListingStep.Continue };
             }
         }
         finally
@@ -336,6 +336,6 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     private async Task ReleaseListing(ReadListing listing, Task<Outcome> page)
     {
         if (await page.ConfigureAwait(false) is not Listing { Last: false }) return;
-        await _asyncRequests.Ask(new Question(listing with { Step = ListingStep.Leave }), Actor).ConfigureAwait(false);
+        await _asyncRequests.Send(new AsyncRequest(listing with { Step = ListingStep.Cancel }), Actor).ConfigureAwait(false);
     }
 }

@@ -95,7 +95,7 @@ public sealed record DynamoClientOptions
 
     /// <summary>Validates the options and returns the parsed <see cref="Contacts"/>.</summary>
     /// <exception cref="ArgumentException">Options are invalid. The message lists every error.</exception>
-    internal IReadOnlyList<Contact> Check()
+    internal IReadOnlyList<Contact> ValidateAndParseContacts()
     {
         List<string> errors = [];
         Range(nameof(Timeout), Timeout, TimeSpan.FromMilliseconds(1), TimeSpan.FromHours(1));

@@ -10,13 +10,13 @@ internal sealed class NodeOutbox
     private ulong _transfers;
 
     /// <summary>The node's address from the ring; null if the ring has none.</summary>
-    public Place? Own { get; set; }
+    public EndpointState? RingEndpoint { get; set; }
 
     /// <summary>A contact that reached the node, such as a published port or a load balancer; null if none.</summary>
-    public Place? Detour { get; set; }
+    public EndpointState? ContactEndpoint { get; set; }
 
     /// <summary>The one of those two endpoints that is in use; null if the node is not connected.</summary>
-    public Place? Via { get; set; }
+    public EndpointState? ActiveEndpoint { get; set; }
 
     public bool IsEmpty => _requests.Count == 0;
 
@@ -48,10 +48,10 @@ internal sealed class NodeOutbox
         ClientCodec.WriteHead(writer, count);
         writer.Raw(entries);
         var bytes = writer.ToArray();
-        if (Via?.Way is not { } channel) return false;
-        if (bytes.Length <= Chunks.MaxBytes) return channel.TryTell(new ClientRequests(bytes));
+        if (ActiveEndpoint?.Channel is not { } channel) return false;
+        if (bytes.Length <= Chunks.MaxBytes) return channel.TrySend(new ClientRequests(bytes));
         foreach (var chunk in Chunks.Split(++_transfers, bytes, room: 0))
-            if (!channel.TryTell(new ClientChunk(chunk) { MayBePassed = true })) return false;
+            if (!channel.TrySend(new ClientChunk(chunk) { MayBePassed = true })) return false;
         return true;
     }
 }

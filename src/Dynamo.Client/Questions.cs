@@ -7,7 +7,7 @@ namespace Dynamo.Client;
 
 /// <summary>A request from a <see cref="DynamoClient"/> method to its actor, with the task for its outcome.</summary>
 /// <remarks>Continuations run asynchronously, so that application code never runs on the actor's thread.</remarks>
-internal sealed class Question(ClientRequest request, bool? coordinate = null)
+internal sealed class AsyncRequest(ClientRequest request, bool? coordinate = null)
     : TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously),
         INoSerializationVerificationNeeded, IDeadLetterSuppression
 {
@@ -18,23 +18,23 @@ internal sealed class Question(ClientRequest request, bool? coordinate = null)
 }
 
 /// <summary>Tracks unfinished requests, so that all of them complete when the actor stops. Thread-safe.</summary>
-internal sealed class OpenQuestions
+internal sealed class AsyncRequestTracker
 {
     private static readonly NotReady Closed = new("The client has stopped.");
-    private readonly ConcurrentDictionary<Question, byte> _open = new();
+    private readonly ConcurrentDictionary<AsyncRequest, byte> _open = new();
     private volatile bool _closed;
 
     /// <summary>Sends a request to the actor. The returned task always completes.</summary>
-    public Task<Outcome> Ask(Question asyncRequest, IActorRef actor)
+    public Task<Outcome> Send(AsyncRequest asyncRequest, IActorRef actor)
     {
         _open.TryAdd(asyncRequest, 0);
         actor.Tell(asyncRequest, ActorRefs.NoSender);
         // If the actor has already stopped, the request went to dead letters and would never complete.
-        if (_closed) End(asyncRequest, Closed);
+        if (_closed) Complete(asyncRequest, Closed);
         return asyncRequest.Task;
     }
 
-    public void End(Question asyncRequest, Outcome outcome)
+    public void Complete(AsyncRequest asyncRequest, Outcome outcome)
     {
         _open.TryRemove(asyncRequest, out _);
         asyncRequest.TrySetResult(outcome);
@@ -44,6 +44,6 @@ internal sealed class OpenQuestions
     public void Close()
     {
         _closed = true;
-        foreach (var asyncRequest in _open.Keys) End(asyncRequest, Closed);
+        foreach (var asyncRequest in _open.Keys) Complete(asyncRequest, Closed);
     }
 }

@@ -11,10 +11,10 @@ internal sealed class Call(TimeSpan limit)
     private readonly long _started = Stopwatch.GetTimestamp();
 
     /// <summary>Whether to retry after an overload rejection. False for callers that retry on their own.</summary>
-    public bool TriesAgain { get; init; } = true;
+    public bool RetriesOnOverload { get; init; } = true;
 
     /// <summary>The remaining time.</summary>
-    public TimeSpan Left => _plan.Left(Elapsed);
+    public TimeSpan Remaining => _plan.Remaining(Elapsed);
 
     /// <summary>Whether there is time for another request.</summary>
     public bool HasTime => _plan.HasTime(Elapsed);
@@ -27,24 +27,24 @@ internal sealed class Call(TimeSpan limit)
     /// <param name="shouldFallBack">Returns whether an outcome justifies that fallback.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <param name="isRepeatable">Whether the request is idempotent. If not, one attempt gets all the time.</param>
-    public async Task<Outcome> Make(
+    public async Task<Outcome> Send(
         Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Task<Outcome>>? sendToOne, Func<Outcome, bool> shouldFallBack,
         CancellationToken cancellationToken, bool isRepeatable = true)
     {
         while (true)
         {
             var elapsed = Elapsed;
-            var timeout = sendToOne is null || !isRepeatable ? _plan.Left(elapsed) : _plan.Share(elapsed);
+            var timeout = sendToOne is null || !isRepeatable ? _plan.Remaining(elapsed) : _plan.QuorumTimeout(elapsed);
             var outcome = await send(timeout).ConfigureAwait(false);
             // The whole timeout passed without a known node, so the request was never sent.
             var isUnsent = outcome is NotReady && Elapsed - elapsed >= timeout;
-            if (sendToOne is not null && HasTime && (isUnsent || shouldFallBack(outcome))) outcome = await sendToOne(Left).ConfigureAwait(false);
-            if (outcome is not Overloaded || !TriesAgain || !await Pause(cancellationToken).ConfigureAwait(false)) return outcome;
+            if (sendToOne is not null && HasTime && (isUnsent || shouldFallBack(outcome))) outcome = await sendToOne(Remaining).ConfigureAwait(false);
+            if (outcome is not Overloaded || !RetriesOnOverload || !await BackOff(cancellationToken).ConfigureAwait(false)) return outcome;
         }
     }
 
     /// <summary>Reads with the bucket's R, falling back to one replica unless the caller specified R.</summary>
-    public Task<Outcome> Read(GetOptions options, Func<GetOptions, Task<Outcome>> execute, CancellationToken cancellationToken) => Make(
+    public Task<Outcome> Read(GetOptions options, Func<GetOptions, Task<Outcome>> execute, CancellationToken cancellationToken) => Send(
         time => execute(options with { Timeout = time }),
         options.R.IsDefault ? time => execute(options with { R = QuorumSize.One, Timeout = time }) : null,
         static outcome => outcome is Unavailable { Kind: QuorumKind.R } or TimedOut { Kind: QuorumKind.R }, cancellationToken);
@@ -52,15 +52,15 @@ internal sealed class Call(TimeSpan limit)
     /// <summary>Writes with the bucket's W, falling back to one replica unless the caller specified W.</summary>
     public Task<Outcome> Write(
         PutOptions options, Func<PutOptions, Task<Outcome>> execute, Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken,
-        bool isRepeatable = true) => Make(
+        bool isRepeatable = true) => Send(
         time => execute(options with { Timeout = options.Timeout < time ? options.Timeout : time }),
         options.W.IsDefault ? time => execute(options with { W = QuorumSize.One, Timeout = options.Timeout < time ? options.Timeout : time }) : null,
         shouldFallBack, cancellationToken, isRepeatable);
 
     /// <summary>Waits before a retry. Returns false if no time is left for one.</summary>
-    public async Task<bool> Pause(CancellationToken cancellationToken)
+    public async Task<bool> BackOff(CancellationToken cancellationToken)
     {
-        if (_plan.Pause(Elapsed, Random.Shared.NextDouble()) is not { } pause) return false;
+        if (_plan.NextBackoff(Elapsed, Random.Shared.NextDouble()) is not { } pause) return false;
         await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         return true;
     }
@@ -79,7 +79,7 @@ internal sealed class Call(TimeSpan limit)
 internal sealed class CallPlan(TimeSpan limit)
 {
     /// <summary>The shortest valid request timeout.</summary>
-    public static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
+    public static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(1);
 
     // Bounds how long a user waits for nodes that have failed but are not yet detected as down.
     private static readonly TimeSpan MaxQuorumWait = TimeSpan.FromSeconds(3);
@@ -87,17 +87,17 @@ internal sealed class CallPlan(TimeSpan limit)
     private TimeSpan _backoff = InitialBackoff;
 
     /// <summary>Returns the timeout for a request that has no fallback: all the remaining time.</summary>
-    public TimeSpan Left(TimeSpan elapsed) => limit < Least || limit - elapsed > Least ? limit - elapsed : Least;
+    public TimeSpan Remaining(TimeSpan elapsed) => limit < MinTimeout || limit - elapsed > MinTimeout ? limit - elapsed : MinTimeout;
 
     /// <summary>Returns the timeout for a request that may be followed by one with a quorum of one.</summary>
-    public TimeSpan Share(TimeSpan elapsed) => Left(elapsed) / 2 is var half && half < Least ? Left(elapsed) : half < MaxQuorumWait ? half : MaxQuorumWait;
+    public TimeSpan QuorumTimeout(TimeSpan elapsed) => Remaining(elapsed) / 2 is var half && half < MinTimeout ? Remaining(elapsed) : half < MaxQuorumWait ? half : MaxQuorumWait;
 
     /// <summary>Returns whether there is time for another request.</summary>
-    public bool HasTime(TimeSpan elapsed) => limit - elapsed > Least;
+    public bool HasTime(TimeSpan elapsed) => limit - elapsed > MinTimeout;
 
     /// <summary>Returns the delay before a retry, or null if the retry would be too late.</summary>
     /// <remarks><paramref name="jitter"/> is a fresh random number from 0 to 1.</remarks>
-    public TimeSpan? Pause(TimeSpan elapsed, double jitter)
+    public TimeSpan? NextBackoff(TimeSpan elapsed, double jitter)
     {
         var pause = _backoff * jitter;
         _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;

@@ -44,27 +44,27 @@ public abstract partial class DataTypeStore
         ArgumentNullException.ThrowIfNull(to);
         field = field.ToLowerInvariant();
         var range = new IndexRange(bucket, field, TermOf(from), TermOf(to));
-        await foreach (var place in Places(range, cancellationToken).ConfigureAwait(false))
+        await foreach (var place in ScanIndex(range, cancellationToken).ConfigureAwait(false))
             if (Key.TryIn(bucket, place.Name.Span, out var key))
                 yield return new FoundKey(Encoding.UTF8.GetString(IndexField.Write(field, place.Term.Span)), key);
 
         byte[] TermOf(string written) => IndexField.TryRead(field, Encoding.UTF8.GetBytes(written), out var term) ? term
             : throw new DynamoException(
-                AnyKeyOf(bucket), new BadRequest($"'{written}' is not an integer, which {field} requires."));
+                PlaceholderKeyOf(bucket), new BadRequest($"'{written}' is not an integer, which {field} requires."));
     }
 
     /// <summary>Streams the index entries in a range, requesting each page only when it is needed.</summary>
-    private protected async IAsyncEnumerable<IndexPlace> Places(
+    private protected async IAsyncEnumerable<IndexPlace> ScanIndex(
         IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var request = new FindRequest(range, FindRequest.MostOnPage);
-            var outcome = await new Call(UsualTimeout).Make(
+            var outcome = await new Call(DefaultTimeout).Send(
                 time => Execute(request with { Timeout = time }, cancellationToken), null, static _ => false,
                 cancellationToken).ConfigureAwait(false);
-            if (outcome is not Matches page) throw new DynamoException(AnyKeyOf(range.Bucket), outcome);
+            if (outcome is not Matches page) throw new DynamoException(PlaceholderKeyOf(range.Bucket), outcome);
             foreach (var place in page.Places) yield return place;
             if (page.Last) yield break;
             range = range with { After = page.Places[^1] };
@@ -72,7 +72,7 @@ public abstract partial class DataTypeStore
     }
 
     /// <summary>Returns the placeholder key for errors that concern a whole bucket.</summary>
-    internal static Key AnyKeyOf(string? bucket) =>
+    internal static Key PlaceholderKeyOf(string? bucket) =>
         bucket is not null && Key.TryIn(bucket, "*"u8, out var key) ? key : Key.Of("*", "*");
 }
 

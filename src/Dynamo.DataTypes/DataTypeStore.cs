@@ -23,7 +23,7 @@ public abstract partial class DataTypeStore
     private protected virtual IValueFormat Format => JsonFormat.Web;
 
     /// <summary>The timeout of calls that specify none.</summary>
-    private protected virtual TimeSpan UsualTimeout => TimeSpan.FromSeconds(10);
+    private protected virtual TimeSpan DefaultTimeout => TimeSpan.FromSeconds(10);
 
     /// <summary>Returns a handle to a set. If an element is added and removed concurrently, the add wins.</summary>
     /// <param name="bucket">The bucket, 1 to 254 bytes. It must not use last-write-wins.</param>
@@ -93,7 +93,7 @@ public abstract partial class DataTypeStore
     internal async Task<Outcome> Read(Key key, Key at, GetOptions? options, CancellationToken cancellationToken)
     {
         options ??= GetOptions.None;
-        var outcome = await new Call(options.Timeout ?? UsualTimeout)
+        var outcome = await new Call(options.Timeout ?? DefaultTimeout)
             .Read(options, effective => Execute(new GetRequest(at, effective), cancellationToken), cancellationToken).ConfigureAwait(false);
         return outcome.IsSuccess ? outcome : throw new DynamoException(key, outcome);
     }
@@ -105,7 +105,7 @@ public abstract partial class DataTypeStore
         CancellationToken cancellationToken)
     {
         options = (options ?? PutOptions.None) with { ReturnBody = false };
-        var outcome = await new Call(options.Timeout ?? UsualTimeout)
+        var outcome = await new Call(options.Timeout ?? DefaultTimeout)
             .Write(options, effective => Execute(request(effective), cancellationToken), CanRetryWithOneReplica, cancellationToken, isRepeatable).ConfigureAwait(false);
         if (!outcome.IsSuccess && !(options.W.IsDefault && ReachedAReplica(outcome))) throw new DynamoException(key, outcome);
 

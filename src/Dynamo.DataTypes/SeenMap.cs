@@ -121,7 +121,7 @@ internal static class SeenVersion
 
     /// <summary>Validates a version from the application and normalizes it to Base64url.</summary>
     /// <exception cref="ArgumentException">The version is not valid Base64.</exception>
-    public static string Checked(string version)
+    public static string Validate(string version)
     {
         ArgumentNullException.ThrowIfNull(version);
         // Also accept the context from a JSON response, which uses standard Base64.

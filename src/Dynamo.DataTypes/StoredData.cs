@@ -57,7 +57,7 @@ public abstract class StoredData
         if (update.Count == 0) return Task.CompletedTask;
         var context = SeenVersion.Read(_version);
         return _store.Write(
-            Key, effective => update.ToRequest(_key, context, effective), !update.Counts, options, cancellationToken);
+            Key, effective => update.ToRequest(_key, context, effective), !update.ChangesCounter, options, cancellationToken);
     }
 
     // Splits the elements into batches that are small enough for any node to accept.
@@ -182,7 +182,7 @@ public sealed class StoredSet : StoredElements
     /// <summary>Returns a handle whose removes affect only the adds that an earlier read observed.</summary>
     /// <param name="version">The read's <see cref="SeenSet.Version"/>, for example from a hidden form field.</param>
     /// <exception cref="ArgumentException"><paramref name="version"/> is malformed.</exception>
-    public StoredSet AsOf(string version) => new(Store, Key, SeenVersion.Checked(version));
+    public StoredSet AsOf(string version) => new(Store, Key, SeenVersion.Validate(version));
 
     /// <summary>Removes an element. Does nothing if the set does not contain it.</summary>
     /// <inheritdoc cref="StoredElements.Add(string,PutOptions,CancellationToken)"/>

@@ -66,7 +66,7 @@ public sealed class StoredMap : StoredData
     /// <summary>Returns a handle whose removes affect only the changes that an earlier read observed.</summary>
     /// <param name="version">The read's <see cref="SeenMap.Version"/>, for example from a hidden form field.</param>
     /// <exception cref="ArgumentException"><paramref name="version"/> is malformed.</exception>
-    public StoredMap AsOf(string version) => new(Store, Key, SeenVersion.Checked(version), _format);
+    public StoredMap AsOf(string version) => new(Store, Key, SeenVersion.Validate(version), _format);
 }
 
 /// <summary>A field in a map update. Its methods record a change and return the containing map for chaining.</summary>
@@ -81,7 +81,7 @@ public abstract class MapField
     /// <summary>Removes the field. Concurrent changes to it survive.</summary>
     public MapUpdate Delete()
     {
-        if (Map.Removes) Map.Changes.Remove(Path);
+        if (Map.CanRemove) Map.Changes.Remove(Path);
         return Map;
     }
 }
@@ -128,7 +128,7 @@ public sealed class FlagField : MapField
     /// <summary>Sets the flag to false, unless it is enabled concurrently.</summary>
     public MapUpdate Disable()
     {
-        if (Map.Removes) Map.Changes.Switch(Path, false);
+        if (Map.CanRemove) Map.Changes.Switch(Path, false);
         return Map;
     }
 }
@@ -198,7 +198,7 @@ public sealed class SetField : AddOnlyField
     /// <summary>Removes a binary element.</summary>
     public MapUpdate Remove(ReadOnlyMemory<byte> element)
     {
-        if (Map.Removes) Map.Changes.Remove(Path, element.Span);
+        if (Map.CanRemove) Map.Changes.Remove(Path, element.Span);
         return Map;
     }
 }
@@ -209,14 +209,14 @@ public sealed class MapUpdate
     private readonly DataPath _path;
 
     internal MapUpdate(DataUpdate changes, DataPath path, IValueFormat format, bool removes) =>
-        (Changes, _path, Format, Removes) = (changes, path, format, removes);
+        (Changes, _path, Format, CanRemove) = (changes, path, format, removes);
 
     internal DataUpdate Changes { get; }
 
     internal IValueFormat Format { get; }
 
     /// <summary>Whether removes can have an effect. False if the context is from a read that found nothing.</summary>
-    internal bool Removes { get; }
+    internal bool CanRemove { get; }
 
     /// <summary>Selects a register, which holds a string, bytes or an object.</summary>
     /// <param name="name">The field's name, 0 to 255 bytes. Fields of different kinds may share a name.</param>
@@ -245,12 +245,12 @@ public sealed class MapUpdate
 
     /// <summary>Selects a nested map and returns its builder.</summary>
     /// <inheritdoc cref="Register"/>
-    public MapUpdate Map(string name) => new(Changes, Field(DataKind.Map, name), Format, Removes);
+    public MapUpdate Map(string name) => new(Changes, Field(DataKind.Map, name), Format, CanRemove);
 
     /// <summary>Removes this map and its contents. Concurrent changes to it survive.</summary>
     public void Delete()
     {
-        if (Removes) Changes.Remove(_path);
+        if (CanRemove) Changes.Remove(_path);
     }
 
     private DataPath Field(DataKind kind, string name) => _path.Field(kind, Encoding.UTF8.GetBytes(name));

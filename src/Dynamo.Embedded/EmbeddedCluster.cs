@@ -78,7 +78,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             List<EmbeddedNode> nodes = [.. cluster._members.Values.Select(static m => m.Boot()!)];
             // The stored membership may list nodes that joined after the cluster was created.
             var initialMembers = cluster._members;
-            foreach (var name in nodes.SelectMany(static n => n.Everybody).Distinct().Order().ToArray())
+            foreach (var name in nodes.SelectMany(static n => n.AllMembers).Distinct().Order().ToArray())
                 if (!cluster._members.ContainsKey(name)) nodes.Add(cluster.Add(name).Boot()!);
             cluster._isNew = false;
             foreach (var node in nodes) node.Start();
@@ -117,7 +117,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     public void Cut(string from, string to) => _network.Cut([(this[from].Name, this[to].Name)]);
 
     /// <summary>Interrupts cross-cluster replication in both directions until <see cref="Heal"/>.</summary>
-    public void CutLink() => _network.IsCutAbroad = true;
+    public void CutLink() => _network.IsRemoteClusterUnreachable = true;
 
     /// <summary>Removes all network faults. Nodes that were killed stay down.</summary>
     public void Heal() => _network.Heal();
@@ -165,7 +165,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <summary>Waits until all running members can reach each other.</summary>
     public async Task WhenConnected(CancellationToken cancel = default)
     {
-        while (!_members.Values.All(m => !m.IsUp || _members.Values.All(o => !o.IsUp || m.CanReachOrNeedNot(o.Name))))
+        while (!_members.Values.All(m => !m.IsUp || _members.Values.All(o => !o.IsUp || m.IsReachableOrNonMember(o.Name))))
             await Task.Delay(5, cancel).ConfigureAwait(false);
     }
 
@@ -242,7 +242,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         // The restart runs on another thread, because a node cannot wait for its own thread to end.
         return new EmbeddedNode(
             self, Founding, store, _network, _clock, _options,
-            (node, keep) => Task.Run(() => _members[self].StartOver(node, keep)), path);
+            (node, keep) => Task.Run(() => _members[self].WipeAndRestart(node, keep)), path);
     }
 
     // Membership changes. Sections 4.8 and 4.9 of the paper.
@@ -304,7 +304,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         await other.UnlinkFrom(this).ConfigureAwait(false);
     }
 
-    private bool IsLinkConnected => _members.Values.Any(static member => member.View?.Abroad is { Problem: "" });
+    private bool IsLinkConnected => _members.Values.Any(static member => member.View?.RemoteCluster is { Problem: "" });
 
     private Task UnlinkFrom(EmbeddedCluster other) => Change(at => new MembershipChange.Unlink(ClusterLink.NameFor(other.Founding.ClusterName), at));
 

@@ -23,7 +23,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     {
         _port = port;
         _boot = boot;
-        UsualTimeout = defaultTimeout;
+        DefaultTimeout = defaultTimeout;
     }
 
     /// <summary>The node's name.</summary>
@@ -94,13 +94,13 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     /// <summary>Returns whether this node's failure detector considers another node reachable.</summary>
     public bool CanReach(NodeId other) => _port.Node?.View?.IsReachable(other) ?? false;
 
-    private protected override TimeSpan UsualTimeout { get; }
+    private protected override TimeSpan DefaultTimeout { get; }
 
     private protected override Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken) =>
         _port.Execute(request).WaitAsync(cancellationToken);
 
     // Non-members have no peer connections, so they are exempt.
-    internal bool CanReachOrNeedNot(NodeId other) => _port.Node?.View is { } view
+    internal bool IsReachableOrNonMember(NodeId other) => _port.Node?.View is { } view
         && (!view.Everybody.Contains(Name) || !view.Everybody.Contains(other) || view.IsReachable(other));
 
     // Creates the node without starting it, optionally deleting its data first. Returns null if it is already up.
@@ -110,7 +110,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     }
 
     // Restarts the node with an empty store, unless it has been stopped or restarted in the meantime.
-    internal void StartOver(EmbeddedNode node, IReadOnlyList<StoreChange> first)
+    internal void WipeAndRestart(EmbeddedNode node, IReadOnlyList<StoreChange> first)
     {
         lock (_lock)
         {

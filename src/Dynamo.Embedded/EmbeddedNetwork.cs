@@ -16,7 +16,7 @@ internal sealed class EmbeddedNetwork
     public string Address { get; }
 
     /// <summary>Whether messages to and from the linked cluster are dropped.</summary>
-    public bool IsCutAbroad { get; set; }
+    public bool IsRemoteClusterUnreachable { get; set; }
 
     /// <summary>Returns the named node, or any node if no name is given; null if no such node is running.</summary>
     public EmbeddedNode? Find(NodeId node)
@@ -42,7 +42,7 @@ internal sealed class EmbeddedNetwork
 
     public void Heal()
     {
-        IsCutAbroad = false;
+        IsRemoteClusterUnreachable = false;
         lock (_lock) Volatile.Write(ref _cuts, []);
     }
 

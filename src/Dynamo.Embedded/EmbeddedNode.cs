@@ -80,7 +80,7 @@ internal sealed class EmbeddedNode : IDisposable
     public Ring Ring => _node.Ring;
 
     /// <summary>The members of the settled ring and of all later committed rings.</summary>
-    public IEnumerable<NodeId> Everybody => _node.Membership.State.Settled.Members
+    public IEnumerable<NodeId> AllMembers => _node.Membership.State.Settled.Members
         .Concat(_node.Membership.History.Fold().Versions.Where(v => v.Number > _node.Membership.State.Settled.Number)
             .SelectMany(static version => version.Members))
         .Select(static member => member.Node).Distinct().Order();
@@ -140,7 +140,7 @@ internal sealed class EmbeddedNode : IDisposable
     }
 
     /// <summary>Returns and counts a rejection if the node is at its concurrency limit; otherwise null.</summary>
-    public Overloaded? Refusal() => Volatile.Read(ref _inFlight) < _limit ? null : Reject();
+    public Overloaded? RejectIfFull() => Volatile.Read(ref _inFlight) < _limit ? null : Reject();
 
     private Overloaded Reject()
     {
@@ -325,8 +325,8 @@ internal sealed class EmbeddedNode : IDisposable
         {
             switch (effect)
             {
-                case Effect.Send send when Abroad.IsOne(send.To):
-                    if (_node.View?.Rings?.Link is { } link && !_network.IsCutAbroad) EmbeddedLinks.Send(link, Self, Abroad.OwnNameOf(send.To), send.Message);
+                case Effect.Send send when RemoteCluster.IsRemoteNode(send.To):
+                    if (_node.View?.Rings?.Link is { } link && !_network.IsRemoteClusterUnreachable) EmbeddedLinks.Send(link, Self, RemoteCluster.UnqualifiedNameOf(send.To), send.Message);
                     break;
                 case Effect.Send send:
                     _network.Send(Self, send.To, send.Message);
@@ -370,10 +370,10 @@ internal sealed class EmbeddedNode : IDisposable
     }
 
     /// <summary>Requests a listing's next page.</summary>
-    public void ReadOn(EmbeddedListing listing) => Post(now => _node.ReadOn(listing.Request, now, _effects));
+    public void RequestNextPage(EmbeddedListing listing) => Post(now => _node.ReadOn(listing.Request, now, _effects));
 
     /// <summary>Cancels a listing.</summary>
-    public void Leave(EmbeddedListing listing) => Post(now =>
+    public void CancelListing(EmbeddedListing listing) => Post(now =>
     {
         if (_clients.Remove(listing.Request)) _node.Leave(listing.Request, now, _effects);
     });
@@ -386,10 +386,10 @@ internal sealed class EmbeddedListing(EmbeddedNode node) : IDisposable
     public RequestId Request { get; set; }
 
     /// <summary>Requests the next page.</summary>
-    public void ReadOn() => node.ReadOn(this);
+    public void RequestNextPage() => node.RequestNextPage(this);
 
     /// <summary>Cancels the listing if it has not finished.</summary>
-    public void Dispose() => node.Leave(this);
+    public void Dispose() => node.CancelListing(this);
 }
 
 /// <summary>The <see cref="SteadyClock"/> that the nodes of a cluster share.</summary>

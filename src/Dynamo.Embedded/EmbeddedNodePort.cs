@@ -39,7 +39,7 @@ internal sealed class EmbeddedNodePort(
 
     public Task<Outcome> Execute(ClientRequest request) => Call((node, response) => node.Request(request, response));
 
-    public Overloaded? Refusal() => _node?.Refusal();
+    public Overloaded? Refusal() => _node?.RejectIfFull();
 
     public async IAsyncEnumerable<Outcome> List(
         ListRequest request, [EnumeratorCancellation] CancellationToken cancel)
@@ -57,7 +57,7 @@ internal sealed class EmbeddedNodePort(
             {
                 yield return page;
                 if (page is not Listing { Last: false }) yield break;
-                listing.ReadOn();
+                listing.RequestNextPage();
             }
         }
     }
@@ -90,7 +90,7 @@ internal sealed class EmbeddedNodePort(
             counts.Tombstones,
             counts.Partitions,
             node.Store.HintOwners().ToImmutableSortedDictionary(static o => o.Name, node.Store.HintCount),
-            [.. (view?.Everybody ?? node.Everybody).Select(n => new NodeReachability(
+            [.. (view?.Everybody ?? node.AllMembers).Select(n => new NodeReachability(
                 n, view?.IsReachable(n) ?? n == self, urlOf(n)) { RoundTrip = view?.WayTo(n) ?? default })],
             inFlight,
             node.Telemetry.Counters())

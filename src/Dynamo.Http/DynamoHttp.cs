@@ -87,7 +87,7 @@ public sealed class DynamoHttp : IAsyncDisposable
         {
             listen.Protocols = HttpProtocols.Http1;
             if (hasTls) listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(secrets.Tls!) });
-            listen.Use(RequestLines.Follow);
+            listen.Use(RequestLineInterceptor.Intercept);
         });
 
         var transport = new SocketTransportFactory(
@@ -95,7 +95,7 @@ public sealed class DynamoHttp : IAsyncDisposable
             // the cost of rejecting a request.
             Options.Create(new SocketTransportOptions { UnsafePreferInlineScheduling = true }), NullLoggerFactory.Instance);
         var server = new KestrelServer(
-            Options.Create(kestrel), options.Connections.Before(transport, options.Log, options.Certificate is null ? RejectionResponse : []), NullLoggerFactory.Instance);
+            Options.Create(kestrel), options.Connections.Wrap(transport, options.Log, options.Certificate is null ? RejectionResponse : []), NullLoggerFactory.Instance);
         var started = new DynamoHttp(server, new Dispatcher(node, options, secrets), secrets);
         try
         {
@@ -105,7 +105,7 @@ public sealed class DynamoHttp : IAsyncDisposable
         {
             await started.DisposeAsync().ConfigureAwait(false);
             if (ex is OperationCanceledException) throw;
-            throw new HttpStartException(WhyNot(options, ex), ex);
+            throw new HttpStartException(DescribeBindFailure(options, ex), ex);
         }
 
         var bound = new Uri(server.Features.Get<IServerAddressesFeature>()!.Addresses.First());
@@ -164,7 +164,7 @@ public sealed class DynamoHttp : IAsyncDisposable
         throw new HttpStartException($"Cannot listen on port {options.Port}: the host {options.Host} has no address.");
     }
 
-    internal static string WhyNot(HttpOptions options, Exception ex)
+    internal static string DescribeBindFailure(HttpOptions options, Exception ex)
     {
         for (var cause = ex; cause is not null; cause = cause.InnerException)
         {
@@ -185,7 +185,7 @@ public sealed class DynamoHttp : IAsyncDisposable
         {
             var http = new DefaultHttpContext(contextFeatures);
             var isChunked = http.Request.Headers.ContainsKey("Transfer-Encoding");
-            contextFeatures.Get<RequestLines>()?.Begin(isChunked ? null : http.Request.ContentLength ?? 0);
+            contextFeatures.Get<RequestLineInterceptor>()?.Begin(isChunked ? null : http.Request.ContentLength ?? 0);
             return http;
         }
 
@@ -197,6 +197,6 @@ public sealed class DynamoHttp : IAsyncDisposable
         }
 
         public void DisposeContext(HttpContext context, Exception? exception) =>
-            context.Features.Get<RequestLines>()?.End();
+            context.Features.Get<RequestLineInterceptor>()?.End();
     }
 }

@@ -58,11 +58,11 @@ public sealed record HttpOptions
     /// <summary>The clock for the one-minute window of /stats and for Protocol Buffers client timeouts.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    internal ConnectionLimiter Connections { get; init; } = ConnectionLimiter.OfProcess;
+    internal ConnectionLimiter Connections { get; init; } = ConnectionLimiter.Shared;
 
     /// <summary>A security warning to log at startup, or "" if there is none.</summary>
     /// <remarks>A non-loopback address needs both a token and TLS: without TLS, the token can be intercepted.</remarks>
-    public string Warning => WarningFor(Host, AsksForToken, Certificate is not null);
+    public string Warning => WarningFor(Host, RequiresToken, Certificate is not null);
 
     /// <summary>Validates the options. Returns a message that lists all errors, or "" if they are valid.</summary>
     public string Check()
@@ -92,7 +92,7 @@ public sealed record HttpOptions
                 + "any client that reaches the port can read and write all data.";
     }
 
-    internal bool AsksForToken => BearerToken is not null || Tokens.Count > 0;
+    internal bool RequiresToken => BearerToken is not null || Tokens.Count > 0;
 
     internal static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));
@@ -162,11 +162,11 @@ internal static class HttpTraces
     }
 
     /// <summary>Names the current activity after the matched route.</summary>
-    public static void Name(Route route, string[] segments)
+    public static void SetRoute(Route route, string[] segments)
     {
         if (Activity.Current is not { Kind: ActivityKind.Server } activity || activity.Source != Source) return;
         var pattern = "/" + string.Join('/', segments.Select((segment, at) =>
-            at > 0 && at == route.BucketAt ? "{bucket}" : at > 0 && at == route.KeyAt ? "{key}" : segment));
+            at > 0 && at == route.BucketSegment ? "{bucket}" : at > 0 && at == route.KeySegment ? "{key}" : segment));
         activity.DisplayName = $"{activity.OperationName} {pattern}";
         activity.SetTag("http.route", pattern);
     }

@@ -64,14 +64,14 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
             Refused = node.Refused,
             Absence = view.Rings?.Absence ?? "",
             ClockDoubt = view.Clock.Doubt,
-            Asking = AskingOf(view),
+            Asking = StartupReasonOf(view),
         });
     }
 
     public Task<string> WhyNot()
     {
         var view = _node.View;
-        return Task.FromResult(NodeStatus.Reason(view.Rings?.Absence ?? "", AskingOf(view), _node.Store.Error));
+        return Task.FromResult(NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Store.Error));
     }
 
     public async Task<string> Backup(string folder, long? bytesPerSecond)
@@ -102,7 +102,7 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
         return local is { Status: StoreReadStatus.Missing, Hints.IsEmpty: true } ? null : local;
     });
 
-    private string AskingOf(ClusterView view) => view.Rings is { IsAsking: true } ? RingState.AskingSentence(Self) : "";
+    private string StartupReasonOf(ClusterView view) => view.Rings is { IsAsking: true } ? RingState.AskingSentence(Self) : "";
 
     private static MembershipAnswer<MembershipStatus> Answer(MembershipNow? now, SyncProgress? sync) => now is null
         ? Stopped<MembershipStatus>()

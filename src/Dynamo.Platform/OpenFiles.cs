@@ -20,10 +20,10 @@ internal static class OpenFiles
     public static long? Count => Directory.Exists(Folder) ? Directory.EnumerateFileSystemEntries(Folder).LongCount() : null;
 
     /// <summary>The number of connections rejected or closed to conserve descriptors.</summary>
-    public static long Refused => Volatile.Read(ref _refused);
+    public static long Rejected => Volatile.Read(ref _refused);
 
     /// <summary>Adds to the count of rejected connections.</summary>
-    public static void CountRefused(int connections = 1) => Interlocked.Add(ref _refused, connections);
+    public static void CountRejected(int connections = 1) => Interlocked.Add(ref _refused, connections);
 }
 
 /// <summary>Keeps listeners from using up the process's file descriptors. Thread-safe.</summary>
@@ -34,7 +34,7 @@ internal sealed class FileReserve(long share)
     private long _acceptsUntilRecount;
 
     /// <summary>Returns whether a newly accepted connection cuts into the reserve.</summary>
-    public bool IsTouched()
+    public bool IsExceeded()
     {
         if (OpenFiles.Limit is not { } limit || Interlocked.Decrement(ref _acceptsUntilRecount) > 0) return false;
         var free = limit - (limit / share) - (OpenFiles.Count ?? 0);

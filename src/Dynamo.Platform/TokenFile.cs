@@ -32,12 +32,12 @@ internal sealed record TokenFile(string[] Tokens, int[] TokenLikeComments)
             else if (line.Length > 0)
             {
                 error = $"has an invalid token on line {index + 1}; each line must be a comment that starts with # "
-                    + $"or a token of 1 to {SecretLines.Longest} printable ASCII characters without spaces";
+                    + $"or a token of 1 to {SecretLines.MaxLength} printable ASCII characters without spaces";
                 return null;
             }
         }
 
-        error = tokens.Count > SecretLines.Most ? $"has more than {SecretLines.Most} tokens"
+        error = tokens.Count > SecretLines.MaxCount ? $"has more than {SecretLines.MaxCount} tokens"
             : tokens.Count == 0 && !hasComments ? "is empty; write one token per line, or a # comment for no tokens"
             : "";
         return error.Length == 0 ? new TokenFile([.. tokens], [.. tokenLike]) : null;
@@ -59,5 +59,5 @@ internal sealed record TokenFile(string[] Tokens, int[] TokenLikeComments)
     public override string ToString() => Tokens.Length == 1 ? "1 token" : $"{Tokens.Length} tokens";
 
     private static bool IsToken(string line) =>
-        line.Length is > 0 and <= SecretLines.Longest && !line.AsSpan().ContainsAnyExceptInRange('!', '~');
+        line.Length is > 0 and <= SecretLines.MaxLength && !line.AsSpan().ContainsAnyExceptInRange('!', '~');
 }

@@ -17,7 +17,7 @@ internal sealed class Wakeup : IDisposable
     private bool _isSignaled;
 
     /// <summary>Ends the current or next wait.</summary>
-    public void Give()
+    public void Signal()
     {
         if (_file >= 0)
         {

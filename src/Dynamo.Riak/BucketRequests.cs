@@ -9,47 +9,47 @@ namespace Dynamo.Riak;
 internal static class BucketRequests
 {
     public static Reply Get(INodePort node, RpbGetBucketReq request) =>
-        Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error
+        RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error
             ? Reply.Error(error)
-            : Reply.To(Codes.GetBucket, new RpbGetBucketResp { Props = Write(node.Properties(bucket)) });
+            : Reply.To(MessageCodes.GetBucket, new RpbGetBucketResp { Props = Write(node.Properties(bucket)) });
 
     public static async Task<Reply> Set(INodePort node, RpbSetBucketReq request)
     {
-        if (request.Props is null) return Reply.Lacks("props");
-        var error = Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket);
+        if (request.Props is null) return Reply.MissingField("props");
+        var error = RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket);
         BucketProperties changed = null!;
         if (error.Length == 0) error = Apply(request.Props, node.Properties(bucket), out changed);
         if (error.Length == 0) error = changed.Check();
         if (error.Length == 0) error = await node.SetProperties(bucket, changed).ConfigureAwait(false);
-        return error.Length == 0 ? Reply.To(Codes.SetBucket) : Reply.Error(error);
+        return error.Length == 0 ? Reply.To(MessageCodes.SetBucket) : Reply.Error(error);
     }
 
     public static async Task<Reply> Reset(INodePort node, RpbGetBucketReq request)
     {
-        var error = Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket);
+        var error = RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket);
         if (error.Length == 0) error = await node.SetProperties(bucket, null).ConfigureAwait(false);
-        return error.Length == 0 ? Reply.To(Codes.ResetBucket) : Reply.Error(error);
+        return error.Length == 0 ? Reply.To(MessageCodes.ResetBucket) : Reply.Error(error);
     }
 
-    public static Reply GetType(INodePort node, RpbGetBucketTypeReq request) => Names.TryType(node, request.Type, out var type)
-        ? Reply.To(Codes.GetBucket, new RpbGetBucketResp { Props = Write(type.Properties) })
+    public static Reply GetType(INodePort node, RpbGetBucketTypeReq request) => RiakNames.TryType(node, request.Type, out var type)
+        ? Reply.To(MessageCodes.GetBucket, new RpbGetBucketResp { Props = Write(type.Properties) })
         : NoType(request.Type);
 
     public static async Task<Reply> SetType(INodePort node, RpbSetBucketTypeReq request)
     {
-        if (request.Props is null) return Reply.Lacks("props");
-        if (!Names.TryType(node, request.Type, out var type)) return NoType(request.Type);
-        if (type.Name == TypedBucket.Default) return Reply.Error(TypeEndpoints.DefaultIsOfAll);
+        if (request.Props is null) return Reply.MissingField("props");
+        if (!RiakNames.TryType(node, request.Type, out var type)) return NoType(request.Type);
+        if (type.Name == TypedBucket.Default) return Reply.Error(TypeEndpoints.DefaultTypeMessage);
         var error = Apply(request.Props, type.Properties, out var changed);
         if (error.Length == 0) error = changed.Check();
         if (error.Length == 0) error = await node.SetProperties(TypedBucket.OfType(type.Name), changed).ConfigureAwait(false);
-        return error.Length == 0 ? Reply.To(Codes.SetBucket) : Reply.Error(error);
+        return error.Length == 0 ? Reply.To(MessageCodes.SetBucket) : Reply.Error(error);
     }
 
     /// <summary>Returns a key's active preference list.</summary>
     public static async Task<Reply> Preflist(INodePort node, RpbGetBucketKeyPreflistReq request)
     {
-        var error = Names.Key(node, request.Type, request.Bucket, request.Key, out var key);
+        var error = RiakNames.Key(node, request.Type, request.Bucket, request.Key, out var key);
         if (error.Length > 0) return Reply.Error(error);
         var (partition, nodes) = await Http.Preflist.Of(node, key).ConfigureAwait(false);
         var items = nodes.Select(one => new RpbBucketKeyPreflistItem
@@ -58,7 +58,7 @@ internal static class BucketRequests
             Node = ByteString.CopyFromUtf8(one.Node.Name),
             Primary = one.IsOwner,
         });
-        return Reply.To(Codes.Preflist, new RpbGetBucketKeyPreflistResp { Preflist = { items } });
+        return Reply.To(MessageCodes.Preflist, new RpbGetBucketKeyPreflistResp { Preflist = { items } });
     }
 
     private static Reply NoType(ByteString type) => Reply.Error($"Invalid bucket type: <<\"{type.ToStringUtf8()}\">>");
@@ -81,12 +81,12 @@ internal static class BucketRequests
         HasPostcommit = true,
         ChashKeyfun = Function("riak_core_util", "chash_std_keyfun"),
         Linkfun = Function("riak_kv_wm_link_walker", "mapreduce_linkfun"),
-        Pr = Sizes.Write(from.PR),
-        R = Sizes.Write(from.R),
-        W = Sizes.Write(from.W),
-        Pw = Sizes.Write(from.PW),
-        Dw = Sizes.Write(from.DW),
-        Rw = Sizes.Write(from.RW),
+        Pr = RiakQuorums.Write(from.PR),
+        R = RiakQuorums.Write(from.R),
+        W = RiakQuorums.Write(from.W),
+        Pw = RiakQuorums.Write(from.PW),
+        Dw = RiakQuorums.Write(from.DW),
+        Rw = RiakQuorums.Write(from.RW),
         BasicQuorum = from.BasicQuorum,
         NotfoundOk = from.NotFoundOk,
     };
@@ -108,7 +108,7 @@ internal static class BucketRequests
             DW = Size("dw", props.HasDw, props.Dw, properties.DW),
             RW = Size("rw", props.HasRw, props.Rw, properties.RW),
         };
-        if (props.Precommit.Count + props.Postcommit.Count > 0) error = PropertyNames.NoHooks;
+        if (props.Precommit.Count + props.Postcommit.Count > 0) error = PropertyNames.HooksUnsupportedMessage;
         if (props.HasHllPrecision)
             error = PropertiesEndpoint.CheckHllPrecision((int)Math.Min(props.HllPrecision, int.MaxValue)) ?? error;
         var datatype = properties.DataType is { } kind ? DataKinds.NameOf(kind) : "";
@@ -121,7 +121,7 @@ internal static class BucketRequests
         QuorumSize Size(string name, bool isSet, uint raw, QuorumSize old)
         {
             if (!isSet) return old;
-            if (!Sizes.TryRead(raw, out var size))
+            if (!RiakQuorums.TryRead(raw, out var size))
                 error = $"{name} is {raw}, which is neither a replica count nor a symbolic quorum value.";
             return size;
         }
@@ -135,7 +135,7 @@ internal static class BucketRequests
 /// <remarks>
 /// Bucket names are text here but bytes in Riak, so binary names are escaped with <see cref="KeyText"/>.
 /// </remarks>
-internal static class Names
+internal static class RiakNames
 {
     /// <summary>The error for an unknown bucket type. Some requests reword it.</summary>
     public const string NoType = "no_type";
@@ -155,7 +155,7 @@ internal static class Names
         }
 
         var text = KeyText.Of(raw.Span);
-        var error = PathNames.CheckBucket(text);
+        var error = PathParameters.CheckBucket(text);
         return error.Length > 0 ? error : TypedBucket.TryName(known, text, out bucket);
     }
 
@@ -174,7 +174,7 @@ internal static class Names
             return true;
         }
 
-        return Percent.TryText(raw.Span, out var name)
+        return PercentEncoding.TryDecodeUtf8(raw.Span, out var name)
             && node.BucketTypes.TryGetValue(name, out type!) && type.IsActive;
     }
 
@@ -182,7 +182,7 @@ internal static class Names
 
     /// <inheritdoc cref="Bucket"/>
     /// <remarks>For bucket-level requests, where Riak words the unknown-type error differently.</remarks>
-    public static string OnlyBucket(INodePort node, ByteString type, ByteString raw, out string bucket)
+    public static string BucketWithoutKey(INodePort node, ByteString type, ByteString raw, out string bucket)
     {
         var error = Bucket(node, type, raw, out bucket);
         return error == NoType ? $"No bucket-type named '{type.ToStringUtf8()}'" : error;

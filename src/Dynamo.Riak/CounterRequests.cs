@@ -10,45 +10,45 @@ internal static class CounterRequests
 {
     public static async Task<Reply> Get(INodePort node, RpbCounterGetReq request)
     {
-        var error = Names.Key(node, ByteString.Empty, request.Bucket, request.Key, out var key);
+        var error = RiakNames.Key(node, ByteString.Empty, request.Bucket, request.Key, out var key);
         if (error.Length > 0) return Reply.Error(error);
         var bucket = node.Properties(key.Bucket);
-        var quorums = new Sizes(bucket);
+        var quorums = new RiakQuorums(bucket);
         var options = new GetOptions
         {
-            R = quorums.ReadSome(request.HasR, request.R, bucket.R),
+            R = quorums.ReadNonZero(request.HasR, request.R, bucket.R),
             PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
             BasicQuorum = request.HasBasicQuorum ? request.BasicQuorum : null,
             NotFoundOk = request.HasNotfoundOk ? request.NotfoundOk : null,
         };
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         return await node.Execute(new GetRequest(key, options)).ConfigureAwait(false) switch
         {
-            Found found => Respond(Codes.GetCounter, Counter.ValueOf(found.Siblings)),
-            NotFound => Respond(Codes.GetCounter, null),
+            Found found => Respond(MessageCodes.GetCounter, Counter.ValueOf(found.Siblings)),
+            NotFound => Respond(MessageCodes.GetCounter, null),
             var failure => Reply.Failure(failure),
         };
     }
 
     public static async Task<Reply> Update(INodePort node, RpbCounterUpdateReq request)
     {
-        var error = Names.Key(node, ByteString.Empty, request.Bucket, request.Key, out var key);
+        var error = RiakNames.Key(node, ByteString.Empty, request.Bucket, request.Key, out var key);
         if (error.Length > 0) return Reply.Error(error);
         var bucket = node.Properties(key.Bucket);
         if (bucket.IsLastWriteWins) return Reply.Error($"\"{IncrementRequest.NeedsSiblings}\"");
-        var quorums = new Sizes(bucket);
+        var quorums = new RiakQuorums(bucket);
         var options = new PutOptions
         {
-            W = quorums.ReadSome(request.HasW, request.W, bucket.W),
+            W = quorums.ReadNonZero(request.HasW, request.W, bucket.W),
             PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
             DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
             ReturnBody = request.Returnvalue,
         }.ConfirmedBy(quorums.ReadConfirms(request.HasNodeConfirms, request.NodeConfirms), bucket);
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         return await node.Execute(new IncrementRequest(key, request.Amount, options)).ConfigureAwait(false) switch
         {
             Stored stored => Respond(
-                Codes.UpdateCounter, request.Returnvalue ? Counter.ValueOf(stored.Siblings) ?? 0 : null),
+                MessageCodes.UpdateCounter, request.Returnvalue ? Counter.ValueOf(stored.Siblings) ?? 0 : null),
             var failure => Reply.Failure(failure),
         };
     }
@@ -69,7 +69,7 @@ internal static class ListRequests
     /// <summary>Sends the listing. Returns false if the client is gone.</summary>
     public static async Task<bool> Keys(Frames frames, INodePort node, RpbListKeysReq request, CancellationToken cancel)
     {
-        if (Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error)
+        if (RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error)
             return await Send(frames, Reply.Error(error)).ConfigureAwait(false);
         await foreach (var page in node.List(new ListRequest(bucket, ObjectRequests.Timeout(request.Timeout)), cancel).ConfigureAwait(false))
         {
@@ -81,13 +81,13 @@ internal static class ListRequests
 
         return await Send(frames, Respond(new RpbListKeysResp { Done = true })).ConfigureAwait(false);
 
-        static Reply Respond(RpbListKeysResp message) => Reply.To(Codes.ListKeys, message);
+        static Reply Respond(RpbListKeysResp message) => Reply.To(MessageCodes.ListKeys, message);
     }
 
     /// <inheritdoc cref="Keys"/>
     public static async Task<bool> Buckets(Frames frames, INodePort node, RpbListBucketsReq request, CancellationToken cancel)
     {
-        if (!Names.TryType(node, request.Type, out var type))
+        if (!RiakNames.TryType(node, request.Type, out var type))
             return await Send(frames, Reply.Error($"No bucket-type named '{request.Type.ToStringUtf8()}'")).ConfigureAwait(false);
         var buffered = new RpbListBucketsResp();
         var bytes = 0;
@@ -95,7 +95,7 @@ internal static class ListRequests
         await foreach (var page in node.List(new ListRequest(typeScope, ObjectRequests.Timeout(request.Timeout)), cancel).ConfigureAwait(false))
         {
             if (page is not Listing listing) return await Send(frames, Reply.Failure(page)).ConfigureAwait(false);
-            var batch = new RpbListBucketsResp { Buckets = { listing.Names.Select(Names.Write) } };
+            var batch = new RpbListBucketsResp { Buckets = { listing.Names.Select(RiakNames.Write) } };
             if (request.Stream && listing.Names.Length > 0 && !await Send(frames, Respond(batch)).ConfigureAwait(false))
                 return false;
             if (!request.Stream) buffered.Buckets.AddRange(batch.Buckets);
@@ -106,7 +106,7 @@ internal static class ListRequests
 
         return await Send(frames, Respond(request.Stream ? new RpbListBucketsResp { Done = true } : buffered)).ConfigureAwait(false);
 
-        static Reply Respond(RpbListBucketsResp message) => Reply.To(Codes.ListBuckets, message);
+        static Reply Respond(RpbListBucketsResp message) => Reply.To(MessageCodes.ListBuckets, message);
     }
 
     private static async Task<bool> Send(Frames frames, Reply reply) => await frames.Send(reply.Code, reply.Message).ConfigureAwait(false);

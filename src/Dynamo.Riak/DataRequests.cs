@@ -18,16 +18,16 @@ internal static class DataRequests
         var error = Name(node, request.Type, request.Bucket, request.Key, out var key, out var target);
         if (error.Length > 0) return Reply.Error(error);
         var bucket = node.Properties(key.Bucket);
-        var quorums = new Sizes(bucket, request.NVal);
+        var quorums = new RiakQuorums(bucket, request.NVal);
         var options = new GetOptions
         {
-            R = quorums.ReadSome(request.HasR, request.R, bucket.R),
+            R = quorums.ReadNonZero(request.HasR, request.R, bucket.R),
             PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
             BasicQuorum = request.HasBasicQuorum ? request.BasicQuorum : null,
             NotFoundOk = request.HasNotfoundOk ? request.NotfoundOk : null,
             Timeout = ObjectRequests.Timeout(request.Timeout),
         };
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PR = options.R.Or(bucket.R) };
         var result = await target.Read(options).ConfigureAwait(false);
@@ -39,38 +39,38 @@ internal static class DataRequests
 
     public static async Task<Reply> Update(INodePort node, DtUpdateReq request)
     {
-        if (request.Op is null) return Reply.Lacks("op");
+        if (request.Op is null) return Reply.MissingField("op");
         var generatedKey = request.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
         var error = Name(node, request.Type, request.Bucket, generatedKey ?? request.Key, out var key, out var target);
         DataOperation operation = default;
         if (error.Length == 0) error = DataMessages.Read(request.Op, !request.Context.IsEmpty, out operation);
         if (error.Length > 0) return Reply.Error(error);
         var bucket = node.Properties(key.Bucket);
-        var quorums = new Sizes(bucket, request.NVal);
+        var quorums = new RiakQuorums(bucket, request.NVal);
         var options = new PutOptions
         {
-            W = quorums.ReadSome(request.HasW, request.W, bucket.W),
+            W = quorums.ReadNonZero(request.HasW, request.W, bucket.W),
             PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
             DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
             Timeout = ObjectRequests.Timeout(request.Timeout),
             ReturnBody = request.ReturnBody,
         }.ConfirmedBy(quorums.ReadConfirms(request.HasNodeConfirms, request.NodeConfirms), bucket);
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PW = options.W.Or(bucket.W) };
         var result = await target.Update(operation, request.Context.Memory, options).ConfigureAwait(false);
         return result.Outcome is not Stored ? Reply.Failure(result.Outcome)
-            : DataMessages.Write(generatedKey, request.ReturnBody ? result : new DataAnswer(result.Outcome), request.IncludeContext);
+            : DataMessages.Write(generatedKey, request.ReturnBody ? result : new DataTypeResult(result.Outcome), request.IncludeContext);
     }
 
     private static string Name(
         INodePort node, ByteString type, ByteString bucket, ByteString name, out Key key, out DataTarget target)
     {
         target = null!;
-        var error = Names.Key(node, type, bucket, name, out key);
-        return error == Names.NoType ? $"Error no bucket type `<<\"{type.ToStringUtf8()}\">>`"
+        var error = RiakNames.Key(node, type, bucket, name, out key);
+        return error == RiakNames.NoType ? $"Error no bucket type `<<\"{type.ToStringUtf8()}\">>`"
             : error.Length > 0 ? error
-            : DataTarget.TryName(node, key, out target);
+            : DataTarget.Resolve(node, key, out target);
     }
 }
 
@@ -105,7 +105,7 @@ internal static class DataMessages
     }
 
     /// <summary>Builds the response to a fetch.</summary>
-    public static Reply Write(DataKind kind, DataAnswer result, bool withContext)
+    public static Reply Write(DataKind kind, DataTypeResult result, bool withContext)
     {
         var message = new DtFetchResp
         {
@@ -118,7 +118,7 @@ internal static class DataMessages
                 _ => Fetched.Gset,
             },
         };
-        if (result.Value is not { } value) return Reply.To(Codes.FetchData, message);
+        if (result.Value is not { } value) return Reply.To(MessageCodes.FetchData, message);
         if (withContext && !result.Context.IsEmpty) message.Context = UnsafeByteOperations.UnsafeWrap(result.Context);
         message.Value = new DtValue();
         if (value.Kind == DataKind.Counter && Fits(value)) message.Value.CounterValue = (long)value.Number;
@@ -126,29 +126,29 @@ internal static class DataMessages
         (value.Kind == DataKind.GrowOnlySet ? message.Value.GsetValue : message.Value.SetValue)
             .AddRange(value.Elements.Select(Bytes));
         return Fits(value) && Write(value, message.Value.MapValue)
-            ? Reply.To(Codes.FetchData, message) : Reply.Error(TooLarge);
+            ? Reply.To(MessageCodes.FetchData, message) : Reply.Error(TooLarge);
     }
 
     /// <summary>Builds the response to an update, including the key if the server generated it.</summary>
-    public static Reply Write(ByteString? generatedKey, DataAnswer result, bool withContext)
+    public static Reply Write(ByteString? generatedKey, DataTypeResult result, bool withContext)
     {
         var message = new DtUpdateResp();
         if (generatedKey is not null) message.Key = generatedKey;
-        if (result.Value is not { } value) return Reply.To(Codes.UpdateData, message);
+        if (result.Value is not { } value) return Reply.To(MessageCodes.UpdateData, message);
         if (withContext && !result.Context.IsEmpty) message.Context = UnsafeByteOperations.UnsafeWrap(result.Context);
         if (value.Kind == DataKind.Counter && Fits(value)) message.CounterValue = (long)value.Number;
         if (value.Kind == DataKind.HyperLogLog) message.HllValue = (ulong)value.Number;
         (value.Kind == DataKind.GrowOnlySet ? message.GsetValue : message.SetValue)
             .AddRange(value.Elements.Select(Bytes));
         return Fits(value) && Write(value, message.MapValue)
-            ? Reply.To(Codes.UpdateData, message) : Reply.Error(TooLarge);
+            ? Reply.To(MessageCodes.UpdateData, message) : Reply.Error(TooLarge);
     }
 
     private static string Set(
         DataUpdate to, DataPath path, RepeatedField<ByteString> adds, RepeatedField<ByteString> removes, bool hasContext)
     {
         if (adds.Count + removes.Count == 0) to.Create(path);
-        DataForm.Change(to, path, [
+        DataOperationParser.ApplyElementChanges(to, path, [
             .. adds.Select(static element => new ElementChange(element.Memory)),
             .. removes.Select(static element => new ElementChange(element.Memory, Removes: true)),
         ], hasContext);
@@ -179,7 +179,7 @@ internal static class DataMessages
         switch (path.Kind)
         {
             case DataKind.Counter when update.CounterOp is { } add:
-                return DataForm.TryAdd(to, path, Delta(add));
+                return DataOperationParser.IncrementField(to, path, Delta(add));
             case DataKind.Set when update.SetOp is { } set:
                 return Set(to, path, set.Adds, set.Removes, hasContext);
             case DataKind.Register when update.HasRegisterOp:

@@ -20,11 +20,11 @@ public sealed class DynamoRiak : IAsyncDisposable
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5), DrainPollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly byte[] RejectionFrame = Frames.Of(Reply.Error("This node has too many open connections."));
     private readonly KestrelServer _kestrel;
-    private readonly Server _server;
+    private readonly RiakServerState _server;
     private readonly Secrets _secrets;
     private int _disposed;
 
-    private DynamoRiak(KestrelServer kestrel, Server server, Secrets secrets)
+    private DynamoRiak(KestrelServer kestrel, RiakServerState server, Secrets secrets)
     {
         _kestrel = kestrel;
         _server = server;
@@ -51,7 +51,7 @@ public sealed class DynamoRiak : IAsyncDisposable
                 + "but no certificate is set.");
         var address = await DynamoHttp.Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The Protocol Buffers port");
-        var server = new Server(node, options, secrets);
+        var server = new RiakServerState(node, options, secrets);
         var listen = new KestrelServerOptions();
         listen.Listen(address, options.Port, port => port.Run(async connection =>
         {
@@ -62,7 +62,7 @@ public sealed class DynamoRiak : IAsyncDisposable
         var transport = new SocketTransportFactory(
             Options.Create(new SocketTransportOptions { UnsafePreferInlineScheduling = true }),
             NullLoggerFactory.Instance);
-        var kestrel = new KestrelServer(Options.Create(listen), options.Connections.Before(transport, options.Log, RejectionFrame), NullLoggerFactory.Instance);
+        var kestrel = new KestrelServer(Options.Create(listen), options.Connections.Wrap(transport, options.Log, RejectionFrame), NullLoggerFactory.Instance);
         var started = new DynamoRiak(kestrel, server, secrets);
         try
         {
@@ -72,7 +72,7 @@ public sealed class DynamoRiak : IAsyncDisposable
         {
             await started.DisposeAsync().ConfigureAwait(false);
             if (ex is OperationCanceledException) throw;
-            throw new HttpStartException(DynamoHttp.WhyNot(options, ex), ex);
+            throw new HttpStartException(DynamoHttp.DescribeBindFailure(options, ex), ex);
         }
 
         started.Port = new Uri(kestrel.Features.Get<IServerAddressesFeature>()!.Addresses.First()).Port;

@@ -8,16 +8,16 @@ using Google.Protobuf;
 namespace Dynamo.Riak;
 
 /// <summary>A frame header.</summary>
-/// <param name="Code">The message code; see <see cref="Codes"/>.</param>
+/// <param name="Code">The message code; see <see cref="MessageCodes"/>.</param>
 /// <param name="Length">The message length, in bytes.</param>
-internal readonly record struct FrameHead(byte Code, long Length);
+internal readonly record struct RiakFrameHeader(byte Code, long Length);
 
 /// <summary>Reads and writes length-prefixed frames, with bounded memory and timeouts.</summary>
 /// <remarks>
 /// <code>
 ///   4 bytes  length of the rest, big-endian      1 byte  code      the message
 /// </code>
-/// A client that is sending a frame or reading a response must make progress within <see cref="MaxWait"/>.
+/// A client that is sending a frame or reading a response must make progress within <see cref="IoTimeout"/>.
 /// An authenticated client may stay idle between frames indefinitely.
 /// </remarks>
 internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider time)
@@ -25,7 +25,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
     private const int HeaderBytes = 5, ChunkBytes = 16 << 10;
 
     /// <summary>The timeout for each read or write.</summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan IoTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Encodes a short reply as a complete frame.</summary>
     public static byte[] Of(Reply reply)
@@ -41,7 +41,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
     /// <summary>Reads the next frame header. Returns null at the end of the connection.</summary>
     /// <param name="mayIdle">Whether to wait indefinitely for the frame to start.</param>
     /// <exception cref="TimeoutException">The client stalled in mid-frame, or was idle for too long.</exception>
-    public async ValueTask<FrameHead?> Next(bool mayIdle = true)
+    public async ValueTask<RiakFrameHeader?> Next(bool mayIdle = true)
     {
         if (await ReadAtLeast(HeaderBytes, applyTimeout: !mayIdle).ConfigureAwait(false) is not { } buffer) return null;
         var head = new byte[HeaderBytes];
@@ -49,7 +49,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
         input.AdvanceTo(buffer.GetPosition(HeaderBytes));
         var length = BinaryPrimitives.ReadUInt32BigEndian(head);
         // A frame without a code is invalid.
-        return length == 0 ? null : new FrameHead(head[^1], length - 1L);
+        return length == 0 ? null : new RiakFrameHeader(head[^1], length - 1L);
     }
 
     /// <summary>Reads the current frame's message. Returns null if the connection ends first.</summary>
@@ -57,7 +57,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
     /// The message is malformed. The frame is still consumed.
     /// </exception>
     /// <inheritdoc cref="Next" path="/exception"/>
-    public async ValueTask<T?> Message<T>(FrameHead head, MessageParser<T> parser)
+    public async ValueTask<T?> Message<T>(RiakFrameHeader head, MessageParser<T> parser)
         where T : class, IMessage<T>
     {
         if (head.Length == 0) return parser.ParseFrom(ReadOnlySequence<byte>.Empty);
@@ -75,7 +75,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
 
     /// <summary>Discards the current frame's message. Returns false if the connection ends first.</summary>
     /// <inheritdoc cref="Next" path="/exception"/>
-    public async ValueTask<bool> Skip(FrameHead head)
+    public async ValueTask<bool> Skip(RiakFrameHeader head)
     {
         for (var left = head.Length; left > 0;)
         {
@@ -117,7 +117,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
     private async ValueTask<bool> Flush()
     {
         var sending = output.FlushAsync();
-        var sent = sending.IsCompletedSuccessfully ? sending.Result : await sending.AsTask().WaitAsync(MaxWait, time).ConfigureAwait(false);
+        var sent = sending.IsCompletedSuccessfully ? sending.Result : await sending.AsTask().WaitAsync(IoTimeout, time).ConfigureAwait(false);
         return !sent.IsCompleted && !sent.IsCanceled;
     }
 
@@ -128,7 +128,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
         {
             var reading = input.ReadAsync();
             var read = reading.IsCompletedSuccessfully ? reading.Result
-                : applyTimeout ? await reading.AsTask().WaitAsync(MaxWait, time).ConfigureAwait(false)
+                : applyTimeout ? await reading.AsTask().WaitAsync(IoTimeout, time).ConfigureAwait(false)
                 : await reading.ConfigureAwait(false);
             if (read.Buffer.Length >= bytes) return read.Buffer;
             applyTimeout |= !read.Buffer.IsEmpty;
@@ -140,7 +140,7 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
 
 /// <summary>Message codes. A successful response's code is the request's code plus one.</summary>
 /// <remarks>Bucket type requests use the response codes of the corresponding bucket requests.</remarks>
-internal static class Codes
+internal static class MessageCodes
 {
     public const byte Error = 0, Ping = 1, GetClientId = 3, SetClientId = 5, GetServerInfo = 7, Get = 9, Put = 11,
         Delete = 13, ListBuckets = 15,
@@ -149,7 +149,7 @@ internal static class Codes
         GetCounter = 52, FetchData = 80, UpdateData = 82, Authenticate = 253, StartTls = 255;
 
     /// <summary>Returns the permission that a message requires, or null if it is not supported.</summary>
-    public static Right? Needs(byte code) => code switch
+    public static Right? RequiredRight(byte code) => code switch
     {
         Ping or Authenticate or StartTls => Right.None,
         GetClientId or SetClientId or GetServerInfo or Get or ListBuckets or ListKeys or GetBucket or GetBucketType or Preflist
@@ -166,7 +166,7 @@ internal static class Codes
 /// The request's n_val, or 0 for the bucket's. Symbolic quorums are resolved against it, but all of the bucket's
 /// replicas are still read and written.
 /// </param>
-internal sealed class Sizes(BucketProperties bucket, uint n = 0)
+internal sealed class RiakQuorums(BucketProperties bucket, uint n = 0)
 {
     private const uint One = uint.MaxValue - 1, Quorum = uint.MaxValue - 2, All = uint.MaxValue - 3,
         Default = uint.MaxValue - 4;
@@ -175,25 +175,25 @@ internal sealed class Sizes(BucketProperties bucket, uint n = 0)
     private static readonly QuorumSize SymbolicOne = QuorumSize.TryParse("one", out var one) ? one : QuorumSize.One;
 
     /// <summary>Whether a quorum exceeded n_val, or the request's n_val exceeded the bucket's.</summary>
-    public bool IsViolated { get; private set; } = n > bucket.NVal;
+    public bool ExceedsNVal { get; private set; } = n > bucket.NVal;
 
     /// <summary>Decodes a quorum field. An unset field falls back to the bucket's quorum.</summary>
     public QuorumSize Read(bool isSet, uint raw, QuorumSize bucketDefault)
     {
         if (isSet && raw < Default)
         {
-            IsViolated |= raw > (n == 0 ? (uint)bucket.NVal : n);
-            return IsViolated ? default : QuorumSize.Of((int)raw);
+            ExceedsNVal |= raw > (n == 0 ? (uint)bucket.NVal : n);
+            return ExceedsNVal ? default : QuorumSize.Of((int)raw);
         }
 
         var size = default(QuorumSize);
         if (isSet) TryRead(raw, out size);
-        if (n == 0 || IsViolated) return size;
+        if (n == 0 || ExceedsNVal) return size;
         return QuorumSize.Of(Math.Min(size.Or(bucketDefault).Resolve((int)n), (int)n));
     }
 
     /// <summary>Decodes r or w, treating 0 as unset because some clients send it by default.</summary>
-    public QuorumSize ReadSome(bool isSet, uint raw, QuorumSize bucketDefault) =>
+    public QuorumSize ReadNonZero(bool isSet, uint raw, QuorumSize bucketDefault) =>
         Read(isSet && raw > 0, raw, bucketDefault);
 
     /// <summary>Decodes node_confirms, which has no fallback.</summary>

@@ -16,7 +16,7 @@ internal static class IndexRequests
     {
         if (Read(node, request, out var query) is { Length: > 0 } error) return await Send(frames, Reply.Error(error)).ConfigureAwait(false);
         var response = new RpbIndexResp();
-        using var reservation = new AnswerInOnePiece();
+        using var reservation = new ResponseBufferReservation();
         var (count, bytes, last) = (0L, 0L, default(IndexPlace));
         await foreach (var page in query.Pages(node, cancel).ConfigureAwait(false))
         {
@@ -26,13 +26,13 @@ internal static class IndexRequests
             foreach (var match in matches.Places)
             {
                 bytes += match.Term.Length + match.Name.Length + MatchOverheadBytes;
-                if (query.ShowsTerms) response.Results.Add(new RpbPair { Key = Wrap(query.TermOf(match)), Value = Wrap(match.Name) });
+                if (query.IncludesTerms) response.Results.Add(new RpbPair { Key = Wrap(query.TermOf(match)), Value = Wrap(match.Name) });
                 else response.Keys.Add(Wrap(match.Name));
             }
 
             if (request.Stream)
             {
-                if (!await Send(frames, Reply.To(Codes.Index, response)).ConfigureAwait(false)) return false;
+                if (!await Send(frames, Reply.To(MessageCodes.Index, response)).ConfigureAwait(false)) return false;
                 response = new RpbIndexResp();
             }
             else if (!reservation.TryGrow(bytes))
@@ -43,18 +43,18 @@ internal static class IndexRequests
 
         if (query.Continuation(count, last) is { } continuation) response.Continuation = ByteString.CopyFromUtf8(continuation);
         if (request.Stream) response.Done = true;
-        return await Send(frames, Reply.To(Codes.Index, response)).ConfigureAwait(false);
+        return await Send(frames, Reply.To(MessageCodes.Index, response)).ConfigureAwait(false);
     }
 
     private static string Read(INodePort node, RpbIndexReq request, out IndexQuery query)
     {
         query = null!;
-        if (Names.OnlyBucket(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error) return error;
+        if (RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error) return error;
         var (field, isRange) = (request.Index.ToStringUtf8(), request.Qtype == RpbIndexReq.Types.IndexQueryType.Range);
         var missingField = field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase) ? ""
             : !isRange ? request.HasKey ? "" : "key"
             : !request.HasRangeMin ? "range_min" : !request.HasRangeMax ? "range_max" : "";
-        if (missingField.Length > 0) return Reply.SentenceOfLack(missingField);
+        if (missingField.Length > 0) return Reply.MissingFieldMessage(missingField);
         error = IndexQuery.Read(
             bucket, field, (isRange ? request.RangeMin : request.Key).ToByteArray(), isRange ? request.RangeMax.ToByteArray() : null,
             request.TermRegex.ToStringUtf8(), request.Continuation.ToStringUtf8(), out query);

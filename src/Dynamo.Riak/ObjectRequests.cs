@@ -12,21 +12,21 @@ internal static class ObjectRequests
 {
     public static async Task<Reply> Get(INodePort node, RpbGetReq request)
     {
-        var error = Names.Key(node, request.Type, request.Bucket, request.Key, out var key);
+        var error = RiakNames.Key(node, request.Type, request.Bucket, request.Key, out var key);
         if (error.Length > 0) return Reply.Error(error);
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
-        var quorums = new Sizes(bucket, request.NVal);
+        var quorums = new RiakQuorums(bucket, request.NVal);
         var options = new GetOptions
         {
-            R = quorums.ReadSome(request.HasR, request.R, bucket.R),
+            R = quorums.ReadNonZero(request.HasR, request.R, bucket.R),
             PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
             BasicQuorum = request.HasBasicQuorum ? request.BasicQuorum : null,
             NotFoundOk = request.HasNotfoundOk ? request.NotfoundOk : null,
             Timeout = Timeout(request.Timeout),
             PlainContext = true,
         };
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         // A strict quorum: only owners count, not fallbacks.
         if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PR = options.R.Or(bucket.R) };
@@ -34,42 +34,42 @@ internal static class ObjectRequests
         return outcome switch
         {
             Found found when request.HasIfModified && ContextCodec.AreOfSameVersions(found.Context.Span, request.IfModified.Span) =>
-                Reply.To(Codes.Get, new RpbGetResp { Unchanged = true }),
-            Found found => Reply.To(Codes.Get, new RpbGetResp
+                Reply.To(MessageCodes.Get, new RpbGetResp { Unchanged = true }),
+            Found found => Reply.To(MessageCodes.Get, new RpbGetResp
             {
-                Content = { Contents.Write(found.Siblings, request.Head) },
+                Content = { RiakContents.Write(found.Siblings, request.Head) },
                 Vclock = Bytes(found.Context),
             }),
             NotFound { Context.Length: > 0 } deleted when request.Deletedvclock =>
-                Reply.To(Codes.Get, new RpbGetResp { Vclock = Bytes(deleted.Context) }),
-            NotFound => Reply.To(Codes.Get, new RpbGetResp()),
+                Reply.To(MessageCodes.Get, new RpbGetResp { Vclock = Bytes(deleted.Context) }),
+            NotFound => Reply.To(MessageCodes.Get, new RpbGetResp()),
             _ => Reply.Failure(outcome),
         };
     }
 
     public static async Task<Reply> Put(INodePort node, RpbPutReq request, int maxValueBytes)
     {
-        if (request.Content is null) return Reply.Lacks("content");
+        if (request.Content is null) return Reply.MissingField("content");
         var generatedKey = request.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
-        var error = Names.Key(node, request.Type, request.Bucket, generatedKey ?? request.Key, out var key);
+        var error = RiakNames.Key(node, request.Type, request.Bucket, generatedKey ?? request.Key, out var key);
         Value value = null!;
-        if (error.Length == 0) error = Contents.Read(request.Content, out value);
+        if (error.Length == 0) error = RiakContents.Read(request.Content, out value);
         if (error.Length > 0) return Reply.Error(error);
         if (request.Content.Value.Length > maxValueBytes)
             return Reply.Error($"The value exceeds the limit of {maxValueBytes} bytes.");
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
-        var quorums = new Sizes(bucket, request.NVal);
+        var quorums = new RiakQuorums(bucket, request.NVal);
         var options = new PutOptions
         {
-            W = quorums.ReadSome(request.HasW, request.W, bucket.W),
+            W = quorums.ReadNonZero(request.HasW, request.W, bucket.W),
             PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
             DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
             Timeout = Timeout(request.Timeout),
             ReturnBody = request.ReturnBody || request.ReturnHead,
         };
         var confirms = quorums.ReadConfirms(request.HasNodeConfirms, request.NodeConfirms);
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         options = options.ConfirmedBy(confirms, bucket);
         if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             options = options with { PW = options.W.Or(bucket.W) };
@@ -77,11 +77,11 @@ internal static class ObjectRequests
         ReadOnlyMemory<byte> context = request.Vclock.Memory;
         if (request.IfNoneMatch || request.IfNotModified)
         {
-            var current = await CurrentState.Read(node, key, new GetOptions { Timeout = options.Timeout }).ConfigureAwait(false);
+            var current = await CurrentKeyState.Read(node, key, new GetOptions { Timeout = options.Timeout }).ConfigureAwait(false);
             if (current.Failure is not null) return Reply.Failure(current.Failure);
             if (request.IfNoneMatch && current.Etag is not null) return Reply.Error("match_found");
             if (request is { IfNoneMatch: false } && current.Etag is null) return Reply.Error("notfound");
-            if (request is { IfNoneMatch: false } && !current.IsStill(context)) return Reply.Error("modified");
+            if (request is { IfNoneMatch: false } && !current.MatchesContext(context)) return Reply.Error("modified");
             // With no live value, the write supersedes any tombstone.
             if (context.IsEmpty && current.Etag is null) context = current.Context;
         }
@@ -92,48 +92,48 @@ internal static class ObjectRequests
         if (generatedKey is not null) response.Key = generatedKey;
         if (options.ReturnBody)
         {
-            response.Content.AddRange(Contents.Write(stored.Siblings, request.ReturnHead));
+            response.Content.AddRange(RiakContents.Write(stored.Siblings, request.ReturnHead));
             response.Vclock = Bytes(stored.Context);
         }
 
-        return Reply.To(Codes.Put, response);
+        return Reply.To(MessageCodes.Put, response);
     }
 
     public static async Task<Reply> Delete(INodePort node, RpbDelReq request)
     {
-        var error = Names.Key(node, request.Type, request.Bucket, request.Key, out var key);
+        var error = RiakNames.Key(node, request.Type, request.Bucket, request.Key, out var key);
         if (error.Length > 0) return Reply.Error(error);
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
-        var quorums = new Sizes(bucket, request.NVal);
-        var rw = quorums.ReadSome(request.HasRw, request.Rw, bucket.RW);
+        var quorums = new RiakQuorums(bucket, request.NVal);
+        var rw = quorums.ReadNonZero(request.HasRw, request.Rw, bucket.RW);
         var query = new OperationQuery(
             new GetOptions
             {
-                R = quorums.ReadSome(request.HasR, request.R, bucket.R).Or(rw),
+                R = quorums.ReadNonZero(request.HasR, request.R, bucket.R).Or(rw),
                 PR = quorums.Read(request.HasPr, request.Pr, bucket.PR),
                 Timeout = Timeout(request.Timeout),
             },
             new PutOptions
             {
-                W = quorums.ReadSome(request.HasW, request.W, bucket.W).Or(rw),
+                W = quorums.ReadNonZero(request.HasW, request.W, bucket.W).Or(rw),
                 PW = quorums.Read(request.HasPw, request.Pw, bucket.PW),
                 DW = quorums.Read(request.HasDw, request.Dw, bucket.DW),
                 Timeout = Timeout(request.Timeout),
             },
             null).ForDelete(bucket);
-        if (quorums.IsViolated) return Reply.Violation(bucket.NVal);
+        if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             query = query with { Put = query.Put with { PW = query.Put.W.Or(bucket.W) } };
         DataTarget data = null!;
         var isData = bucket.DataType is not (null or DataKind.Counter);
-        if (isData && DataTarget.TryName(node, key, out data) is { Length: > 0 } nameError) return Reply.Error(nameError);
+        if (isData && DataTarget.Resolve(node, key, out data) is { Length: > 0 } nameError) return Reply.Error(nameError);
         var outcome = isData ? await data.Delete(request.Vclock.Memory, query.Get, query.Put).ConfigureAwait(false)
             : await node.Execute(new DeleteRequest(key, request.Vclock.Memory, query.Put, query.Get)).ConfigureAwait(false);
         // Some clients delete a missing key using another key's context, and Riak accepts that.
         if (outcome is BadContext && await node.Execute(new GetRequest(key, query.Get)).ConfigureAwait(false) is NotFound)
-            return Reply.To(Codes.Delete);
-        return outcome is Stored or NotFound ? Reply.To(Codes.Delete) : Reply.Failure(outcome);
+            return Reply.To(MessageCodes.Delete);
+        return outcome is Stored or NotFound ? Reply.To(MessageCodes.Delete) : Reply.Failure(outcome);
     }
 
     /// <summary>Converts a timeout in milliseconds, capped at one hour. Returns null (the default) for 0.</summary>
@@ -148,37 +148,37 @@ internal static class ObjectRequests
 }
 
 /// <summary>Converts between values and RpbContent, using the same metadata layout as the HTTP API.</summary>
-internal static class Contents
+internal static class RiakContents
 {
     /// <summary>Converts a message to a value. Returns an error message, or "".</summary>
     public static string Read(RpbContent content, out Value value)
     {
-        var metadata = new KeptMetadata();
+        var metadata = new ValueMetadataBuilder();
         value = null!;
         foreach (var pair in content.Usermeta)
         {
             var name = pair.Key.ToStringUtf8();
             if (name.StartsWith(StoredHeader.Prefix, StringComparison.Ordinal))
                 return $"The metadata name {name} is reserved.";
-            metadata.Keep(name, Encoding.Latin1.GetString(pair.Value.Span));
+            metadata.Add(name, Encoding.Latin1.GetString(pair.Value.Span));
         }
 
         foreach (var field in content.Indexes.GroupBy(static pair => pair.Key.ToStringUtf8().ToLowerInvariant()))
-            if (metadata.KeepIndex(field.Key, field.Select(static pair => pair.Value.ToByteArray())) is { Length: > 0 } error) return error;
+            if (metadata.AddIndex(field.Key, field.Select(static pair => pair.Value.ToByteArray())) is { Length: > 0 } error) return error;
 
         var links = content.Links
             .Select(static link => LinkHeader.Write(link.Bucket.Span, link.Key.Span, link.Tag.Span));
-        metadata.KeepLinks(string.Join(", ", links));
+        metadata.AddLinks(string.Join(", ", links));
         if (content.Charset.Length > 0)
-            metadata.Keep(StoredHeader.CharsetEntry, Encoding.Latin1.GetString(content.Charset.Span));
-        if (SingleHeaders.Type(content.ContentType.ToStringUtf8()) is not { } type)
+            metadata.Add(StoredHeader.CharsetEntry, Encoding.Latin1.GetString(content.Charset.Span));
+        if (SingleValueHeaders.SingleContentType(content.ContentType.ToStringUtf8()) is not { } type)
             return "The value has several content types; only one is allowed.";
         value = new Value
         {
             Body = content.Value.Memory,
             ContentType = type.Length == 0 ? Value.DefaultContentType : type,
             ContentEncoding = content.ContentEncoding.ToStringUtf8(),
-            Metadata = metadata.Done(),
+            Metadata = metadata.Build(),
         };
         return value.Check();
     }

@@ -14,7 +14,7 @@ namespace Dynamo.Riak;
 
 /// <summary>One client connection. Each request is completed before the next one is read.</summary>
 /// <remarks>A rejected or malformed request gets an error response, and the connection stays open.</remarks>
-internal sealed class Session(ConnectionContext connection, Server server) : IAsyncDisposable
+internal sealed class Session(ConnectionContext connection, RiakServerState server) : IAsyncDisposable
 {
     // Riak's own wording, which clients may match on.
     private const string StartTlsFirst = "Security is enabled, please STARTTLS first";
@@ -25,7 +25,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
     private Frames _frames = new(connection.Transport.Input, connection.Transport.Output, server.Time);
     private SslStream? _tls;
     private ByteString _clientId = NoClientId;
-    private readonly ConnectionLimiter.Place? _slot = connection.Features.Get<ConnectionLimiter.Place>();
+    private readonly ConnectionLimiter.ConnectionSlot? _slot = connection.Features.Get<ConnectionLimiter.ConnectionSlot>();
     private byte[]? _tokenHash;
 
     /// <summary>Serves requests until the client disconnects, the server stops or a timeout expires.</summary>
@@ -52,7 +52,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
 
     private bool AwaitsTls => server.RequiresTls && _tls is null;
 
-    private bool MayIdle => !AwaitsTls && (_tokenHash is not null || !server.Secrets.AsksForToken);
+    private bool MayIdle => !AwaitsTls && (_tokenHash is not null || !server.Secrets.RequiresToken);
 
     private CancellationToken Closed => connection.ConnectionClosed;
 
@@ -62,14 +62,14 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
         ex is IOException or ConnectionAbortedException or OperationCanceledException or AuthenticationException;
 
     // Returns false if the connection has ended.
-    private async Task<bool> Serve(FrameHead head)
+    private async Task<bool> Serve(RiakFrameHeader head)
     {
         // As in Riak, this includes ping. It includes authentication, so no token is accepted in plaintext.
-        if (AwaitsTls && head.Code != Codes.StartTls)
+        if (AwaitsTls && head.Code != MessageCodes.StartTls)
             return await SkipAndReply(head, Reply.Error(StartTlsFirst)).ConfigureAwait(false);
 
         // Looked up for every message, so that revoking a token takes effect on open connections.
-        var grant = server.Secrets.AsksForToken ? _tokenHash is null ? Grant.Nothing : server.Secrets.Find(_tokenHash) : Grant.Everything;
+        var grant = server.Secrets.RequiresToken ? _tokenHash is null ? Grant.Anonymous : server.Secrets.Find(_tokenHash) : Grant.Unrestricted;
         if (grant is null)
         {
             // Close the connection, so that the client reconnects with a new token.
@@ -77,7 +77,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
             return false;
         }
 
-        if (grant != Grant.Nothing && !AwaitsTls) _slot?.Keep();
+        if (grant != Grant.Anonymous && !AwaitsTls) _slot?.MarkActive();
         if (CheckAdmission(head, grant) is { } rejection) return await SkipAndReply(head, rejection).ConfigureAwait(false);
         if (!server.Begin(out var overloaded)) return await _frames.Skip(head).ConfigureAwait(false) && await Send(Reply.Error(overloaded)).ConfigureAwait(false);
         try
@@ -101,105 +101,105 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
     }
 
     // Runs before the message body is read.
-    private Reply? CheckAdmission(FrameHead head, Grant grant)
+    private Reply? CheckAdmission(RiakFrameHeader head, Grant grant)
     {
         if (head.Length > server.MaxMessageBytes)
             return Reply.Error($"The message has {head.Length} bytes; the limit is {server.MaxMessageBytes}.");
-        var needed = Codes.Needs(head.Code) ?? Right.Read;
-        if (grant.May == Right.None && needed > Right.None)
+        var needed = MessageCodes.RequiredRight(head.Code) ?? Right.Read;
+        if (grant.Permission == Right.None && needed > Right.None)
             return Reply.Error(_tls is null && server.Secrets.Tls is not null
                 ? StartTlsFirst
                 : "This node requires a token: authenticate with it as the password first.");
-        if (grant.Refuse(needed) is { Length: > 0 } denied) return Reply.Error($"Permission denied: {denied}");
-        if (Codes.Needs(head.Code) is null) return Unknown(head);
-        var accessesKeys = head.Code is Codes.Get or Codes.Put or Codes.Delete or Codes.GetCounter or Codes.UpdateCounter
-            or Codes.FetchData or Codes.UpdateData or Codes.Index;
+        if (grant.Authorize(needed) is { Length: > 0 } denied) return Reply.Error($"Permission denied: {denied}");
+        if (MessageCodes.RequiredRight(head.Code) is null) return Unknown(head);
+        var accessesKeys = head.Code is MessageCodes.Get or MessageCodes.Put or MessageCodes.Delete or MessageCodes.GetCounter or MessageCodes.UpdateCounter
+            or MessageCodes.FetchData or MessageCodes.UpdateData or MessageCodes.Index;
         return accessesKeys && server.Node.Refusal() is { } overloaded ? Reply.Failure(overloaded) : null;
     }
 
-    private static Reply Unknown(FrameHead head) => Reply.Error($"Unknown message code: {head.Code}");
+    private static Reply Unknown(RiakFrameHeader head) => Reply.Error($"Unknown message code: {head.Code}");
 
-    private Task<bool> Dispatch(FrameHead head)
+    private Task<bool> Dispatch(RiakFrameHeader head)
     {
         var node = server.Node;
         return head.Code switch
         {
-            Codes.Get => Handle(head, RpbGetReq.Parser, request => ObjectRequests.Get(node, request)),
-            Codes.Put => Handle(head, RpbPutReq.Parser, request => ObjectRequests.Put(node, request, server.MaxValueBytes)),
-            Codes.Delete => Handle(head, RpbDelReq.Parser, request => ObjectRequests.Delete(node, request)),
-            Codes.GetCounter => Handle(head, RpbCounterGetReq.Parser, request => CounterRequests.Get(node, request)),
-            Codes.UpdateCounter => Handle(head, RpbCounterUpdateReq.Parser, request => CounterRequests.Update(node, request)),
-            Codes.FetchData => Handle(head, DtFetchReq.Parser, request => DataRequests.Fetch(node, request)),
-            Codes.UpdateData => Handle(head, DtUpdateReq.Parser, request => DataRequests.Update(node, request)),
-            Codes.GetBucket => Handle(
+            MessageCodes.Get => Handle(head, RpbGetReq.Parser, request => ObjectRequests.Get(node, request)),
+            MessageCodes.Put => Handle(head, RpbPutReq.Parser, request => ObjectRequests.Put(node, request, server.MaxValueBytes)),
+            MessageCodes.Delete => Handle(head, RpbDelReq.Parser, request => ObjectRequests.Delete(node, request)),
+            MessageCodes.GetCounter => Handle(head, RpbCounterGetReq.Parser, request => CounterRequests.Get(node, request)),
+            MessageCodes.UpdateCounter => Handle(head, RpbCounterUpdateReq.Parser, request => CounterRequests.Update(node, request)),
+            MessageCodes.FetchData => Handle(head, DtFetchReq.Parser, request => DataRequests.Fetch(node, request)),
+            MessageCodes.UpdateData => Handle(head, DtUpdateReq.Parser, request => DataRequests.Update(node, request)),
+            MessageCodes.GetBucket => Handle(
                 head, RpbGetBucketReq.Parser, request => Task.FromResult(BucketRequests.Get(node, request))),
-            Codes.SetBucket => Handle(head, RpbSetBucketReq.Parser, request => BucketRequests.Set(node, request)),
-            Codes.ResetBucket => Handle(head, RpbGetBucketReq.Parser, request => BucketRequests.Reset(node, request)),
-            Codes.GetBucketType => Handle(
+            MessageCodes.SetBucket => Handle(head, RpbSetBucketReq.Parser, request => BucketRequests.Set(node, request)),
+            MessageCodes.ResetBucket => Handle(head, RpbGetBucketReq.Parser, request => BucketRequests.Reset(node, request)),
+            MessageCodes.GetBucketType => Handle(
                 head, RpbGetBucketTypeReq.Parser, request => Task.FromResult(BucketRequests.GetType(node, request))),
-            Codes.SetBucketType => Handle(head, RpbSetBucketTypeReq.Parser, request => BucketRequests.SetType(node, request)),
-            Codes.Preflist => Handle(head, RpbGetBucketKeyPreflistReq.Parser, request => BucketRequests.Preflist(node, request)),
-            Codes.ListKeys => Stream(
+            MessageCodes.SetBucketType => Handle(head, RpbSetBucketTypeReq.Parser, request => BucketRequests.SetType(node, request)),
+            MessageCodes.Preflist => Handle(head, RpbGetBucketKeyPreflistReq.Parser, request => BucketRequests.Preflist(node, request)),
+            MessageCodes.ListKeys => Stream(
                 head, RpbListKeysReq.Parser, request => ListRequests.Keys(_frames, node, request, Closed)),
-            Codes.ListBuckets => Stream(
+            MessageCodes.ListBuckets => Stream(
                 head, RpbListBucketsReq.Parser, request => ListRequests.Buckets(_frames, node, request, Closed)),
-            Codes.Index => Stream(head, RpbIndexReq.Parser, request => IndexRequests.Find(_frames, node, request, Closed)),
-            Codes.Ping => Ping(head),
-            Codes.GetClientId => SkipAndReply(head, Reply.To(Codes.GetClientId, new RpbClientId { ClientId = _clientId })),
-            Codes.SetClientId => Handle(head, RpbClientId.Parser, SetClientId),
-            Codes.GetServerInfo => SkipAndReply(head, Reply.To(Codes.GetServerInfo, new RpbGetServerInfoResp
+            MessageCodes.Index => Stream(head, RpbIndexReq.Parser, request => IndexRequests.Find(_frames, node, request, Closed)),
+            MessageCodes.Ping => Ping(head),
+            MessageCodes.GetClientId => SkipAndReply(head, Reply.To(MessageCodes.GetClientId, new RpbClientId { ClientId = _clientId })),
+            MessageCodes.SetClientId => Handle(head, RpbClientId.Parser, SetClientId),
+            MessageCodes.GetServerInfo => SkipAndReply(head, Reply.To(MessageCodes.GetServerInfo, new RpbGetServerInfoResp
             {
                 Node = ByteString.CopyFromUtf8(node.Self.Name),
                 ServerVersion = ByteString.CopyFromUtf8(StatsEndpoint.RiakVersion),
             })),
             // Clients that use TLS always authenticate.
-            Codes.Authenticate when server.Secrets is { AsksForToken: true } or { Tls: not null } => Handle(head, RpbAuthReq.Parser, Authenticate),
-            Codes.StartTls when _tls is null => StartTls(head),
-            Codes.MapReduce => SkipAndReply(
+            MessageCodes.Authenticate when server.Secrets is { RequiresToken: true } or { Tls: not null } => Handle(head, RpbAuthReq.Parser, Authenticate),
+            MessageCodes.StartTls when _tls is null => StartTls(head),
+            MessageCodes.MapReduce => SkipAndReply(
                 head,
                 Reply.Error("MapReduce is not supported; read or list the keys and compute in the client.")),
-            Codes.Search => SkipAndReply(head, Reply.Error("Search is not supported.")),
+            MessageCodes.Search => SkipAndReply(head, Reply.Error("Search is not supported.")),
             _ => SkipAndReply(head, Unknown(head)),
         };
     }
 
-    private async Task<bool> Handle<T>(FrameHead head, MessageParser<T> parser, Func<T, Task<Reply>> handler)
+    private async Task<bool> Handle<T>(RiakFrameHeader head, MessageParser<T> parser, Func<T, Task<Reply>> handler)
         where T : class, IMessage<T> =>
         await _frames.Message(head, parser).ConfigureAwait(false) is { } request && await Send(await handler(request).ConfigureAwait(false)).ConfigureAwait(false);
 
-    private async Task<bool> Stream<T>(FrameHead head, MessageParser<T> parser, Func<T, Task<bool>> handler)
+    private async Task<bool> Stream<T>(RiakFrameHeader head, MessageParser<T> parser, Func<T, Task<bool>> handler)
         where T : class, IMessage<T> =>
         await _frames.Message(head, parser).ConfigureAwait(false) is { } request && await handler(request).ConfigureAwait(false);
 
-    private async Task<bool> SkipAndReply(FrameHead head, Reply reply) => await _frames.Skip(head).ConfigureAwait(false) && await Send(reply).ConfigureAwait(false);
+    private async Task<bool> SkipAndReply(RiakFrameHeader head, Reply reply) => await _frames.Skip(head).ConfigureAwait(false) && await Send(reply).ConfigureAwait(false);
 
     private async Task<bool> Send(Reply reply) => await _frames.Send(reply.Code, reply.Message).ConfigureAwait(false);
 
     // Ping is the protocol's only probe, so it doubles as the readiness check.
-    private async Task<bool> Ping(FrameHead head) =>
-        await SkipAndReply(head, await HealthEndpoints.WhyNot(server.Node).ConfigureAwait(false) is { Length: > 0 } reason ? Reply.Error(reason) : Reply.To(Codes.Ping)).ConfigureAwait(false);
+    private async Task<bool> Ping(RiakFrameHeader head) =>
+        await SkipAndReply(head, await HealthEndpoints.NotReadyReason(server.Node).ConfigureAwait(false) is { Length: > 0 } reason ? Reply.Error(reason) : Reply.To(MessageCodes.Ping)).ConfigureAwait(false);
 
     private Task<Reply> SetClientId(RpbClientId request)
     {
         _clientId = request.ClientId;
-        return Task.FromResult(Reply.To(Codes.SetClientId));
+        return Task.FromResult(Reply.To(MessageCodes.SetClientId));
     }
 
     private Task<Reply> Authenticate(RpbAuthReq request)
     {
         var tokenHash = Grant.HashOf(request.Password.Span);
         _tokenHash = server.Secrets.Find(tokenHash) is null ? null : tokenHash;
-        return Task.FromResult(_tokenHash is null ? Reply.Error("Authentication failed") : Reply.To(Codes.Authenticate));
+        return Task.FromResult(_tokenHash is null ? Reply.Error("Authentication failed") : Reply.To(MessageCodes.Authenticate));
     }
 
     // Acknowledges in plaintext, then continues the connection over TLS.
-    private async Task<bool> StartTls(FrameHead head)
+    private async Task<bool> StartTls(RiakFrameHeader head)
     {
         if (server.Secrets.Tls is not { } options)
             return await SkipAndReply(head, Reply.Error("Security not enabled; STARTTLS not allowed.")).ConfigureAwait(false);
-        if (!await _frames.Skip(head).ConfigureAwait(false) || !await Send(new Reply(Codes.StartTls)).ConfigureAwait(false)) return false;
-        _tls = new SslStream(new TwoWayStream(connection.Transport));
-        using var timeout = new CancellationTokenSource(Frames.MaxWait, server.Time);
+        if (!await _frames.Skip(head).ConfigureAwait(false) || !await Send(new Reply(MessageCodes.StartTls)).ConfigureAwait(false)) return false;
+        _tls = new SslStream(new DuplexPipeStream(connection.Transport));
+        using var timeout = new CancellationTokenSource(Frames.IoTimeout, server.Time);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, timeout.Token);
         await _tls.AuthenticateAsServerAsync(options, cancel.Token).ConfigureAwait(false);
         _input = PipeReader.Create(_tls);
@@ -209,7 +209,7 @@ internal sealed class Session(ConnectionContext connection, Server server) : IAs
 }
 
 /// <summary>The state shared by all Protocol Buffers connections of a node: limits, tokens and certificate.</summary>
-internal sealed class Server(INodePort node, HttpOptions options, Secrets secrets)
+internal sealed class RiakServerState(INodePort node, HttpOptions options, Secrets secrets)
 {
     // Allowance for the key, metadata, context and encoding overhead.
     private const int MaxOverheadBytes = 256 << 10;
@@ -258,16 +258,16 @@ internal readonly record struct Reply(byte Code, IMessage? Message = null)
 
     /// <summary>Creates a Riak error response. Some clients match on the text.</summary>
     public static Reply Error(string text) =>
-        new(Codes.Error, new RpbErrorResp { Errmsg = ByteString.CopyFrom(text, Encoding.UTF8), Errcode = 0 });
+        new(MessageCodes.Error, new RpbErrorResp { Errmsg = ByteString.CopyFrom(text, Encoding.UTF8), Errcode = 0 });
 
     /// <summary>Creates the error for a missing required field. Missing strings are treated as empty instead.</summary>
-    public static Reply Lacks(string part) => Error(SentenceOfLack(part));
+    public static Reply MissingField(string part) => Error(MissingFieldMessage(part));
 
-    /// <inheritdoc cref="Lacks"/>
-    public static string SentenceOfLack(string part) => $"The message has no {part}.";
+    /// <inheritdoc cref="MissingField"/>
+    public static string MissingFieldMessage(string part) => $"The message has no {part}.";
 
     /// <summary>Creates the error for a quorum that exceeds n_val.</summary>
-    public static Reply Violation(int n) => Error($"{{n_val_violation,{n}}}");
+    public static Reply NValViolation(int n) => Error($"{{n_val_violation,{n}}}");
 
     /// <summary>Maps an unsuccessful outcome to an error response.</summary>
     public static Reply Failure(Outcome outcome) => outcome switch

@@ -8,14 +8,14 @@ internal sealed class FaultInjector
     private const long Second = 1_000_000;
     private readonly Simulator _simulator;
     private readonly Prng _random;
-    private readonly Administrators _administrators;
+    private readonly MembershipOperator _administrators;
     private bool _stopped;
 
     public FaultInjector(Simulator simulator)
     {
         _simulator = simulator;
         _random = new Prng(simulator.Environment.Seed ^ 0xFA117);
-        _administrators = new Administrators(simulator);
+        _administrators = new MembershipOperator(simulator);
     }
 
     /// <summary>Schedules each kind of fault to recur at its own interval.</summary>
@@ -25,7 +25,7 @@ internal sealed class FaultInjector
     }
 
     /// <summary>Whether every membership change that was started has completed.</summary>
-    public bool ChangesAreOver => _administrators.AreDone;
+    public bool MembershipChangesDone => _administrators.AreDone;
 
     /// <summary>Ends all faults: heals the network and disks, and starts all nodes. Clocks keep their skew.</summary>
     public void HealAll()
@@ -38,14 +38,14 @@ internal sealed class FaultInjector
         {
             node.PausedUntil = 0;
             node.DiskFailsUntil = 0;
-            node.Disk.Lies = false;
+            node.Disk.FakesSyncs = false;
             node.Disk.Flush();
             _simulator.Start(node);
         }
     }
 
     /// <summary>Corrects the clocks and restarts the nodes if the skew is too large, as an operator would.</summary>
-    public void MendClocks()
+    public void RepairClocks()
     {
         var (slowest, fastest) = _simulator.Clocks;
         if (fastest - slowest <= _simulator.Environment.Settings.MaxClockSkew.TotalMicroseconds / 2) return;
@@ -53,7 +53,7 @@ internal sealed class FaultInjector
         {
             if (node.Machine is null) continue;
             if (!_simulator.Stop(node)) _simulator.Kill(node);
-            node.Clock.SetRight();
+            node.Clock.Synchronize();
             _simulator.Start(node);
         }
     }
@@ -127,7 +127,7 @@ internal sealed class FaultInjector
                 Tell(paused.Name.Name, "pauses");
                 break;
             case FaultKind.ReplaceLiving:
-                if (_administrators.ChooseLiving() is { } living) Isolate(living, () => _administrators.ReplaceLiving(living));
+                if (_administrators.ChooseRunningMember() is { } living) Isolate(living, () => _administrators.ReplaceRunningMember(living));
                 break;
             default:
                 _administrators.Change(kind);
@@ -193,7 +193,7 @@ internal sealed class FaultInjector
         _simulator.After(duration, () =>
         {
             if (_stopped) return;
-            foreach (var (from, to) in connections) _simulator.Network.Join(from, to);
+            foreach (var (from, to) in connections) _simulator.Network.Reconnect(from, to);
             if (_simulator.Trace.Tells) Tell("", $"over: {what()}");
             then?.Invoke();
         });
@@ -226,12 +226,12 @@ internal sealed class FaultInjector
 
     private void StartFalseSyncs(SimulatedNode node)
     {
-        node.Disk.Lies = true;
+        node.Disk.FakesSyncs = true;
         Tell(node.Name.Name, "its disk starts to report false syncs");
         _simulator.After(Jitter(3 * Second), () =>
         {
-            if (!node.Disk.Lies) return;
-            node.Disk.Lies = false;
+            if (!node.Disk.FakesSyncs) return;
+            node.Disk.FakesSyncs = false;
             node.Disk.Flush();
         });
     }
@@ -241,7 +241,7 @@ internal sealed class FaultInjector
 
     private void Tell(string who, string what)
     {
-        if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, who, what);
+        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, who, what);
     }
 }
 

@@ -146,7 +146,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
     ];
 
     /// <summary>The profiles from which the data-types, indexes and linked profiles take their faults.</summary>
-    internal static readonly ImmutableArray<FaultProfile> OfData = [.. All.TakeWhile(static profile => profile.Name != Expiry)];
+    internal static readonly ImmutableArray<FaultProfile> BaseProfiles = [.. All.TakeWhile(static profile => profile.Name != Expiry)];
 
     /// <summary>Returns the profile with this name, or null if there is none.</summary>
     public static FaultProfile? Find(string name) => All.FirstOrDefault(profile => profile.Name == name);

@@ -117,7 +117,7 @@ internal sealed class HintStorm
         if (_simulator.HintsLeft > 0) return $"{_simulator.HintsLeft} hints are left 600 s after their owner's return.";
         if (!Drain()) return "The foreground requests did not finish after the storm.";
         _simulator.Run(10 * Second);
-        if (!_simulator.HasCalmed) return $"{_simulator.HintsLeft} hints are left after the storm.";
+        if (!_simulator.IsQuiescent) return $"{_simulator.HintsLeft} hints are left after the storm.";
         _simulator.Recorder.HintsDrained();
         return null;
     }
@@ -206,6 +206,6 @@ internal sealed class HintStorm
 
     private void Tell(string what)
     {
-        if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, Target.Name.Name, what);
+        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, Target.Name.Name, what);
     }
 }

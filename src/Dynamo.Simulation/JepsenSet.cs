@@ -101,7 +101,7 @@ internal sealed class JepsenSet
             for (var to = 0; to < 5; to++)
             {
                 if (from < 2 == to < 2) continue;
-                if (join) _simulator.Network.Join(from, to);
+                if (join) _simulator.Network.Reconnect(from, to);
                 else _simulator.Network.Cut(from, to);
             }
         }
@@ -131,7 +131,7 @@ internal sealed class JepsenSet
         _inFlight--;
         if (outcome is Stored) _acknowledged.Add(number);
         if (_simulator.Trace.Tells)
-            _simulator.Trace.Tell(_simulator.Now, node.Name.Name, $"add {number}: {Story.Of(outcome)}");
+            _simulator.Trace.WriteLine(_simulator.Now, node.Name.Name, $"add {number}: {TraceFormatter.Of(outcome)}");
         _simulator.After(1 + _random.Below((int)LongestPause), () => Add(node));
     }
 

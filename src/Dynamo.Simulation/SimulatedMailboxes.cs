@@ -13,7 +13,7 @@ internal sealed class SimulatedMailboxes(Prng random, Func<long> now)
     private readonly Dictionary<Mailbox, long> _stalledUntil = [];
 
     /// <summary>The maximum duration of a stall, in microseconds; 0 to disable stalls.</summary>
-    public int LongestStep { get; set; }
+    public int MaxStall { get; set; }
 
     /// <summary>Returns the index of the next input to process, or -1 to defer all of them.</summary>
     public int Next(IReadOnlyList<MailboxInput> waiting)
@@ -25,7 +25,7 @@ internal sealed class SimulatedMailboxes(Prng random, Func<long> now)
             var next = (start + i) % waiting.Count;
             var mailbox = waiting[next].Mailbox;
             if (IsStalled(mailbox)) continue;
-            if (LongestStep > 0 && random.Chance(0.001)) _stalledUntil[mailbox] = now() + random.Below(LongestStep);
+            if (MaxStall > 0 && random.Chance(0.001)) _stalledUntil[mailbox] = now() + random.Below(MaxStall);
             else return OldestOf(mailbox, waiting);
         }
 

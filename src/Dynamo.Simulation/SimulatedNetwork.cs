@@ -29,16 +29,16 @@ internal sealed class SimulatedNetwork
     public bool IsCut(int from, int to) => _cuts[(from * _maxNodes) + to] > 0;
 
     /// <summary>Whether no connection is cut.</summary>
-    public bool IsWhole => !_cuts.AsSpan().ContainsAnyExcept(0);
+    public bool IsFullyConnected => !_cuts.AsSpan().ContainsAnyExcept(0);
 
     /// <summary>Returns the factor by which a node's latencies are multiplied.</summary>
     public int Slowness(int node) => _isSlow[node] && !_healed ? _environment.Slowness : 1;
 
-    /// <summary>Cuts a connection in one direction until <see cref="Join"/> is called.</summary>
+    /// <summary>Cuts a connection in one direction until <see cref="Reconnect"/> is called.</summary>
     public void Cut(int from, int to) => _cuts[(from * _maxNodes) + to]++;
 
     /// <summary>Undoes one <see cref="Cut"/>.</summary>
-    public void Join(int from, int to)
+    public void Reconnect(int from, int to)
     {
         ref var cuts = ref _cuts[(from * _maxNodes) + to];
         if (cuts > 0) cuts--;
@@ -142,9 +142,9 @@ internal enum EventKind
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Node">The index of the target node; -1 for none.</param>
 /// <param name="From">The index of a message's sender.</param>
-/// <param name="Run">The target's process incarnation. A restarted node ignores events for earlier ones.</param>
+/// <param name="Incarnation">The target's process incarnation. A restarted node ignores events for earlier ones.</param>
 /// <param name="Payload">The serialized message, the write id, or the action.</param>
-internal readonly record struct SimulatedEvent(EventKind Kind, int Node, int From, int Run, object? Payload);
+internal readonly record struct SimulatedEvent(EventKind Kind, int Node, int From, int Incarnation, object? Payload);
 
 /// <summary>The scheduled events, ordered by virtual time and then by insertion.</summary>
 internal sealed class EventQueue

@@ -24,7 +24,7 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
     public DynamoNode? Machine { get; set; }
 
     /// <summary>The process incarnation, which increases with every stop or crash.</summary>
-    public int Run { get; set; }
+    public int Incarnation { get; set; }
 
     /// <summary>The time of the next scheduled wake-up; 0 for none.</summary>
     public long WakeAt { get; set; }
@@ -84,7 +84,7 @@ internal sealed class SimulatedClock(long offset, int drift)
     public Instant At(long now) => new(Epoch + now + _offset + (now / 1_000_000 * _driftPpm));
 
     /// <summary>Returns the virtual time, from <paramref name="now"/> on, when the clock reaches a reading.</summary>
-    public long WhenShows(Instant shown, long now)
+    public long TimeOfReading(Instant shown, long now)
     {
         var wait = shown - At(now);
         if (wait <= TimeSpan.Zero) return now;
@@ -96,7 +96,7 @@ internal sealed class SimulatedClock(long offset, int drift)
     public void Jump(long microseconds) => _offset += microseconds;
 
     /// <summary>Removes the skew and drift. Call it only while the process is down.</summary>
-    public void SetRight() => (_offset, _driftPpm) = (0, 0);
+    public void Synchronize() => (_offset, _driftPpm) = (0, 0);
 }
 
 /// <summary>Caches bootstrap configurations and their rings, since thousands of seeds share a few of them.</summary>

@@ -38,7 +38,7 @@ internal sealed class SimulatedVerdicts(Simulator simulator, Action<SimulatedNod
                 var verdict = Falsify(pair) ?? TrueVerdict(observer, peer, pair);
                 if (verdict == pair.Sent && !isRepeated) continue;
                 pair.Sent = verdict;
-                var run = observer.Run;
+                var run = observer.Incarnation;
                 simulator.After(_lags[observer.Index], () => Deliver(observer, run, peer.Name, verdict));
             }
         }
@@ -48,7 +48,7 @@ internal sealed class SimulatedVerdicts(Simulator simulator, Action<SimulatedNod
 
     private void Deliver(SimulatedNode observer, int run, NodeId peer, PeerVerdict verdict)
     {
-        if (observer.Run != run) return;
+        if (observer.Incarnation != run) return;
         if (observer.PausedUntil <= simulator.Now) deliver(observer, peer, verdict);
         else simulator.After(observer.PausedUntil - simulator.Now, () => Deliver(observer, run, peer, verdict));
     }

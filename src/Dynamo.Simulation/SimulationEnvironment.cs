@@ -388,7 +388,7 @@ public sealed record SimulationEnvironment
     private static SimulationEnvironment GenerateData(ulong seed, FaultProfile profile, int? nodes, int? operations)
     {
         var random = new Prng(seed ^ 0xDA7A7);
-        var faultProfile = FaultProfile.OfData[(int)(seed % (ulong)FaultProfile.OfData.Length)];
+        var faultProfile = FaultProfile.BaseProfiles[(int)(seed % (ulong)FaultProfile.BaseProfiles.Length)];
         var current = Draw(seed, faultProfile, nodes ?? 5 + random.Below(3), operations ?? 40);
         var isLarge = random.Chance(0.03);
         return current with
@@ -412,7 +412,7 @@ public sealed record SimulationEnvironment
     private static SimulationEnvironment GenerateIndexes(ulong seed, FaultProfile profile, int? nodes, int? operations)
     {
         var random = new Prng(seed ^ 0x1DE7);
-        var faultProfile = FaultProfile.OfData[(int)(seed % (ulong)FaultProfile.OfData.Length)];
+        var faultProfile = FaultProfile.BaseProfiles[(int)(seed % (ulong)FaultProfile.BaseProfiles.Length)];
         var current = Draw(seed, faultProfile, nodes ?? 5 + random.Below(3), operations ?? 40);
         return current with
         {
@@ -427,7 +427,7 @@ public sealed record SimulationEnvironment
     private static SimulationEnvironment GenerateLinked(ulong seed, FaultProfile profile, int? nodes, int? operations)
     {
         var random = new Prng(seed ^ 0x114C);
-        var faultProfile = FaultProfile.OfData[(int)(seed % (ulong)FaultProfile.OfData.Length)];
+        var faultProfile = FaultProfile.BaseProfiles[(int)(seed % (ulong)FaultProfile.BaseProfiles.Length)];
         var current = Draw(seed, faultProfile, nodes ?? 3 + random.Below(3), operations ?? 150);
         return current with
         {

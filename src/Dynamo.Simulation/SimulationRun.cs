@@ -17,7 +17,7 @@ public sealed class SimulationRun
     private readonly RandomWorkload _workload;
     private readonly CounterWorkload _counters;
     private readonly DataWorkload _data;
-    private readonly StayingWorkload _writeOnce;
+    private readonly WriteOnceWorkload _writeOnce;
     private readonly IndexWorkload _indexes;
     private readonly Trace _trace;
 
@@ -29,7 +29,7 @@ public sealed class SimulationRun
         _workload = new RandomWorkload(_simulator);
         _counters = new CounterWorkload(_simulator);
         _data = new DataWorkload(_simulator);
-        _writeOnce = new StayingWorkload(_simulator);
+        _writeOnce = new WriteOnceWorkload(_simulator);
         _indexes = new IndexWorkload(_simulator);
         _simulator.Recorder.History.SiblingsMax = environment.Settings.SiblingsMax;
         _simulator.Recorder.History.Writers = environment.Clients;
@@ -99,23 +99,23 @@ public sealed class SimulationRun
         // Delayed messages may still be in flight.
         _simulator.Run((10 * Second) + (long)_simulator.Environment.LongDelay.TotalMicroseconds);
         _simulator.RecordClocks();
-        _faults.MendClocks();
-        if (!RunUntil(() => _faults.ChangesAreOver && _simulator.HasOneRing, () => _simulator.TransfersLeft))
+        _faults.RepairClocks();
+        if (!RunUntil(() => _faults.MembershipChangesDone && _simulator.HasOneRing, () => _simulator.TransfersLeft))
             return $"The ring is not settled {LivenessLimit / Second} s after everything healed: {_simulator.DescribeRings()}.";
-        if (!RunUntil(() => _simulator.HasCalmed, () => _simulator.HintsLeft))
+        if (!RunUntil(() => _simulator.IsQuiescent, () => _simulator.HintsLeft))
             return $"{_simulator.HintsLeft} hints and {_simulator.RequestsLeft} requests are left "
                 + $"{LivenessLimit / Second} s after everything healed.";
         _simulator.Recorder.HintsDrained();
-        var convergence = new Settling(_simulator, _workload, Keys);
+        var convergence = new ConvergenceProbe(_simulator, _workload, Keys);
         // A failure to converge is reported by ReplicasConverge.
-        RunUntil(() => convergence.HaveAgreed() && convergence.HaveDropped());
-        if (!RunUntil(() => convergence.Tombstones() == 0 && convergence.HaveAgreed(), convergence.Tombstones) && convergence.Tombstones() > 0)
+        RunUntil(() => convergence.HasConverged() && convergence.OnlyOwnersHoldRows());
+        if (!RunUntil(() => convergence.Tombstones() == 0 && convergence.HasConverged(), convergence.Tombstones) && convergence.Tombstones() > 0)
             return $"{convergence.Tombstones()} tombstones are left {LivenessLimit / Second} s after everything healed.";
         convergence.ReadOnce();
         _data.ReadOnce([.. _simulator.Members]);
         _indexes.ReadOnce();
         // Read repair can undo the pruning of a vector clock, which is then pruned again, so wait for a stable state.
-        bool IsOver() => _simulator.HasCalmed && convergence.Tombstones() == 0 && convergence.HaveAgreed();
+        bool IsOver() => _simulator.IsQuiescent && convergence.Tombstones() == 0 && convergence.HasConverged();
         for (var pass = 0; pass < 20; pass++)
         {
             RunUntil(IsOver);
@@ -123,7 +123,7 @@ public sealed class SimulationRun
             if (IsOver()) break;
         }
 
-        return _simulator.HasCalmed ? null : $"{_simulator.RequestsLeft} requests of the last reads never ended.";
+        return _simulator.IsQuiescent ? null : $"{_simulator.RequestsLeft} requests of the last reads never ended.";
     }
 
     // Retries, because creation is rejected until all nodes know that the cluster supports bucket types.

@@ -25,12 +25,12 @@ internal sealed partial class Simulator
     }
 
     /// <summary>The nodes that a client may contact: all but those that report not being members.</summary>
-    public IReadOnlyList<SimulatedNode> Askable => _nodes.Count == Environment.Nodes && MostUpToDate is null ? _nodes
+    public IReadOnlyList<SimulatedNode> ClientTargets => _nodes.Count == Environment.Nodes && MostUpToDate is null ? _nodes
         : [.. Present.Where(static node => node.Machine is null || node.Machine.Ring.IndexOf(node.Name) >= 0)];
 
-    /// <summary>The <see cref="Askable"/> nodes, without the paused ones in runs with long pauses.</summary>
-    public IReadOnlyList<SimulatedNode> Answering => Environment.LongestPause == TimeSpan.Zero ? Askable
-        : [.. Askable.Where(node => node.PausedUntil <= Now)];
+    /// <summary>The <see cref="ClientTargets"/> nodes, without the paused ones in runs with long pauses.</summary>
+    public IReadOnlyList<SimulatedNode> ResponsiveTargets => Environment.LongestPause == TimeSpan.Zero ? ClientTargets
+        : [.. ClientTargets.Where(node => node.PausedUntil <= Now)];
 
     /// <summary>The nodes, up or down, of the ring that the most up-to-date node reads from.</summary>
     public IEnumerable<SimulatedNode> Serving
@@ -55,7 +55,7 @@ internal sealed partial class Simulator
     }
 
     /// <summary>Returns the members that hold a row of a key without owning it.</summary>
-    public IEnumerable<SimulatedNode> StraysOf(Key key)
+    public IEnumerable<SimulatedNode> NonOwnersHolding(Key key)
     {
         var ring = Ring;
         var partition = ring.PartitionOf(key);
@@ -89,7 +89,7 @@ internal sealed partial class Simulator
         Step(at, (machine, now, effects) =>
         {
             machine.Staged.Clear();
-            error = machine.Stage(change(now), force || _mutant?.TakesForDead == true);
+            error = machine.Stage(change(now), force || _mutant?.TreatsReplacedAsDead == true);
             var plan = machine.Plan();
             if (error.Length == 0) error = machine.Commit(plan, now, effects);
             // Record the planned changes: the plan decides whether a replaced member hands off its data.
@@ -134,15 +134,15 @@ internal sealed partial class Simulator
     public int TransfersLeft => Members.Sum(static node => node.Machine?.TransfersLeft ?? 0);
 
     /// <summary>Whether the cluster is quiescent: no requests, hints or syncs, and all members reachable.</summary>
-    public bool HasCalmed => RequestsLeft == 0 && HintsLeft == 0
-        && Present.All(static node => !node.Disk.HasWaiting && !node.Disk.IsSyncing)
+    public bool IsQuiescent => RequestsLeft == 0 && HintsLeft == 0
+        && Present.All(static node => !node.Disk.HasQueuedWrites && !node.Disk.IsSyncing)
         && EveryoneSeesEveryone;
 
     /// <summary>Whether every member is up and reaches all others.</summary>
     public bool EveryoneSeesEveryone => Members.All(static node => node.Machine?.View is { } view && SeesAll(view));
 
     /// <summary>Whether no network fault or pause is active, and all members see each other as reachable.</summary>
-    public bool IsUndisturbed => Environment is { Loss: 0, Straggling: 0, SlowNodes: 0 } && Network.IsWhole && Members.All(node => node.PausedUntil <= Now) && EveryoneSeesEveryone;
+    public bool IsUndisturbed => Environment is { Loss: 0, Straggling: 0, SlowNodes: 0 } && Network.IsFullyConnected && Members.All(node => node.PausedUntil <= Now) && EveryoneSeesEveryone;
 
     /// <summary>Records every node's clock and its assessment of it, in the clock profile only.</summary>
     public void RecordClocks()
@@ -172,7 +172,7 @@ internal sealed partial class Simulator
                 history.Of(key).AtTheEnd.Add((owner, record));
             }
 
-            history.Of(key).StraysAtTheEnd.AddRange(StraysOf(key).Select(static node => node.Name));
+            history.Of(key).StraysAtTheEnd.AddRange(NonOwnersHolding(key).Select(static node => node.Name));
         }
     }
 

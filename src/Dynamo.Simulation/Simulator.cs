@@ -38,7 +38,7 @@ internal sealed partial class Simulator
         _newClocks = new Prng(environment.Seed ^ 0xC10C);
         _mailboxes = new SimulatedMailboxes(new Prng(environment.Seed ^ 0x3A11), () => Now)
         {
-            LongestStep = environment.Faults.IsEmpty ? 0 : (int)environment.Settings.ReplicaTimeout.TotalMicroseconds * 2,
+            MaxStall = environment.Faults.IsEmpty ? 0 : (int)environment.Settings.ReplicaTimeout.TotalMicroseconds * 2,
         };
         Recorder = new Recorder(Contexts, _nodes);
         Recorder.History.IsBuffered = environment.Buffer > 0;
@@ -75,7 +75,7 @@ internal sealed partial class Simulator
         set
         {
             field = value;
-            _mailboxes.LongestStep = 0;
+            _mailboxes.MaxStall = 0;
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed partial class Simulator
         foreach (var node in _nodes)
         {
             // All nodes of a new cluster run the same version, so the protocol level needs no negotiation.
-            node.Disk.Begin([Membership.Begun(Settings.FormatLevel)]);
+            node.Disk.Initialize([Membership.Begun(Settings.FormatLevel)]);
             Start(node);
         }
 
@@ -141,10 +141,10 @@ internal sealed partial class Simulator
 
     private void AfterUnlessGone(SimulatedNode node, long after, Action action, Action<Outcome?> done)
     {
-        var run = node.Run;
+        var run = node.Incarnation;
         After(after, () =>
         {
-            if (node.Run == run) action();
+            if (node.Incarnation == run) action();
             else done(null);
         });
     }
@@ -166,8 +166,8 @@ internal sealed partial class Simulator
     {
         if (node.Machine is not null || node.IsGone) return;
         node.Machine = new DynamoNode(
-            node.Name, _founding, Contexts, node.Disk, Settings, _entropy.Next(), node.Restoring) { Next = _mailboxes.Next };
-        if (Trace.Tells && Now > 0) Trace.Tell(Now, node.Name.Name, "starts");
+            node.Name, _founding, Contexts, node.Disk, Settings, _entropy.Next(), node.Restoring) { Scheduler = _mailboxes.Next };
+        if (Trace.Tells && Now > 0) Trace.WriteLine(Now, node.Name.Name, "starts");
         Step(node, static (machine, now, effects) => machine.Start(now, effects));
     }
 
@@ -177,7 +177,7 @@ internal sealed partial class Simulator
         if (node.Machine is null) return;
         if (wipe || node.Machine.Restore is { IsOver: true }) node.Restoring = null;
         node.Machine = null;
-        node.Run++;
+        node.Incarnation++;
         node.WakeAt = node.PausedUntil = node.FreeAt = 0;
         var (survivors, lost) = node.Disk.Crash(_diskRandom, torn);
         foreach (var write in survivors) Recorder.Durable(node.Name, write.Changes, Now);
@@ -193,7 +193,7 @@ internal sealed partial class Simulator
     /// <returns>False, leaving the node as it is, if it is down or paused or its disk is faulty.</returns>
     public bool Stop(SimulatedNode node)
     {
-        if (node.Machine is null || node.PausedUntil > Now || node.DiskFailsUntil > Now || node.Disk.Lies) return false;
+        if (node.Machine is null || node.PausedUntil > Now || node.DiskFailsUntil > Now || node.Disk.FakesSyncs) return false;
         Step(node, static (machine, now, effects) => machine.Stop(now, effects));
         node.Disk.BeginSync();
         foreach (var (write, result) in node.Disk.EndSync(fails: false))
@@ -203,7 +203,7 @@ internal sealed partial class Simulator
     }
 
     /// <summary>Fails a node permanently and destroys its disk, whether or not it is running.</summary>
-    public void Bury(SimulatedNode node)
+    public void FailPermanently(SimulatedNode node)
     {
         node.IsGone = true;
         if (node.Machine is not null) Kill(node, wipe: true);
@@ -221,7 +221,7 @@ internal sealed partial class Simulator
 
     private void OnVerdict(SimulatedNode node, NodeId peer, PeerVerdict verdict)
     {
-        if (Trace.Tells) Trace.Tell(Now, node.Name.Name, $"receives Akka.Cluster's verdict on {peer}: {verdict}");
+        if (Trace.Tells) Trace.WriteLine(Now, node.Name.Name, $"receives Akka.Cluster's verdict on {peer}: {verdict}");
         Step(node, (machine, now, effects) => machine.OnVerdict(peer, verdict, now, effects));
     }
 
@@ -243,7 +243,7 @@ internal sealed partial class Simulator
         }
 
         var node = _nodes[scheduled.Node];
-        if (node.Machine is null || (scheduled.Kind != EventKind.Deliver && scheduled.Run != node.Run)) return;
+        if (node.Machine is null || (scheduled.Kind != EventKind.Deliver && scheduled.Incarnation != node.Incarnation)) return;
         if (node.PausedUntil > Now)
         {
             _events.Add(node.PausedUntil, scheduled);
@@ -279,7 +279,7 @@ internal sealed partial class Simulator
         // A cut also drops the messages in flight.
         if (Network.IsCut(arrival.From, node.Index)) return;
         if (Environment.MessageTime == TimeSpan.Zero) Receive(node, arrival.From, (byte[])arrival.Payload!);
-        else _events.Add(ReserveProcessingTime(node), arrival with { Kind = EventKind.Handle, Run = node.Run });
+        else _events.Add(ReserveProcessingTime(node), arrival with { Kind = EventKind.Handle, Incarnation = node.Incarnation });
     }
 
     // Returns when the node will finish the input that arrives now. It handles one at a time, in arrival order.
@@ -293,7 +293,7 @@ internal sealed partial class Simulator
     {
         var message = SimulatedWire.Decode(bytes);
         Trace.Fold(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
-        if (Trace.Tells && Story.Of(message) is { } description) Trace.Tell(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
+        if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
         Step(node, _nodes[from].Name, message);
     }
 
@@ -315,7 +315,7 @@ internal sealed partial class Simulator
     // A read error aborts the step. The input is lost, but the effects emitted before the error still apply.
     private void TraceReadFailure(SimulatedNode node, StoreFailedException fault)
     {
-        if (Trace.Tells) Trace.Tell(Now, node.Name.Name, $"fails a step: {fault.Message}");
+        if (Trace.Tells) Trace.WriteLine(Now, node.Name.Name, $"fails a step: {fault.Message}");
     }
 
     private void Step(SimulatedNode node, Action<DynamoNode, Instant, Effects> input)
@@ -370,28 +370,28 @@ internal sealed partial class Simulator
                 done(outcome);
                 break;
             case Effect.StartOver over:
-                var run = node.Run;
+                var run = node.Incarnation;
                 After(1, () => StartOver(node, run, over.First));
                 break;
-            case Effect.Observe observe when Trace.Tells && Story.Of(observe.Observation) is { } observed:
-                Trace.Tell(Now, node.Name.Name, observed);
+            case Effect.Observe observe when Trace.Tells && TraceFormatter.Of(observe.Observation) is { } observed:
+                Trace.WriteLine(Now, node.Name.Name, observed);
                 break;
         }
     }
 
     private void StartOver(SimulatedNode node, int run, IReadOnlyList<StoreChange> first)
     {
-        if (node.Run != run || node.Machine is null) return;
+        if (node.Incarnation != run || node.Machine is null) return;
         Kill(node, wipe: true);
-        node.Disk.Begin(first);
+        node.Disk.Initialize(first);
         Start(node);
     }
 
     private void Send(SimulatedNode node, NodeId to, Message message)
     {
-        if (Abroad.IsOne(to))
+        if (RemoteCluster.IsRemoteNode(to))
         {
-            Cross(node, to, message);
+            SendToRemoteCluster(node, to, message);
             return;
         }
 
@@ -419,11 +419,11 @@ internal sealed partial class Simulator
     private void Write(SimulatedNode node, Effect.Write write)
     {
         foreach (var change in Trace.Tells ? write.Changes : [])
-            if (Story.Of(change) is { } written) Trace.Tell(Now, node.Name.Name, written);
-        Recorder.Asked(node, write.Changes, Now);
+            if (TraceFormatter.Of(change) is { } written) Trace.WriteLine(Now, node.Name.Name, written);
+        Recorder.WriteQueued(node, write.Changes, Now);
         node.Disk.Enqueue(write.Id, write.Changes);
         if (_mutant?.ReportsEarly == true)
-            _events.Add(Now + 1, new SimulatedEvent(EventKind.ReportedEarly, node.Index, -1, node.Run, write.Id));
+            _events.Add(Now + 1, new SimulatedEvent(EventKind.ReportedEarly, node.Index, -1, node.Incarnation, write.Id));
         if (!node.Disk.IsSyncing) BeginSync(node);
     }
 
@@ -435,7 +435,7 @@ internal sealed partial class Simulator
         if (Environment.RowTime > TimeSpan.Zero) time += (long)Environment.RowTime.TotalMicroseconds * node.Disk.RowsInFlight;
         _events.Add(
             Now + (time * Network.Slowness(node.Index)),
-            new SimulatedEvent(EventKind.Synced, node.Index, -1, node.Run, null));
+            new SimulatedEvent(EventKind.Synced, node.Index, -1, node.Incarnation, null));
     }
 
     private void EndSync(SimulatedNode node)
@@ -446,10 +446,10 @@ internal sealed partial class Simulator
         Trace.Fold(Now, EventKind.Synced, node.Index, (ulong)ended.Count * 2 + (fails ? 1UL : 0));
         foreach (var (write, result) in ended)
             if (result.Ok) Recorder.Durable(node.Name, write.Changes, Now);
-        if (node.Disk.HasWaiting) BeginSync(node);
+        if (node.Disk.HasQueuedWrites) BeginSync(node);
         foreach (var (write, result) in ended)
         {
-            if (result.Ok) Recorder.Promised(node.Name, write.Asked);
+            if (result.Ok) Recorder.ReportedDurable(node.Name, write.Requested);
             Step(node, (machine, now, effects) => machine.OnWritten(write.Id, result, now, effects));
         }
     }
@@ -457,11 +457,11 @@ internal sealed partial class Simulator
     private void ScheduleWake(SimulatedNode node, DynamoNode machine)
     {
         var due = machine.NextDue;
-        if (due == Instant.Never && machine.Waiting.Count == 0) return;
-        var at = due == Instant.Never ? long.MaxValue : Math.Max(node.Clock.WhenShows(due, Now), Now + 1);
-        if (machine.Waiting.Count > 0) at = Math.Min(at, _mailboxes.Resume(machine.Waiting));
+        if (due == Instant.Never && machine.QueuedInputs.Count == 0) return;
+        var at = due == Instant.Never ? long.MaxValue : Math.Max(node.Clock.TimeOfReading(due, Now), Now + 1);
+        if (machine.QueuedInputs.Count > 0) at = Math.Min(at, _mailboxes.Resume(machine.QueuedInputs));
         if (node.WakeAt > Now && node.WakeAt <= at) return;
         node.WakeAt = at;
-        _events.Add(at, new SimulatedEvent(EventKind.Wake, node.Index, -1, node.Run, null));
+        _events.Add(at, new SimulatedEvent(EventKind.Wake, node.Index, -1, node.Incarnation, null));
     }
 }

@@ -30,7 +30,7 @@ public sealed class Trace
     /// <summary>
     /// Writes a line of text. <paramref name="source"/> is a node, a client, or empty for a global event.
     /// </summary>
-    internal void Tell(long at, string source, string text) => _output?.WriteLine($"{at / 1e6,12:F6}  {source,-6}  {text}");
+    internal void WriteLine(long at, string source, string text) => _output?.WriteLine($"{at / 1e6,12:F6}  {source,-6}  {text}");
 
     /// <summary>Returns a digest of a message. For types not listed here, the type name feeds the hash.</summary>
     internal static ulong Digest(Message message) => message switch
@@ -78,7 +78,7 @@ public sealed class Trace
 }
 
 /// <summary>Formats events for <c>--trace</c>. Routine events, such as pings, are formatted as null.</summary>
-internal static class Story
+internal static class TraceFormatter
 {
     private const int MaxEntries = 20;
 
@@ -156,8 +156,8 @@ internal static class Story
             $"{(step.IsRemove ? "remove" : "put")} {step.Path}{(step.Delta == 0 ? "" : $" {step.Delta}")} {step.Text}".TrimEnd()))
             + (operation.Given is { } seen ? $", having seen what was there at {seen.From / 1e6:F3}" : "");
 
-    public static string Of(DataSeen seen) =>
-        $"{seen.Places.Count} places: {List(seen.Places.Select(static place => $"{place.Key} {place.Value}".TrimEnd()))}";
+    public static string Of(ObservedData seen) =>
+        $"{seen.Entries.Count} places: {List(seen.Entries.Select(static place => $"{place.Key} {place.Value}".TrimEnd()))}";
 
     public static string Of(Outcome? outcome) => outcome switch
     {

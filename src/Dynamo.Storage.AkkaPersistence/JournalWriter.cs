@@ -12,14 +12,14 @@ namespace Dynamo.Storage;
 internal sealed class JournalWriter(WriteQueue queue, Journal journal, Snapshots snapshots, PersistenceOptions options)
 {
     private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly WriterAnswers _results = new();
+    private readonly WriteCallbacks _results = new();
     private readonly WireWriter _encoded = new();
     private readonly List<PendingWrite> _batch = [];
     private volatile string? _failure, _truncationFailure;
     private long _truncationFailedAt;
 
     /// <summary>The duration and size of each event.</summary>
-    public WriterMeasures Measures { get; } = new();
+    public WriterMetrics Measures { get; } = new();
 
     /// <summary>The reason the journal is failing, or null.</summary>
     public string? Error => _failure ?? _truncationFailure ?? _results.Failure;
@@ -62,7 +62,7 @@ internal sealed class JournalWriter(WriteQueue queue, Journal journal, Snapshots
         if (failure is null) queue.Commit(_batch);
         else queue.RollBack(_batch, failure);
         foreach (var write in _batch) _results.Add(write.Done, new WriteResult(write.Rejection ?? failure));
-        _results.Give(hasTime: false);
+        _results.Dispatch(hasTime: false);
         _batch.Clear();
     }
 

@@ -24,7 +24,7 @@ internal sealed record SqliteImport(MemoryEngine Memory, ulong Openings, long Co
         }
         catch (SqliteFailure fault)
         {
-            throw new StorageOpenException(fault.Sentence(path), fault);
+            throw new StorageOpenException(fault.Describe(path), fault);
         }
         catch (StoreFailedException fault)
         {

@@ -209,7 +209,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
             return $"The store is overloaded: {_backlog} writes of {_waitingBytes} bytes are waiting.";
         // The caller may have read a change that has been rolled back since.
         return isBarrier && _failures > 0
-            && Environment.TickCount64 - _failedAt < limits.DistrustAfterFailure.TotalMilliseconds
+            && Environment.TickCount64 - _failedAt < limits.BarrierFailureWindow.TotalMilliseconds
             ? $"A write failed a moment ago: {_lastFailure}"
             : null;
     }

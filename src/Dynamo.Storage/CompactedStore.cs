@@ -31,7 +31,7 @@ public static class CompactedStore
         }
         catch (SqliteFailure fault)
         {
-            throw new StorageOpenException(fault.Sentence(path), fault);
+            throw new StorageOpenException(fault.Describe(path), fault);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

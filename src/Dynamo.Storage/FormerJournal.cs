@@ -35,7 +35,7 @@ public static class FormerJournal
         }
         catch (SqliteFailure fault)
         {
-            throw new StorageOpenException(fault.Sentence(path), fault);
+            throw new StorageOpenException(fault.Describe(path), fault);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -18,7 +18,7 @@ public sealed partial class MemoryEngine : IStorageEngine
 
     // Indexed by partition and grown on demand; null for a partition without records.
     private Partition?[] _records = [];
-    private readonly SortedDictionary<NodeId, SortedShelf<Hint>> _hints = [];
+    private readonly SortedDictionary<NodeId, SortedKeyTable<Hint>> _hints = [];
     private readonly Dictionary<PartitionId, GenerationLease> _leases = [];
     private readonly Dictionary<string, ReadOnlyMemory<byte>> _cells = new(StringComparer.Ordinal);
     private readonly MemoryIndex _index = new();
@@ -253,7 +253,7 @@ public sealed partial class MemoryEngine : IStorageEngine
             case StoreChange.RemoveRecord:
                 break;
             case StoreChange.PutHint { Hint: var hint }:
-                if (!_hints.TryGetValue(hint.Owner, out var hints)) _hints.Add(hint.Owner, hints = new SortedShelf<Hint>());
+                if (!_hints.TryGetValue(hint.Owner, out var hints)) _hints.Add(hint.Owner, hints = new SortedKeyTable<Hint>());
                 hints.Put(hint.Key, hint);
                 Volatile.Write(ref _hintOwners, _hints.Count);
                 break;
@@ -289,7 +289,7 @@ public sealed partial class MemoryEngine : IStorageEngine
 
     private sealed class Partition
     {
-        public SortedShelf<Row> Table { get; } = new();
+        public SortedKeyTable<Row> Table { get; } = new();
 
         public PartitionSize Size { get; set; }
     }
@@ -338,7 +338,7 @@ public sealed partial class MemoryEngine : IStorageEngine
 /// <remarks>
 /// A replaced item, the common case, touches only the hash table; the tree changes with the set of keys.
 /// </remarks>
-internal sealed class SortedShelf<T>
+internal sealed class SortedKeyTable<T>
     where T : class
 {
     private readonly Dictionary<Key, T> _items = [];
@@ -371,7 +371,7 @@ internal sealed class SortedShelf<T>
         if (range.IsEmpty || _order.Max is not { } last || range.Start?.CompareTo(last) > 0) return page;
         foreach (var key in range.Start is null ? _order : _order.GetViewBetween(range.Start, last))
         {
-            if (page.Count >= limit || range.IsBelow(key)) break;
+            if (page.Count >= limit || range.EndsBefore(key)) break;
             if (range.Contains(key)) page.Add((key, _items[key]));
         }
 
@@ -431,7 +431,7 @@ internal readonly struct KeyRange
         && (BucketUtf8 is null || key.BucketUtf8.SequenceEqual(BucketUtf8)) && (_crdtKey is null || key.IsRowOf(_crdtKey));
 
     /// <summary>Returns whether the whole range sorts before the key.</summary>
-    public bool IsBelow(Key key) => _crdtKey is null
+    public bool EndsBefore(Key key) => _crdtKey is null
         ? BucketUtf8 is not null && key.BucketUtf8.SequenceCompareTo(BucketUtf8) > 0
         : !key.IsRowOf(_crdtKey) && key.CompareTo(_crdtKey) > 0;
 }

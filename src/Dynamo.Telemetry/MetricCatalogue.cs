@@ -46,7 +46,7 @@ public static class MetricCatalogue
         Gauge("dynamo_requests_in_flight", "Requests being coordinated here.", static node => node.RequestsInFlight),
         new("dynamo_connections_refused_total", MetricKind.Counter, "",
             "Connections to this process that were refused, or ended while they were silent, because few files were left.",
-            static _ => [new Sample(OpenFiles.Refused)]),
+            static _ => [new Sample(OpenFiles.Rejected)]),
         Gauge("dynamo_serving", "1 while the node is a member and takes requests, else 0.", static node => node.IsServing ? 1 : 0),
         new("dynamo_certificate_expiry_timestamp_seconds", MetricKind.Gauge, "s",
             "Unix time of the earliest expiry in the certificate chain that a listener presents.",

@@ -29,7 +29,7 @@ internal static class ClientLoad
                 Resend = ResendPolicy.Never,
             });
         var output = TextWriter.Synchronized(new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true });
-        var book = new LoadBook(given.Number("--first"), given.Number("--step"), (int)given.Number("--keys"), line => output.WriteLine(line.ToJson()));
+        var book = new SharedLoadState(given.Number("--first"), given.Number("--step"), (int)given.Number("--keys"), line => output.WriteLine(line.ToJson()));
         using var stop = new CancellationTokenSource();
         var seed = (ulong)given.Number("--seed");
         var pause = TimeSpan.FromMilliseconds(given.Number("--pause"));
@@ -51,23 +51,23 @@ internal sealed class ClientTarget(DynamoClient client) : ILoadTarget
 {
     public int? Node => null;
 
-    public async Task<LoadAnswer> Get(string key)
+    public async Task<LoadResponse> Get(string key)
     {
-        var read = await client.Get(LoadBook.Bucket, key);
+        var read = await client.Get(SharedLoadState.Bucket, key);
         return read.IsSuccess
-            ? new LoadAnswer(true, null, read.Context, [.. read.Siblings.Select(static s => PutOf(s.Value!))])
-            : LoadAnswer.Failed(Sentence(read.Outcome));
+            ? new LoadResponse(true, null, read.Context, [.. read.Siblings.Select(static s => PutOf(s.Value!))])
+            : LoadResponse.Failed(Sentence(read.Outcome));
     }
 
-    public async Task<LoadAnswer> Put(string key, long value, ReadOnlyMemory<byte> context) => Written(
-        await client.Put(LoadBook.Bucket, key, Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture)), context));
+    public async Task<LoadResponse> Put(string key, long value, ReadOnlyMemory<byte> context) => Written(
+        await client.Put(SharedLoadState.Bucket, key, Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture)), context));
 
-    public async Task<LoadAnswer> Delete(string key, ReadOnlyMemory<byte> context) =>
-        Written(await client.Delete(LoadBook.Bucket, key, context));
+    public async Task<LoadResponse> Delete(string key, ReadOnlyMemory<byte> context) =>
+        Written(await client.Delete(SharedLoadState.Bucket, key, context));
 
-    private static LoadAnswer Written(WriteAnswer answer) => answer.IsSuccess
-        ? new LoadAnswer(true, null, answer.Context, [], Nothing: answer.Outcome is NotFound)
-        : LoadAnswer.Failed(Sentence(answer.Outcome));
+    private static LoadResponse Written(WriteAnswer answer) => answer.IsSuccess
+        ? new LoadResponse(true, null, answer.Context, [], Nothing: answer.Outcome is NotFound)
+        : LoadResponse.Failed(Sentence(answer.Outcome));
 
     private static string Sentence(Outcome outcome) => $"{outcome.GetType().Name}: {outcome.Sentence}";
 

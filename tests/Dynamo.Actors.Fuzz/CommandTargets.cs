@@ -12,7 +12,7 @@ public abstract class CommandMessageTarget : FuzzTarget
     public sealed override IReadOnlyList<string> Expected =>
         ["valid: read", "mutated: read", "mutated: refused", "cut: refused", "length bomb: refused", "random: refused"];
 
-    public sealed override long? MostAllocated(int inputBytes) => 40_000 + (400L * inputBytes);
+    public sealed override long? MaxAllocatedBytes(int inputBytes) => 40_000 + (400L * inputBytes);
 
     public sealed override byte[] Make(Prng random, out string kind)
     {

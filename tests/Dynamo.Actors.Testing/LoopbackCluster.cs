@@ -39,7 +39,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public string Hocon { get; set; } = "";
 
     /// <summary>The wall clock offset of nodes that are started from now on.</summary>
-    public TimeSpan Ahead { get; set; }
+    public TimeSpan ClockOffset { get; set; }
 
     /// <summary>Changes the options of nodes that are started from now on.</summary>
     public Func<DynamoActorOptions, DynamoActorOptions> Options { get; set; } = static options => options;
@@ -55,7 +55,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     public static NodeId Name(int number) => new($"node{number}");
 
-    public static Founding Found(string name, int nodes)
+    public static Founding CreateBootstrapConfig(string name, int nodes)
     {
         var members = Enumerable.Range(1, nodes).Select(i => new RingMember(Name(i)));
         Assert.True(Founding.TryCreate(name, 16, 3, members, out var founding, out var error), error);
@@ -64,11 +64,11 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     /// <summary>Creates a cluster without starting any node.</summary>
     public static LoopbackCluster Of(int count, string name = "test") =>
-        new(Found(name, count), FreePorts([.. Enumerable.Range(1, count).Select(Name)]));
+        new(CreateBootstrapConfig(name, count), FreePorts([.. Enumerable.Range(1, count).Select(Name)]));
 
     /// <summary>Creates a cluster with additional addresses for nodes that can join later.</summary>
-    public static LoopbackCluster OfAndMore(int count, int more) =>
-        new(Found("test", count), FreePorts([.. Enumerable.Range(1, count + more).Select(Name)]));
+    public static LoopbackCluster WithJoiners(int count, int more) =>
+        new(CreateBootstrapConfig("test", count), FreePorts([.. Enumerable.Range(1, count + more).Select(Name)]));
 
     /// <summary>Assigns an unused loopback port to each node.</summary>
     public static ImmutableSortedDictionary<NodeId, NodeEndpoint> FreePorts(params NodeId[] names) =>
@@ -77,7 +77,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public async Task StartAll()
     {
         await Task.WhenAll(Enumerable.Range(1, Founding.Members.Length).Select(Start));
-        await UntilTheLivingSeeEachOther();
+        await UntilRunningNodesAreConnected();
     }
 
     public async Task<DynamoSystem> Start(int number)
@@ -101,7 +101,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         var options = new DynamoActorOptions
         {
             Self = self, Founding = Founding, Endpoints = known, Contacts = Contacts, Settings = Settings,
-            Time = new ShiftedTime(Ahead),
+            Time = new ShiftedTime(ClockOffset),
         };
         return DynamoSystem.StartAsync(system, Options(options), store);
     }
@@ -131,7 +131,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         await node!.ActorSystem.Terminate();
     }
 
-    public Task UntilTheLivingSeeEachOther() => Until(
+    public Task UntilRunningNodesAreConnected() => Until(
         () => _nodes.Values.All(n => n.Ring.Members.All(m => n.View.IsReachable(m.Node) == _nodes.ContainsKey(m.Node))),
         "exactly the running nodes are reachable");
 

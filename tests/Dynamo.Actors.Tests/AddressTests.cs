@@ -16,7 +16,7 @@ public sealed class AddressTests
     [Fact]
     public async Task Nodes_that_spell_their_hosts_differently_form_one_cluster_and_accept_a_new_member()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(3, 1);
+        await using var cluster = LoopbackCluster.WithJoiners(3, 1);
         var ports = cluster.Endpoints;
         // Each node's spelling of node1 to node4. Its own host is spelled differently from how the peers spell it.
         string[][] lists =
@@ -30,14 +30,14 @@ public sealed class AddressTests
             await cluster.Start(node);
         }
 
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         Assert.IsType<Stored>(await cluster[1].Execute(Put(Key.Of("b", "k"), "v")));
         cluster.Endpoints = ports.SetItems(lists[3].Select((host, i) => KeyValuePair.Create(LoopbackCluster.Name(i + 1), At(host, i + 1))));
         await cluster.Start(4);
         var origin = new ChangeOrigin(LoopbackCluster.Name(1), "test", default);
         await MembershipTests.Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), origin));
         await LoopbackCluster.Until(() => cluster[4].View.Rings is { Next: null, Settled.Number: 1 }, "node4 uses the new ring");
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         Assert.IsType<Found>(await cluster[4].Execute(Get(Key.Of("b", "k"))));
 
         NodeEndpoint At(string host, int node) => new(host, ports[LoopbackCluster.Name(node)].Port);
@@ -52,7 +52,7 @@ public sealed class AddressTests
         await cluster.Start(1);
         cluster.Endpoints = cluster.Endpoints.SetItem(LoopbackCluster.Name(1), new NodeEndpoint("[0:0:0:0:0:0:0:1]", cluster.Endpoints[LoopbackCluster.Name(1)].Port));
         await cluster.Start(2);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
     }
 
     [Theory]
@@ -105,7 +105,7 @@ public sealed class AddressTests
             var message = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
             system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(message))), typeof(Warning));
             await DynamoSystem.StartAsync(
-                system, new DynamoActorOptions { Self = node1, Founding = LoopbackCluster.Found("test", 2), Endpoints = endpoints.Add(node2, other(own)) }, store);
+                system, new DynamoActorOptions { Self = node1, Founding = LoopbackCluster.CreateBootstrapConfig("test", 2), Endpoints = endpoints.Add(node2, other(own)) }, store);
             return await message.Task.WaitAsync(TimeSpan.FromSeconds(60));
         }
         finally

@@ -15,7 +15,7 @@ public sealed class ClockTests
         var put = new PutRequest(key, default, new Value { Body = "milk"u8.ToArray() }, new PutOptions { Ttl = TimeSpan.FromMinutes(30) });
         Assert.IsType<Stored>(await cluster[1].Execute(put));
         await cluster.Kill(3);
-        cluster.Ahead = TimeSpan.FromHours(1);
+        cluster.ClockOffset = TimeSpan.FromHours(1);
         await cluster.Start(3);
         await LoopbackCluster.Until(() => cluster[3].View.Clock.IsWrong && cluster[1].View.Clock.Doubt.Length > 0, "node3 and node1 notice it");
         var rejected = Assert.IsType<NotReady>(await cluster[3].Execute(new GetRequest(key, GetOptions.None)));
@@ -26,7 +26,7 @@ public sealed class ClockTests
         Assert.IsType<Found>(await cluster[1].Execute(new GetRequest(key, new GetOptions { R = QuorumSize.All })));
 
         await cluster.Kill(3);
-        cluster.Ahead = TimeSpan.Zero;
+        cluster.ClockOffset = TimeSpan.Zero;
         await cluster.Start(3);
         await LoopbackCluster.Until(() => cluster[3].View.Clock.IsTrusted && cluster[1].View.Clock.Doubt.Length == 0, "all agree again");
         Assert.IsType<Found>(await cluster[3].Execute(new GetRequest(key, GetOptions.None)));

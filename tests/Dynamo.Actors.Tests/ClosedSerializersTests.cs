@@ -16,7 +16,7 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
     private const string DefaultConfig = "akka { loglevel = ERROR, actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 } }";
     private readonly ActorSystem _node = ActorSystem.Create(
         "dynamo", new AkkaSettings { Self = new NodeId("node1"), Host = "127.0.0.1", Port = 0 }.ToConfig(ConfigurationFactory.ParseString("akka.loglevel = ERROR")));
-    private readonly ActorSystem _client = ActorSystem.Create("shop", OwnSystem.Settings("127.0.0.1"));
+    private readonly ActorSystem _client = ActorSystem.Create("shop", PrivateActorSystem.Settings("127.0.0.1"));
     private readonly ActorSystem _untrusted = ActorSystem.Create("stranger", DefaultConfig);
 
     public Task InitializeAsync() => Task.CompletedTask;

@@ -55,7 +55,7 @@ public sealed class ClusterFailureDetectorTests
         await LoopbackCluster.Until(() => !cluster[2].View.IsReachable(third), "gossip carries the verdict to node2");
 
         await cluster.Start(3);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
 
         Task UntilPolled(int times)
         {

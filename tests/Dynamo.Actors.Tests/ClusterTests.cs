@@ -78,14 +78,14 @@ public sealed class ClusterTests
         await cluster.StartAll();
         await cluster.Kill(2);
         await cluster.Kill(3);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         for (var i = 0; i < 32; i++) Assert.IsType<Stored>(await cluster[1].Execute(Put(Key.Of("b", $"k{i}"), $"v{i}")));
         var two = LoopbackCluster.Name(2);
         Assert.True(cluster[1].Store.HintCount(two) + cluster[4].Store.HintCount(two) > 0);
 
         cluster.Endpoints = cluster.Endpoints.SetItem(two, LoopbackCluster.FreePorts(two)[two]);
         await cluster.Start(2);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         await LoopbackCluster.Until(
             () => cluster[1].Store.HintCount(two) + cluster[4].Store.HintCount(two) == 0, "the hints are delivered");
         for (var i = 0; i < 32; i++)
@@ -101,7 +101,7 @@ public sealed class ClusterTests
         Assert.IsType<NoDowning>(Cluster.Get(cluster[1].ActorSystem).DowningProvider);
         await cluster.Kill(2);
         await cluster.Kill(3);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         var one = PutOptions.None with { W = QuorumSize.One, DW = QuorumSize.One };
         Assert.IsType<Stored>(await cluster[1].Execute(Put(Key.Of("b", "k"), "v", options: one)));
     }

@@ -17,12 +17,12 @@ public sealed class CommandActorTests() : NodeTestKit(
         var actor = Start();
         for (var tag = 1; tag <= 4; tag++) actor.Tell(new Get("b", "k") { Tag = tag });
         ExpectMsg<DynamoReply>(static reply => reply is { Tag: 4, Outcome: Overloaded });
-        Assert.NotNull(Wiring.Requests.Refusal());
+        Assert.NotNull(Wiring.Requests.PeekRejection());
         for (var tag = 1; tag <= 3; tag++)
         {
             var request = Coordinator.ExpectMsg<Ask>();
             Assert.False(Coordinator.HasMessages);
-            request.Answer.Give(NotFound.Nothing);
+            request.Answer.Complete(NotFound.Nothing);
             Assert.Equal(tag, ExpectMsg<DynamoReply>().Tag);
         }
 
@@ -37,7 +37,7 @@ public sealed class CommandActorTests() : NodeTestKit(
         actor.Tell(new Delete("b", "k"));
         actor.Tell(PoisonPill.Instance);
         ExpectMsg<DynamoReply>(static reply => reply is { Command: Delete, Outcome: NotReady });
-        Coordinator.ExpectMsg<Ask>().Answer.Give(new Stored(default, []));
+        Coordinator.ExpectMsg<Ask>().Answer.Complete(new Stored(default, []));
         ExpectMsg<DynamoReply>(static reply => reply is { Command: Put, Outcome: Stored });
         AssertAllSlotsAreFree();
     }

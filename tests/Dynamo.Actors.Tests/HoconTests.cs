@@ -151,7 +151,7 @@ public sealed class HoconTests : IDisposable
         foreach (var text in (string[])[string.Concat(Enumerable.Repeat("a {", 1000)), "a = " + new string('[', 1000), string.Concat(Enumerable.Repeat("a.", 1000)) + "a = 1"])
             Assert.Contains("are more than 100 deep", Assert.Single(Errors(text)), StringComparison.Ordinal);
         Assert.Contains("from one to the next too often", Errors(string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"a{i}=${{a{i + 1}}}\n")))[0], StringComparison.Ordinal);
-        Assert.Equal(HoconReader.MostErrors, Errors(string.Concat(Enumerable.Range(0, 30_000).Select(static i => $"a{i}=${{X}}\n"))).Count);
+        Assert.Equal(HoconReader.MaxErrors, Errors(string.Concat(Enumerable.Range(0, 30_000).Select(static i => $"a{i}=${{X}}\n"))).Count);
         var recursive = Write("circle.conf", "include \"circle.conf\""u8.ToArray());
         Assert.Contains("files include each other more than 16 deep", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(recursive, [])).Errors), StringComparison.Ordinal);
     }

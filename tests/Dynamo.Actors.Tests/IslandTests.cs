@@ -19,13 +19,13 @@ public sealed class IslandTests
             await cluster.Start(number);
         }
 
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         await LoopbackCluster.Until(() => AkkaClusterSizes().SequenceEqual([1, 1, 1]), "each node is alone in Akka's cluster");
         var all = new PutOptions { W = QuorumSize.All, PW = QuorumSize.All };
         Assert.IsType<Stored>(await cluster[1].Execute(new PutRequest(Key.Of("b", "k"), default, new Value(), all)));
 
         await cluster.Kill(3);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         Assert.IsType<Found>(await cluster[2].Execute(new GetRequest(Key.Of("b", "k"), GetOptions.None)));
         Assert.False(cluster[1].View.IsReachable(LoopbackCluster.Name(3)));
 

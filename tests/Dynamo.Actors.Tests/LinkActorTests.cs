@@ -47,7 +47,7 @@ public sealed class LinkActorTests : NodeTestKit
     public void A_message_larger_than_a_frame_is_reassembled_by_the_receiver()
     {
         var sender = StartLink(Wiring);
-        var other = Wire(Node2, incarnation: 1, identity: 8);
+        var other = CreateWiring(Node2, incarnation: 1, identity: 8);
         var receiver = StartLink(other);
         var body = new byte[300_000];
         new Random(1).NextBytes(body);
@@ -129,9 +129,9 @@ public sealed class LinkActorTests : NodeTestKit
         [
             new LinkFrame(new byte[] { 1, 2, 3 }),
             new LinkFrame(ReadOnlyMemory<byte>.Empty),
-            Frame(Wire(Node3, 1, 9, Options(Node3, cluster: "other")), Node3, new Ping(1)),
-            Frame(Wire(Node3, 1, 9, Options(Node3, key: "another")), Node3, new Ping(1)),
-            Frame(Wire(Node2, 1), Node3, new Ping(1)),
+            Frame(CreateWiring(Node3, 1, 9, Options(Node3, cluster: "other")), Node3, new Ping(1)),
+            Frame(CreateWiring(Node3, 1, 9, Options(Node3, key: "another")), Node3, new Ping(1)),
+            Frame(CreateWiring(Node2, 1), Node3, new Ping(1)),
             FrameOf(Node1, 1, new Ping(1)),
             FrameOf(new NodeId("nobody"), 1, new Ping(1)),
             FrameOf(Node2, 5, identity: 99, new Ping(1)),
@@ -159,7 +159,7 @@ public sealed class LinkActorTests : NodeTestKit
     {
         var file = Path.GetTempFileName();
         File.WriteAllText(file, "old\r\n");
-        var wiring = Wire(Node1, 1, options: Options(Node1, key: "old") with { ClusterKeyFile = file });
+        var wiring = CreateWiring(Node1, 1, options: Options(Node1, key: "old") with { ClusterKeyFile = file });
         var keys = new ClusterKeyFile(wiring);
         var link = StartLink(wiring);
         wiring.Link = link;
@@ -191,19 +191,19 @@ public sealed class LinkActorTests : NodeTestKit
             else coordinator.ExpectNoMsg(TimeSpan.Zero);
         }
 
-        ulong FingerprintOf(string key) => new ClusterKeys(wiring.Founding, key).Shown;
+        ulong FingerprintOf(string key) => new ClusterKeys(wiring.Founding, key).PrimaryHash;
 
         ulong Shown()
         {
             link.Tell(new Effect.Send(Node2, new Ping(7)));
             var reader = new WireReader(_wire.FishForMessage<LinkFrame>(f => Decode(f, out _).OfType<Ping>().Any()).Bytes.Span);
-            return LinkHead.Read(ref reader).Cluster;
+            return PeerFrameHeader.Read(ref reader).Cluster;
         }
 
         bool IsAccepted(string key)
         {
             var before = wiring.Counters()[CounterNames.InputsRefused];
-            link.Tell(Frame(Wire(Node3, 1, options: Options(Node3, key: key)), Node3, new GossipDigest(key, 1)));
+            link.Tell(Frame(CreateWiring(Node3, 1, options: Options(Node3, key: key)), Node3, new GossipDigest(key, 1)));
             var isAccepted = false;
             AwaitCondition(() => (isAccepted = Probe(wiring.RingActor).HasMessages) || wiring.Counters()[CounterNames.InputsRefused] > before);
             while (Probe(wiring.RingActor).HasMessages) Probe(wiring.RingActor).ReceiveOne(TimeSpan.Zero);
@@ -217,7 +217,7 @@ public sealed class LinkActorTests : NodeTestKit
         var link = StartLink(Wiring);
         link.Tell(FrameOf(Node2, 5, new Ping(1)));
         Probe(Wiring.RingActor).ExpectMsg<Heard>();
-        link.Tell(Frame(Wire(Node2, incarnation: 6), Node2, "akka.tcp://dynamo@10.0.0.9:9009", new Ping(1)));
+        link.Tell(Frame(CreateWiring(Node2, incarnation: 6), Node2, "akka.tcp://dynamo@10.0.0.9:9009", new Ping(1)));
         AwaitAssert(() => Assert.Equal("akka.tcp://dynamo@10.0.0.9:9009", Wiring.Peers[Node2].Address));
         link.Tell(FrameOf(Node2, 5, new Ping(1)));
         AwaitAssert(() => Assert.Equal(1, Wiring.Counters()[CounterNames.InputsRefused]));
@@ -232,7 +232,7 @@ public sealed class LinkActorTests : NodeTestKit
         foreach (var reason in (string[])["for a reason", "for a reason", "for another"])
         {
             var rejection = new WireWriter();
-            rejection.Raw(LinkHead.Make(Wire(Node3, incarnation: 1), "there"));
+            rejection.Raw(PeerFrameHeader.Make(CreateWiring(Node3, incarnation: 1), "there"));
             rejection.Text(reason);
             link.Tell(new LinkRefusal(rejection.ToArray()));
             link.Tell(new LinkRefusal(new byte[] { 1 }));
@@ -256,9 +256,9 @@ public sealed class LinkActorTests : NodeTestKit
         const string there = "akka.tcp://dynamo@10.0.0.4:9004";
         var link = StartLink(Wiring);
         link.Tell(ViewOf(Wiring, peers: [Node2, Node3, joined, gone]));
-        link.Tell(Frame(Wire(joined, incarnation: 3), joined, there, new Ping(1)));
-        link.Tell(Frame(Wire(gone, incarnation: 3), gone, "akka.tcp://dynamo@10.0.0.5:9005", new Ping(1)));
-        link.Tell(Frame(Wire(Node2, incarnation: 3), Node2, "akka.tcp://dynamo@10.0.0.2:9002", new Ping(1)));
+        link.Tell(Frame(CreateWiring(joined, incarnation: 3), joined, there, new Ping(1)));
+        link.Tell(Frame(CreateWiring(gone, incarnation: 3), gone, "akka.tcp://dynamo@10.0.0.5:9005", new Ping(1)));
+        link.Tell(Frame(CreateWiring(Node2, incarnation: 3), Node2, "akka.tcp://dynamo@10.0.0.2:9002", new Ping(1)));
         AwaitAssert(() => Assert.Equal("akka.tcp://dynamo@10.0.0.2:9002", Wiring.Peers[Node2].Address));
         link.Tell(ViewOf(Wiring, peers: [Node2, Node3, joined]));
         AwaitAssert(() => Assert.DoesNotContain(gone, Wiring.Peers.Keys));
@@ -267,7 +267,7 @@ public sealed class LinkActorTests : NodeTestKit
         Assert.Equal(there, book.AddressOf(joined));
         Assert.Null(book.AddressOf(gone));
         // A configured address takes precedence, because the operator may have corrected it.
-        Assert.Equal(Here.ToString(), book.AddressOf(Node2));
+        Assert.Equal(LocalAddress.ToString(), book.AddressOf(Node2));
     }
 
     private IActorRef StartLink(NodeWiring wiring) => Sys.ActorOf(Props.Create(() => new LinkActor(wiring)));
@@ -275,26 +275,26 @@ public sealed class LinkActorTests : NodeTestKit
     private LinkFrame FrameOf(NodeId node, ulong incarnation, params Message[] messages) => FrameOf(node, incarnation, 7, messages);
 
     private LinkFrame FrameOf(NodeId node, ulong incarnation, ulong identity, params Message[] messages) =>
-        Frame(Wire(node, incarnation, identity), node, messages);
+        Frame(CreateWiring(node, incarnation, identity), node, messages);
 
     private LinkFrame Frame(NodeWiring head, NodeId from, params Message[] messages) =>
-        Frame(head, from, Here.ToString(), messages);
+        Frame(head, from, LocalAddress.ToString(), messages);
 
     private static LinkFrame Frame(NodeWiring head, NodeId from, string address, params Message[] messages)
     {
         var writer = new WireWriter();
-        writer.Raw(LinkHead.Make(head, address));
+        writer.Raw(PeerFrameHeader.Make(head, address));
         WireCodec.WriteFrame(writer, from, messages);
         return new LinkFrame(writer.ToArray());
     }
 
     private LinkFrame Garbage(NodeId node) =>
-        new((byte[])[.. LinkHead.Make(Wire(node, 1), Here.ToString()), 1, 200, 200, 200]);
+        new((byte[])[.. PeerFrameHeader.Make(CreateWiring(node, 1), LocalAddress.ToString()), 1, 200, 200, 200]);
 
     private static List<Message> Decode(LinkFrame frame, out NodeId from)
     {
         var reader = new WireReader(frame.Bytes.Span);
-        LinkHead.Read(ref reader);
+        PeerFrameHeader.Read(ref reader);
         Assert.True(WireCodec.TryReadFrame(frame.Bytes.Span[reader.Position..], out from, out var messages, out var error), error);
         return messages;
     }

@@ -74,7 +74,7 @@ public sealed class LinkedClustersTests
         await Link(there, here, "near", dials: false);
         await Link(here, there, "far", id: Id + 1);
         await LoopbackCluster.Until(() => there[1].Counters()[CounterNames.InputsRefused] > 0, "the wrong link ID is rejected");
-        Assert.Null(here[1].View.Abroad);
+        Assert.Null(here[1].View.RemoteCluster);
         Assert.Equal("", await here[1].Stage(new MembershipChange.Unlink("far", Origin), force: false));
         Assert.Equal("", (await here[1].Commit(static _ => ""))!.Item2);
 
@@ -197,7 +197,7 @@ public sealed class LinkedClustersTests
     {
         await Link(here, there, "far");
         await Link(there, here, "near");
-        await LoopbackCluster.Until(() => here[1].View.Abroad is { Problem: "" } && there[1].View.Abroad is { Problem: "" }, "the clusters are connected");
+        await LoopbackCluster.Until(() => here[1].View.RemoteCluster is { Problem: "" } && there[1].View.RemoteCluster is { Problem: "" }, "the clusters are connected");
     }
 
     private static async Task Link(LoopbackCluster cluster, LoopbackCluster with, string name, bool dials = true, ulong id = Id, bool force = false)

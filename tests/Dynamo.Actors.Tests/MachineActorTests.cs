@@ -95,14 +95,14 @@ public sealed class MachineActorTests : NodeTestKit
     [Fact]
     public void The_gateway_responds_in_batches_and_sheds_excess_requests()
     {
-        var wiring = Wire(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
+        var wiring = CreateWiring(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
         wiring.View = ViewOf(wiring, Node2);
         var gateway = Sys.ActorOf(Props.Create(() => new ClientGateway(wiring)));
         gateway.Tell(new ClientRequests(Batch((11, Get(TestKey)), (12, Put(TestKey, "v")), (13, Get(TestKey)))), TestActor);
         Assert.IsType<Overloaded>(Assert.Single(Outcomes(), static o => o.Correlation == 13).Outcome);
         var asks = Probe(wiring.Coordinator).ExpectMsg<AskBatch>().Requests;
         Assert.Equal([Get(TestKey), Put(TestKey, "v")], asks.Select(static a => a.Request), new SameRequest());
-        foreach (var ask in asks) ask.Answer.Give(NotFound.Nothing);
+        foreach (var ask in asks) ask.Answer.Complete(NotFound.Nothing);
         var completed = Outcomes();
         while (completed.Count < 2) completed.AddRange(Outcomes());
         Assert.Equal([11UL, 12UL], completed.Select(static o => o.Correlation).Order());
@@ -118,14 +118,14 @@ public sealed class MachineActorTests : NodeTestKit
     [Fact]
     public void Admission_control_applies_the_current_limit_and_counts_rejections()
     {
-        var wiring = Wire(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
+        var wiring = CreateWiring(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
         Assert.Null(wiring.Requests.Enter());
-        Assert.Null(wiring.Requests.Refusal());
+        Assert.Null(wiring.Requests.PeekRejection());
         Assert.Null(wiring.Requests.Enter());
         Assert.NotNull(wiring.Requests.Enter());
-        Assert.NotNull(wiring.Requests.Refusal());
+        Assert.NotNull(wiring.Requests.PeekRejection());
         wiring.Requests.Leave();
-        Assert.Null(wiring.Requests.Refusal());
+        Assert.Null(wiring.Requests.PeekRejection());
         wiring.Requests.Limit = 1;
         Assert.Contains("The request had no effect", wiring.Requests.Enter()!.Sentence);
         Assert.Equal((3L, 3L), (wiring.Counters()[CounterNames.ShedAtDoor], wiring.Counters()[CounterNames.Rejected]));
@@ -140,7 +140,7 @@ public sealed class MachineActorTests : NodeTestKit
         var ask = Assert.Single(Probe(Wiring.Coordinator).ExpectMsg<AskBatch>().Requests);
         var value = Assert.IsType<PutRequest>(ask.Request).Value;
         Assert.Equal(put.Value, value);
-        ask.Answer.Give(new Found([new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, value)], default));
+        ask.Answer.Complete(new Found([new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, value)], default));
         var assembler = new ChunkAssembler<int>(1 << 20, 1 << 20, TimeSpan.FromSeconds(1));
         byte[]? whole = null;
         while (whole is null) assembler.Add(0, ExpectMsg<ClientChunk>().Bytes.Span, default, out whole, out _);

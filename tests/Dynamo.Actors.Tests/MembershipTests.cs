@@ -13,7 +13,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task Every_key_stays_readable_while_a_node_joins_and_another_leaves()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(3, 1);
+        await using var cluster = LoopbackCluster.WithJoiners(3, 1);
         await cluster.StartAll();
         var keys = Enumerable.Range(0, 120).Select(static i => Key.Of("b", $"k{i}")).ToList();
         foreach (var key in keys) Assert.IsType<Stored>(await cluster[1].Execute(Put(key, "old")));
@@ -46,14 +46,14 @@ public sealed class MembershipTests
     [Fact]
     public async Task Two_nodes_that_join_together_discover_each_other_without_configuration()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(3, 2);
+        await using var cluster = LoopbackCluster.WithJoiners(3, 2);
         await cluster.StartAll();
         await cluster.Start(4);
         await cluster.Start(5);
         Assert.Equal("", await Stage(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), Origin)));
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(5)), Origin));
         await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3, 4, 5), "all nodes use the ring of five");
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         await Commit(cluster[4], new MembershipChange.Leave(LoopbackCluster.Name(1), Origin));
         await LoopbackCluster.Until(() => IsSettled(cluster, 2, 2, 3, 4, 5), "the remaining nodes use the ring of four");
     }
@@ -63,7 +63,7 @@ public sealed class MembershipTests
     [InlineData(false)]
     public async Task A_node_joins_through_a_contact_after_all_initial_members_have_left(bool hasContact)
     {
-        await using var cluster = LoopbackCluster.OfAndMore(1, 2);
+        await using var cluster = LoopbackCluster.WithJoiners(1, 2);
         await cluster.StartAll();
         await cluster.Start(2);
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(2)), Origin));
@@ -94,7 +94,7 @@ public sealed class MembershipTests
         await using var cluster = LoopbackCluster.Of(5);
         await cluster.StartAll();
         await cluster.Kill(4);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         Assert.Equal("", await Stage(cluster[1], new MembershipChange.Remove(LoopbackCluster.Name(4), Origin)));
         await Commit(cluster[1], new MembershipChange.Remove(LoopbackCluster.Name(5), Origin), force: true);
         await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3), "the remaining nodes use the ring of three");
@@ -120,7 +120,7 @@ public sealed class MembershipTests
         foreach (var key in keys) Assert.IsType<Stored>(await cluster[1].Execute(Put(key, "text")));
         await LoopbackCluster.Until(() => cluster.StoreOf(4).Counts().Records > 10, "node4 holds its share");
         await cluster.Kill(4);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         await Commit(cluster[1], new MembershipChange.Remove(LoopbackCluster.Name(4), Origin));
         await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3), "the remaining nodes use the ring of three");
         foreach (var key in keys) Assert.IsType<Stored>(await cluster[1].Execute(new DeleteRequest(key, default, PutOptions.None, GetOptions.None)));
@@ -147,7 +147,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_joining_node_whose_name_is_in_use_by_another_process_is_rejected()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(3, 1);
+        await using var cluster = LoopbackCluster.WithJoiners(3, 1);
         // No node fails in this test, and a node that is starved of CPU must not lose its name.
         cluster.Settings = cluster.Settings with { SuspectAfter = 100 };
         await cluster.StartAll();

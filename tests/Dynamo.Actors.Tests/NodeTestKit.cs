@@ -33,25 +33,25 @@ public abstract class NodeTestKit : TestKit
         : base(new AkkaSettings { Self = Node1, Host = "127.0.0.1", Port = 0 }.ToConfig(LongTimeouts), AkkaSettings.SystemName)
     {
         _settings = settings ?? Fast;
-        Wiring = Wire(Node1, incarnation: 1);
+        Wiring = CreateWiring(Node1, incarnation: 1);
     }
 
     private protected NodeWiring Wiring { get; }
 
-    private protected Address Here => ((ExtendedActorSystem)Sys).Provider.DefaultAddress;
+    private protected Address LocalAddress => ((ExtendedActorSystem)Sys).Provider.DefaultAddress;
 
     private protected DynamoActorOptions Options(NodeId self, string cluster = "test", string key = "") => new()
     {
         Self = self,
-        Founding = LoopbackCluster.Found(cluster, 3),
+        Founding = LoopbackCluster.CreateBootstrapConfig(cluster, 3),
         // All peers have this system's address, so messages for any of them arrive at /user/dynamo/link.
         Endpoints = new[] { Node1, Node2, Node3 }.ToImmutableSortedDictionary(
-            static n => n, _ => new NodeEndpoint(Here.Host, Here.Port!.Value)),
+            static n => n, _ => new NodeEndpoint(LocalAddress.Host, LocalAddress.Port!.Value)),
         ClusterKey = key,
         Settings = _settings,
     };
 
-    private protected NodeWiring Wire(
+    private protected NodeWiring CreateWiring(
         NodeId self, ulong incarnation, ulong identity = 7, DynamoActorOptions? options = null, IStorageEngine? store = null) => new(
         options ?? Options(self), store ?? new MemoryEngine(), new NodeClock(TimeProvider.System), new NodeIdentity(identity, incarnation),
         log: nodeEvent => LineLogger.Write(Sys, nodeEvent))

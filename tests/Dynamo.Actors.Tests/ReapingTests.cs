@@ -15,7 +15,7 @@ public sealed class ReapingTests
         await using var cluster = LoopbackCluster.Of(4);
         await cluster.StartAll();
         await cluster.Kill(4);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
         var keys = Enumerable.Range(0, 40).Select(static i => Key.Of("b", $"k{i}")).ToList();
         foreach (var key in keys)
         {

@@ -20,7 +20,7 @@ public sealed class RepairTests
         await cluster.Kill(2);
         cluster.Wipe(2);
         await cluster.Start(2);
-        await cluster.UntilTheLivingSeeEachOther();
+        await cluster.UntilRunningNodesAreConnected();
 
         Assert.Equal(32, (await cluster[2].Repair())!.PairsOfRepair);
 

@@ -17,7 +17,7 @@ public sealed class RingTests : NodeTestKit
         Assert.Equal("", await Set(ring, "c", changed));
         await Stop(ring);
 
-        var next = Wire(Node1, incarnation: 2, store: Wiring.Store);
+        var next = CreateWiring(Node1, incarnation: 2, store: Wiring.Store);
         await StartRing(next);
         Assert.Equal(changed, next.View!.PropertiesOf("b"));
         Assert.Equal(changed, next.View!.PropertiesOf("c"));
@@ -27,7 +27,7 @@ public sealed class RingTests : NodeTestKit
     public async Task A_store_of_one_cluster_cannot_be_started_in_another()
     {
         using var store = new MemoryEngine();
-        var (one, other) = (LoopbackCluster.Found("one", 3), LoopbackCluster.Found("other", 3));
+        var (one, other) = (LoopbackCluster.CreateBootstrapConfig("one", 3), LoopbackCluster.CreateBootstrapConfig("other", 3));
         await NodeIdentity.Take(store, one, new Instant(1000));
         var fault = await Assert.ThrowsAsync<DynamoStartException>(() => NodeIdentity.Take(store, other, new Instant(2000)));
         Assert.Contains(one.ClusterId, fault.Message, StringComparison.Ordinal);
@@ -41,7 +41,7 @@ public sealed class RingTests : NodeTestKit
         var folder = Directory.CreateTempSubdirectory("dynamo-ring-");
         using var store = SqliteEngine.Open(new SqliteOptions { Folder = folder.FullName });
         store.Dispose();
-        var fault = await Assert.ThrowsAsync<DynamoStartException>(() => StartRing(Wire(Node1, incarnation: 2, store: store)));
+        var fault = await Assert.ThrowsAsync<DynamoStartException>(() => StartRing(CreateWiring(Node1, incarnation: 2, store: store)));
         Assert.Contains("The store is closed", fault.Message, StringComparison.Ordinal);
         folder.Delete(recursive: true);
     }
@@ -72,7 +72,7 @@ public sealed class RingTests : NodeTestKit
     public async Task Each_start_over_a_store_is_a_new_incarnation_of_one_identity()
     {
         using var store = new MemoryEngine();
-        var founding = LoopbackCluster.Found("test", 3);
+        var founding = LoopbackCluster.CreateBootstrapConfig("test", 3);
         var first = await NodeIdentity.Take(store, founding, new Instant(1000));
         // The clock has been set back in between.
         var second = await NodeIdentity.Take(store, founding, new Instant(500));

@@ -37,7 +37,7 @@ public sealed class SecureConfigurationTests : IDisposable
     {
         var options = new DynamoClientOptions { Contacts = ["https://app:s3cret@db1:8098"] };
 
-        Assert.Contains("https://app:***@db1:8098", Assert.Throws<ArgumentException>(options.Check).Message);
+        Assert.Contains("https://app:***@db1:8098", Assert.Throws<ArgumentException>(options.ValidateAndParseContacts).Message);
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class SerializerTests : TestKit
         { new ClientChunk(Payload), ClientProtocol.SerializerId, "k" },
         { new RingRequest(3), ClientProtocol.SerializerId, "r" },
         {
-            new RingSnapshot(LoopbackCluster.Found("test", 2), 0, [new RingSnapshot.Node(new NodeId("node1"), "akka.tcp://dynamo@h:1", true)], []),
+            new RingSnapshot(LoopbackCluster.CreateBootstrapConfig("test", 2), 0, [new RingSnapshot.Node(new NodeId("node1"), "akka.tcp://dynamo@h:1", true)], []),
             ClientProtocol.SerializerId, "s"
         },
     };

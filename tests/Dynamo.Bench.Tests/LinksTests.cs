@@ -24,14 +24,14 @@ public sealed class LinksTests
     [Fact]
     public async Task A_link_adds_its_configured_delay_in_each_direction()
     {
-        using var bed = NamespaceBed.TryMake($"dyntest{Environment.ProcessId}-", 1, 1, out var reason);
+        using var bed = NamespaceTestbed.TryMake($"dyntest{Environment.ProcessId}-", 1, 1, out var reason);
         if (bed is null)
         {
             Assert.NotEqual("", reason);
             return;
         }
 
-        bed.Switch.SetAll(new Line(0, TimeSpan.FromMilliseconds(20), TimeSpan.Zero));
+        bed.Switch.SetAll(new PacketConditions(0, TimeSpan.FromMilliseconds(20), TimeSpan.Zero));
         var fastest = TimeSpan.MaxValue;
         for (var i = 0; i < 3; i++)
         {

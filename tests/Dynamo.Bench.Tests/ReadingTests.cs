@@ -56,7 +56,7 @@ public sealed class ReadingTests
         var after = FleetStats.Sum([
             Node(gets: 12, puts: 6, messages: 112, keys: 25, memory: 1950, cached: 300), Node(gets: 1, puts: 2, messages: 10, keys: 5, memory: 300, hints: 4),
         ]);
-        Assert.Equal((0, 4), (before.UnderWay, after.UnderWay));
+        Assert.Equal((0, 4), (before.InFlight, after.InFlight));
         Assert.Equal((21, 122, 30, 2250, 14), (after.Requests, after.Messages, after.Copies, after.Memory, after.Frames));
         // Six requests have come in and two of them were sent again: four operations.
         Assert.Equal((22 + 12) / 4.0, after.MessagesPerOperation(before, operations: 4));
@@ -94,7 +94,7 @@ public sealed class ReadingTests
         Assert.Contains("memmory", error, StringComparison.Ordinal);
         BenchCommand.Choose(",", out error);
         Assert.NotEqual("", error);
-        Assert.All(BenchCommand.Choose(null, out _), static s => Assert.True(s.IsUsual));
+        Assert.All(BenchCommand.Choose(null, out _), static s => Assert.True(s.IsDefault));
         Assert.Equal(Scenario.All.Count, Scenario.All.Select(static s => s.Name).Distinct().Count());
     }
 }

@@ -19,10 +19,10 @@ internal sealed class BenchCommand : RootCommand
         loops of half gets, half puts of 100 bytes under 10,000 keys, 64 and 256 in flight, unless a scenario says otherwise.
 
         Default scenarios:
-        {Describe(Scenario.All.Where(static s => s.IsUsual))}
+        {Describe(Scenario.All.Where(static s => s.IsDefault))}
 
         Only when --only names them:
-        {Describe(Scenario.All.Where(static s => !s.IsUsual))}
+        {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
         etcd is not among them: its HTTP gateway would be measured, and a client of its own protocol would bring packages along.
 
@@ -79,7 +79,7 @@ internal sealed class BenchCommand : RootCommand
     internal static IReadOnlyList<Scenario> Choose(string? only, out string error)
     {
         error = "";
-        if (only is null) return [.. Scenario.All.Where(static s => s.IsUsual)];
+        if (only is null) return [.. Scenario.All.Where(static s => s.IsDefault)];
         var names = only.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (names.FirstOrDefault(static n => !Scenario.All.Any(s => s.IsCalled(n))) is { } unknown)
             error = $"There is no scenario named {unknown}; --help lists all.";
@@ -88,7 +88,7 @@ internal sealed class BenchCommand : RootCommand
     }
 
     private static string Describe(IEnumerable<Scenario> scenarios) =>
-        string.Join('\n', scenarios.Select(static s => $"  {s.Name,-12} {s.Sentence}"));
+        string.Join('\n', scenarios.Select(static s => $"  {s.Name,-12} {s.Description}"));
 
     private async Task<int> Run(ParseResult parse, CancellationToken invoked)
     {
@@ -111,7 +111,7 @@ internal sealed class BenchCommand : RootCommand
         var folder = Path.Combine(
             Path.GetFullPath(parse.GetValue(_data) ?? Path.Combine("artifacts", "bench")),
             string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{Environment.ProcessId}"));
-        var place = new Place
+        var place = new BenchEnvironment
         {
             Programs = new Programs(node, load, tool),
             Data = Path.Combine(folder, "data"),

@@ -9,14 +9,14 @@ namespace Dynamo.Bench;
 /// <param name="rounds">How many.</param>
 /// <param name="beside">The program of another version's node, with which everything is measured as well; null for none.</param>
 /// <param name="say">Takes a line for who watches.</param>
-internal sealed class BenchRun(Place place, IReadOnlyList<Scenario> scenarios, int rounds, string? beside, Action<string> say)
+internal sealed class BenchRun(BenchEnvironment place, IReadOnlyList<Scenario> scenarios, int rounds, string? beside, Action<string> say)
 {
     private readonly List<string> _failures = [];
 
     /// <summary>Carries all rounds out.</summary>
     public async Task<BenchReport> CarryOut(CancellationToken cancel)
     {
-        List<(Place Place, string Prefix)> versions = [(place, "")];
+        List<(BenchEnvironment Place, string Prefix)> versions = [(place, "")];
         if (beside is not null) versions.Add((place with { Programs = place.Programs with { Node = beside } }, Comparison.Beside));
         List<IReadOnlyList<Sample>> measured = [];
         for (var round = 1; round <= rounds; round++)
@@ -45,7 +45,7 @@ internal sealed class BenchRun(Place place, IReadOnlyList<Scenario> scenarios, i
     }
 
     private async Task Measure(
-        Scenario scenario, Place at, string prefix, int round, List<Sample> samples, CancellationToken cancel)
+        Scenario scenario, BenchEnvironment at, string prefix, int round, List<Sample> samples, CancellationToken cancel)
     {
         try
         {

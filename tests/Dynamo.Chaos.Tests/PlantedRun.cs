@@ -10,7 +10,7 @@ namespace Dynamo.Chaos.Tests;
 internal sealed class PlantedRun
 {
     public const string KeyName = "k1";
-    private static readonly Key Key = Key.Of(LoadBook.Bucket, KeyName);
+    private static readonly Key Key = Key.Of(SharedLoadState.Bucket, KeyName);
     private static readonly ReplicaId Writer = new(new NodeId("node1"), 1);
     private static readonly ContextCodec Contexts = new("test"u8);
     private long _now = 1_000_000, _id;

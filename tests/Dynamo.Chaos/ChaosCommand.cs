@@ -20,7 +20,7 @@ internal sealed class ChaosCommand : RootCommand
         history of every client is compared with the contents of the owners' stores.
 
         Faults:
-        {string.Join('\n', Fault.All.Select(static f => $"  {f.Name,-10} {f.Sentence}"))}
+        {string.Join('\n', Fault.All.Select(static f => $"  {f.Name,-10} {f.Description}"))}
 
         It is clean when nothing acknowledged is lost, nothing replaced, deleted or removed has come back, lists lack nothing, all
         owners agree, and no request failed that a quorum could have served, except in the time that the failure detector takes.
@@ -118,11 +118,11 @@ internal sealed class ChaosCommand : RootCommand
         // Where the report is JSON, standard output is for it alone.
         void Log(string line) => (options.Json ? Console.Error : Console.Out).WriteLine($"{DateTime.Now:HH:mm:ss} {line}");
 
-        Bed Make(ChaosOptions of)
+        Testbed Make(ChaosOptions of)
         {
-            if (NamespaceBed.TryMake(RunFolder.NamespacePrefix, of.Nodes + of.Elsewhere, of.Seed, out var reason) is { } made) return made;
+            if (NamespaceTestbed.TryMake(RunFolder.NamespacePrefix, of.Nodes + of.Elsewhere, of.Seed, out var reason) is { } made) return made;
             Log($"No network namespaces here, so network faults are disabled: {reason}");
-            return new LoopbackBed(of.Nodes + of.Elsewhere);
+            return new LoopbackTestbed(of.Nodes + of.Elsewhere);
         }
     }
 

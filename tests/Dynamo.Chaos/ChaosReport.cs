@@ -68,7 +68,7 @@ internal sealed record ChaosReport : IReport
     /// <summary>Operations on sets, and on keys where the last write wins, that succeeded.</summary>
     public required int SucceededBeside { get; init; }
 
-    /// <summary>Names that were written and taken away by one client; see <see cref="Chaos.Errands"/>.</summary>
+    /// <summary>Names that were written and taken away by one client; see <see cref="Chaos.FreshKeyClients"/>.</summary>
     public required int Errands { get; init; }
 
     /// <summary>Those whose first owner stood still when they were written.</summary>
@@ -95,7 +95,7 @@ internal sealed record ChaosReport : IReport
     public bool IsClean => Findings.Count == 0;
 
     public static ChaosReport Of(
-        ChaosOptions options, Bed bed, ClientHistories clients, (int All, int WhileFrozen) errands, IReadOnlyList<FaultFigures> faults,
+        ChaosOptions options, Testbed bed, ClientHistories clients, (int All, int WhileFrozen) errands, IReadOnlyList<FaultFigures> faults,
         IReadOnlyList<HistoryLine> failedInCalm, ChaosVerdict verdict, IEnumerable<string> findings, (long Carried, long Lost)? packets)
     {
         var history = clients.Values;

@@ -17,7 +17,7 @@ internal static class ChaosRun
     /// <param name="run">The folder for the nodes' data.</param>
     /// <param name="say">Takes a line for who watches.</param>
     /// <param name="cancel">Ends it early, without a report.</param>
-    public static async Task<ChaosReport> Run(ChaosOptions options, Bed bed, string run, Action<string> say, CancellationToken cancel)
+    public static async Task<ChaosReport> Run(ChaosOptions options, Testbed bed, string run, Action<string> say, CancellationToken cancel)
     {
         using var fleet = new Fleet(
             bed, options.Nodes + options.Elsewhere, options.NodeProgram, run, options.Histories,
@@ -40,7 +40,7 @@ internal static class ChaosRun
         using var latest = new LoadDrivers(fleet, Path.Combine(options.Histories, "latest.jsonl"), keys: 20, perNode: 1, LatestType);
         using var sets = new SetLoad(fleet, Path.Combine(options.Histories, "sets.jsonl"));
         using var lists = new ListLoad(fleet, Path.Combine(options.Histories, "lists.jsonl"));
-        using var errands = new Errands(fleet, owners, load, latest, LatestType, sets);
+        using var errands = new FreshKeyClients(fleet, owners, load, latest, LatestType, sets);
         load.Start(options.Seed, options.ClientProgram, run, options.LongValues);
         latest.Start(options.Seed + 500, null, run);
         sets.Start(options.Seed);
@@ -52,7 +52,7 @@ internal static class ChaosRun
         await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), errands.Stop());
         say("rest       load has ended; waiting until hints are delivered, owners compared and tombstones reaped");
         var findings = new List<string>(nemesis.Findings);
-        await Rest.Until(fleet, findings, cancel);
+        await ConvergenceWaiter.Until(fleet, findings, cancel);
         var rested = HistoryLine.Now;
         await load.ReadEverything();
         await latest.ReadEverything();
@@ -60,11 +60,11 @@ internal static class ChaosRun
         await lists.ListEverything();
         var clients = new ClientHistories(load.History, sets.History, latest.History, lists.Lists);
         foreach (var node in all)
-            if (await fleet.Terminate(node) is not 0 and var code) findings.Add($"{Bed.NameOf(node)} ended with exit code {code}.");
+            if (await fleet.Terminate(node) is not 0 and var code) findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
 
         if (fleet.Engine != "sqlite") await ConvertToSqlite(fleet, cancel);
         var ending = Endings.Read(
-            [.. all.Select(i => fleet.Disk(i).Folder)], owners, LoadBook.Bucket, clients.Values.Select(static l => l.Key).Distinct().Order(StringComparer.Ordinal));
+            [.. all.Select(i => fleet.Disk(i).Folder)], owners, SharedLoadState.Bucket, clients.Values.Select(static l => l.Key).Distinct().Order(StringComparer.Ordinal));
         // What is written in one cluster is in the other a moment later, and lists do not wait for it.
         IReadOnlyList<FaultWindow> windows = options.Elsewhere == 0 ? nemesis.Windows
             : [.. nemesis.Windows, new FaultWindow("way", "from one cluster to the other", 0, 0, rested, rested, []) { Apart = fleet.Clusters[1] }];

@@ -19,7 +19,7 @@ internal static class Endings
         try
         {
             for (var node = 0; node < folders.Count; node++)
-                stores.Add(Bed.NameOf(node), SqliteEngine.Open(new SqliteOptions { Folder = folders[node] }));
+                stores.Add(Testbed.NameOf(node), SqliteEngine.Open(new SqliteOptions { Folder = folders[node] }));
             var keys = names.Select(name => new KeyEnding(name, [.. Holders(stores, owners, Key.Of(bucket, name))])).ToList();
             return new RunEnding(keys, stores.Values.Sum(static s => s.HintOwners().Sum(s.HintCount)));
         }

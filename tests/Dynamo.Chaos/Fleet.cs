@@ -24,7 +24,7 @@ internal sealed class Fleet : IDisposable
     public const int Partitions = 64;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
-    private readonly Bed _bed;
+    private readonly Testbed _bed;
     private readonly string _program;
     private readonly string _logs;
     private readonly Process?[] _processes;
@@ -39,13 +39,13 @@ internal sealed class Fleet : IDisposable
     /// <param name="logs">Where what they print is kept.</param>
     /// <param name="diskMegabytes">How much each can store.</param>
     /// <param name="elsewhere">How many of them, the last ones, are a cluster of their own.</param>
-    public Fleet(Bed bed, int nodes, string program, string root, string logs, int diskMegabytes, int elsewhere = 0)
+    public Fleet(Testbed bed, int nodes, string program, string root, string logs, int diskMegabytes, int elsewhere = 0)
     {
         (_bed, _program, _logs) = (bed, program, logs);
         int[] all = [.. Enumerable.Range(0, nodes)];
         Clusters = elsewhere == 0 ? [all] : [all[..^elsewhere], all[^elsewhere..]];
         _processes = new Process?[nodes];
-        _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Bed.NameOf(i)), diskMegabytes))];
+        _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Testbed.NameOf(i)), diskMegabytes))];
         _http = new HttpClient(bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(5) };
     }
 
@@ -70,7 +70,7 @@ internal sealed class Fleet : IDisposable
     /// <summary>The nodes of a node's cluster, itself among them.</summary>
     public int[] ClusterOf(int node) => Clusters.First(cluster => cluster.Contains(node));
 
-    public Bed Bed => _bed;
+    public Testbed Bed => _bed;
 
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
     public string Engine { get; set; } = "sqlite";
@@ -146,12 +146,12 @@ internal sealed class Fleet : IDisposable
     /// <summary>Waits until these nodes of one cluster serve, and each reaches all of them.</summary>
     public async Task WhenConnected(IReadOnlyList<int> nodes, CancellationToken cancel)
     {
-        var names = nodes.Select(Bed.NameOf).Order(StringComparer.Ordinal).ToArray();
+        var names = nodes.Select(Testbed.NameOf).Order(StringComparer.Ordinal).ToArray();
         await Until(async () =>
         {
             foreach (var node in nodes)
             {
-                if (!IsAlive(node)) throw new ChaosException($"{Bed.NameOf(node)} exited unexpectedly; its log is {LogOf(node)}.");
+                if (!IsAlive(node)) throw new ChaosException($"{Testbed.NameOf(node)} exited unexpectedly; its log is {LogOf(node)}.");
                 if (await Ask(node, "/admin/cluster") is not { } answer) return false;
                 if (answer.GetProperty("membership") is not { ValueKind: JsonValueKind.Object } membership) return false;
                 var reached = membership.GetProperty("nodes").EnumerateArray()
@@ -209,7 +209,7 @@ internal sealed class Fleet : IDisposable
             if (progress.GetProperty("exchanges").GetInt64() - begun.Value.Before >= begun.Value.Pairs) return true;
             begun = null;
             return false;
-        }, $"{Bed.NameOf(node)} has not been compared with all other owners", cancel);
+        }, $"{Testbed.NameOf(node)} has not been compared with all other owners", cancel);
     }
 
     /// <summary>A node's answer to a GET; null while there is none.</summary>
@@ -258,7 +258,7 @@ internal sealed class Fleet : IDisposable
         }
 
         for (var node = 0; node < Count; node++)
-            await Until(async () => await Ask(node, $"/types/{name}/props") is not null, $"{Bed.NameOf(node)} does not know the bucket type {name}", cancel);
+            await Until(async () => await Ask(node, $"/types/{name}/props") is not null, $"{Testbed.NameOf(node)} does not know the bucket type {name}", cancel);
 
         // A young cluster refuses, until all nodes have said that they know of types.
         Task Change(int node, string what, string json) => Until(async () =>
@@ -283,7 +283,7 @@ internal sealed class Fleet : IDisposable
     }
 
     /// <summary>Where what a node prints is kept.</summary>
-    public string LogOf(int node) => Path.Combine(_logs, Bed.NameOf(node) + ".log");
+    public string LogOf(int node) => Path.Combine(_logs, Testbed.NameOf(node) + ".log");
 
     /// <summary>Ends whatever still runs, and lets go of the disks.</summary>
     public void Dispose()
@@ -307,14 +307,14 @@ internal sealed class Fleet : IDisposable
             File.AppendAllText(LogOf(node), string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
     }
 
-    private static string KeyOf(int[] cluster) => $"chaos from {Bed.NameOf(cluster[0])}";
+    private static string KeyOf(int[] cluster) => $"chaos from {Testbed.NameOf(cluster[0])}";
 
     private string[] Arguments(int node)
     {
-        var members = string.Join(',', ClusterOf(node).Select(i => $"\"{Bed.NameOf(i)}@{_bed.Host(i)}:{_bed.RemotePort(i)}\""));
+        var members = string.Join(',', ClusterOf(node).Select(i => $"\"{Testbed.NameOf(i)}@{_bed.Host(i)}:{_bed.RemotePort(i)}\""));
         string[] settings =
         [
-            $"dynamo.node.name={Bed.NameOf(node)}",
+            $"dynamo.node.name={Testbed.NameOf(node)}",
             $"dynamo.http.host={_bed.Host(node)}",
             $"dynamo.http.port={_bed.HttpPort(node)}",
             $"dynamo.http.token=",

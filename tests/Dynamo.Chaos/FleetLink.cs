@@ -44,7 +44,7 @@ internal static class FleetLink
         for (var node = 0; node < fleet.Count; node++)
             await Fleet.Until(
                 async () => await fleet.Ask(node, "/admin/link") is { } answer && IsWell(answer.GetProperty("link")),
-                $"{Beds.Bed.NameOf(node)} does not hear the other cluster", cancel);
+                $"{Beds.Testbed.NameOf(node)} does not hear the other cluster", cancel);
     }
 
     /// <summary>What a node has still to bring to the other cluster, in keys and partitions, from its answer to <c>/admin/link</c>; 0 for nothing.</summary>
@@ -63,5 +63,5 @@ internal static class FleetLink
         if (await fleet.Ask(node, "/admin/link") is { } before && isSo(before.GetProperty("link"))) return true;
         if (await body() is { } json) await fleet.Post(node, $"/admin/link/{verb}", json);
         return false;
-    }, $"{Beds.Bed.NameOf(node)} does not {verb} the link", cancel);
+    }, $"{Beds.Testbed.NameOf(node)} does not {verb} the link", cancel);
 }

@@ -22,7 +22,7 @@ internal sealed class ListLoad : IDisposable
     public ListLoad(Fleet fleet, string path)
     {
         _fleet = fleet;
-        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = LoadDrivers.Patience };
+        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
         _file = new StreamWriter(path);
     }
 
@@ -70,7 +70,7 @@ internal sealed class ListLoad : IDisposable
         string? error = null;
         try
         {
-            var url = $"{_fleet.Bed.Url(node)}/buckets/{LoadBook.Bucket}/keys?keys=true";
+            var url = $"{_fleet.Bed.Url(node)}/buckets/{SharedLoadState.Bucket}/keys?keys=true";
             using var response = await _http.GetAsync(new Uri(url));
             var body = await response.Content.ReadAsStringAsync();
             if (response.IsSuccessStatusCode)

@@ -8,12 +8,12 @@ namespace Dynamo.Chaos;
 internal sealed class LoadDrivers : IDisposable
 {
     /// <summary>How long an HTTP client waits: longer than a node takes to say that it cannot.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(12);
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(12);
 
     private const int OverLibrary = 8, PauseMilliseconds = 60;
     private readonly Fleet _fleet;
     private readonly HttpClient _http;
-    private readonly LoadBook _book;
+    private readonly SharedLoadState _book;
     private readonly History _history;
     private readonly string _type;
     private readonly int _perNode;
@@ -30,9 +30,9 @@ internal sealed class LoadDrivers : IDisposable
     public LoadDrivers(Fleet fleet, string path, int keys, int perNode, string? type = null)
     {
         (_fleet, _perNode, _type) = (fleet, perNode, type is null ? "" : $"/types/{type}");
-        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = Patience };
+        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = RequestTimeout };
         _history = new History(path);
-        _book = new LoadBook(first: 1, step: 2, keys, _history.Note);
+        _book = new SharedLoadState(first: 1, step: 2, keys, _history.Note);
     }
 
     /// <summary>Everything that has ended so far.</summary>
@@ -81,7 +81,7 @@ internal sealed class LoadDrivers : IDisposable
         var keys = History.Select(static l => l.Key).Distinct().ToList();
         await Task.WhenAll(Enumerable.Range(0, _fleet.Count).Select(async node =>
         {
-            var reader = new LoadClient(Bed.NameOf(node), Target(node), _book, 0, TimeSpan.Zero);
+            var reader = new LoadClient(Testbed.NameOf(node), Target(node), _book, 0, TimeSpan.Zero);
             foreach (var key in keys) await reader.Get(key, atTheEnd: true);
         }));
     }

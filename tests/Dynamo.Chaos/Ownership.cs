@@ -17,8 +17,8 @@ internal sealed class Ownership(IReadOnlyList<string[]> rings)
         Enumerable.Range(PartitionOf(key).Index, owners.Length).Select(p => owners[p % owners.Length]).Distinct().Take(NVal))];
 
     /// <summary>Whether a node, from 0, is the first in its cluster that owns a key.</summary>
-    public bool IsFirst(int node, Key key) => rings.Any(owners => owners[PartitionOf(key).Index] == Bed.NameOf(node));
+    public bool IsFirst(int node, Key key) => rings.Any(owners => owners[PartitionOf(key).Index] == Testbed.NameOf(node));
 
     /// <summary>Whether a node, from 0, owns a key.</summary>
-    public bool IsOwner(int node, Key key) => OwnersOf(key).Contains(Bed.NameOf(node));
+    public bool IsOwner(int node, Key key) => OwnersOf(key).Contains(Testbed.NameOf(node));
 }

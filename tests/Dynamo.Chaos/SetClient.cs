@@ -11,7 +11,7 @@ namespace Dynamo.Chaos;
 /// <param name="url">The node's URL.</param>
 /// <param name="node">The node, from 0.</param>
 /// <param name="book">Gives numbers, and takes lines: an add is a put, a remove a delete.</param>
-internal sealed class SetClient(string name, HttpClient http, string url, int node, LoadBook book)
+internal sealed class SetClient(string name, HttpClient http, string url, int node, SharedLoadState book)
 {
     /// <summary>The bucket of all sets.</summary>
     public const string Bucket = "sets";

@@ -11,7 +11,7 @@ internal sealed class SetLoad : IDisposable
     private readonly Fleet _fleet;
     private readonly HttpClient _http;
     private readonly History _history;
-    private readonly LoadBook _book;
+    private readonly SharedLoadState _book;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _clients = [];
 
@@ -21,9 +21,9 @@ internal sealed class SetLoad : IDisposable
     public SetLoad(Fleet fleet, string path)
     {
         _fleet = fleet;
-        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = LoadDrivers.Patience };
+        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
         _history = new History(path);
-        _book = new LoadBook(first: 1, step: 1, Sets, _history.Note);
+        _book = new SharedLoadState(first: 1, step: 1, Sets, _history.Note);
     }
 
     /// <summary>Everything that has ended so far.</summary>
@@ -54,7 +54,7 @@ internal sealed class SetLoad : IDisposable
         var sets = History.Select(static l => l.Key).Distinct().ToList();
         await Task.WhenAll(Enumerable.Range(0, _fleet.Count).Select(async node =>
         {
-            var reader = Client(Bed.NameOf(node))[node];
+            var reader = Client(Testbed.NameOf(node))[node];
             foreach (var set in sets) await reader.Read(set, atTheEnd: true);
         }));
     }
@@ -71,7 +71,7 @@ internal sealed class SetLoad : IDisposable
     {
         while (!_stop.IsCancellationRequested)
         {
-            var set = LoadBook.KeyName(random.Below(Sets));
+            var set = SharedLoadState.KeyName(random.Below(Sets));
             if (random.Chance(0.7)) await client.Add(set);
             else if (await client.Read(set) is { Elements: { Count: > 0 } elements } shown)
                 await client.Remove(set, elements[random.Below(elements.Count)], shown.Context);

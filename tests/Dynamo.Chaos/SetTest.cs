@@ -64,7 +64,7 @@ internal sealed class SetTest : IDisposable
     }
 
     /// <summary>Carries out both halves.</summary>
-    public static async Task<SetReport> Run(ChaosOptions options, Bed bed, string run, int adds, Action<string> say, CancellationToken cancel)
+    public static async Task<SetReport> Run(ChaosOptions options, Testbed bed, string run, int adds, Action<string> say, CancellationToken cancel)
     {
         if (bed.Switch is null) say("The network cannot be cut here: the set test runs without its partition.");
         using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 256);
@@ -118,7 +118,7 @@ internal sealed class SetTest : IDisposable
         }, "hints are left", cancel);
         var sets = new List<SortedSet<int>>();
         foreach (var node in all)
-            sets.Add((await Read(node, "?r=all")).Set ?? throw new ChaosException($"{Bed.NameOf(node)} cannot read the set when everything has healed."));
+            sets.Add((await Read(node, "?r=all")).Set ?? throw new ChaosException($"{Testbed.NameOf(node)} cannot read the set when everything has healed."));
         return new SetFigures(
             name, _adds, _acknowledged.Count, [.. _acknowledged.Where(n => !sets[^1].Contains(n)).Order()], _failedInPartition,
             sets.Count(s => !s.SetEquals(sets[^1])));
@@ -140,7 +140,7 @@ internal sealed class SetTest : IDisposable
             {
                 if (done) _acknowledged.Add(number);
                 else if (_isCut) _failedInPartition++;
-                _history.WriteLine($"{number} {Bed.NameOf(node)} {(done ? "ok" : "failed")}{(_isCut ? " cut" : "")}");
+                _history.WriteLine($"{number} {Testbed.NameOf(node)} {(done ? "ok" : "failed")}{(_isCut ? " cut" : "")}");
             }
 
             await Task.Delay(1 + random.Below(LongestPauseMilliseconds), cancel);

@@ -75,7 +75,7 @@ public sealed class BenchPartsTests
         var random = new Random(3);
         foreach (var mix in Mix.All)
         {
-            var gets = Enumerable.Range(0, 10_000).Count(_ => mix.Next(random) == Step.Get);
+            var gets = Enumerable.Range(0, 10_000).Count(_ => mix.Next(random) == BenchOperation.Get);
             Assert.InRange(gets, (mix.Gets * 10_000) - 200, (mix.Gets * 10_000) + 200);
         }
     }
@@ -83,14 +83,14 @@ public sealed class BenchPartsTests
     [Fact]
     public async Task A_client_backs_off_after_a_rejection_or_failure()
     {
-        foreach (var result in (Ending[])[Ending.Refused, Ending.Failed])
+        foreach (var result in (BenchOutcome[])[BenchOutcome.Refused, BenchOutcome.Failed])
         {
             var run = new BenchRun(new FakeTarget(() => Task.FromResult(result)), new BenchPlan
             {
                 Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = 2, Timeout = TimeSpan.FromSeconds(5),
-                Stretches = [new Stretch(0, TimeSpan.FromSeconds(1))],
+                Phases = [new BenchPhase(0, TimeSpan.FromSeconds(1))],
             });
-            await run.CarryOut(static (_, _, _) => { }, CancellationToken.None);
+            await run.Execute(static (_, _, _) => { }, CancellationToken.None);
             // Each of the two clients sends at most 100 requests per second, plus one before its first wait.
             Assert.InRange(run.Seconds.Sum(static s => s.All), 2, 2 * 101);
         }
@@ -113,22 +113,22 @@ public sealed class BenchPartsTests
         Assert.Equal(400, phase.Tally.All);
         Assert.InRange(slow.Used, 2, 200);
 
-        static (FakeTarget Target, Stretch Stretch) Begin(double seconds) => (new FakeTarget(static async () =>
+        static (FakeTarget Target, BenchPhase Stretch) Begin(double seconds) => (new FakeTarget(static async () =>
         {
             await Task.Delay(20);
-            return Ending.Ok;
-        }), new Stretch(200, TimeSpan.FromSeconds(seconds)));
+            return BenchOutcome.Ok;
+        }), new BenchPhase(200, TimeSpan.FromSeconds(seconds)));
 
         Task Run(IBenchTarget target, int clients) => new BenchRun(target, new BenchPlan
         {
-            Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = clients, Timeout = TimeSpan.FromMinutes(1), Stretches = [phase],
-        }).CarryOut(static (_, _, _) => { }, CancellationToken.None);
+            Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = clients, Timeout = TimeSpan.FromMinutes(1), Phases = [phase],
+        }).Execute(static (_, _, _) => { }, CancellationToken.None);
     }
 
     [Fact]
     public void Load_phases_are_parsed()
     {
-        var phases = StretchText.Parse("2000:10,8000.5:60,2000", 30, 5, out var error);
+        var phases = BenchPhaseParser.Parse("2000:10,8000.5:60,2000", 30, 5, out var error);
         Assert.Equal("", error);
         (double, double, bool)[] expected = [(2000, 5, true), (2000, 10, false), (8000.5, 60, false), (2000, 30, false)];
         Assert.Equal(
@@ -136,21 +136,21 @@ public sealed class BenchPartsTests
             phases.Select(static s => (s.Rate, s.Length.TotalSeconds, s.IsWarmUp)));
         foreach (var text in (string[])["", "x", "0", "-1", "1:", "1:0", "1:x", "1,,2", "2000000", "1:2:3"])
         {
-            Assert.Empty(StretchText.Parse(text, 30, 5, out error));
+            Assert.Empty(BenchPhaseParser.Parse(text, 30, 5, out error));
             Assert.Contains("is not a rate", error);
         }
     }
 
     private static int[] Sample(string name, int keys, int samples)
     {
-        var (choice, random, counts) = (KeyChoice.Of(name, keys), new Random(5), new int[keys]);
+        var (choice, random, counts) = (BenchKeyDistribution.Of(name, keys), new Random(5), new int[keys]);
         for (var i = 0; i < samples; i++) counts[choice.Next(random)]++;
         return counts;
     }
 
-    private sealed class FakeTarget(Func<Task<Ending>> execute) : IBenchTarget
+    private sealed class FakeTarget(Func<Task<BenchOutcome>> execute) : IBenchTarget
     {
-        private readonly Func<Task<Ending>> _execute = execute;
+        private readonly Func<Task<BenchOutcome>> _execute = execute;
         private int _used;
 
         /// <summary>The number of connections that have been used.</summary>
@@ -162,16 +162,16 @@ public sealed class BenchPartsTests
         {
             private bool _isUsed;
 
-            public ValueTask<Ending> Get(long key) => Put(key, asRead: false);
+            public ValueTask<BenchOutcome> Get(long key) => Put(key, asRead: false);
 
-            public async ValueTask<Ending> Put(long key, bool asRead)
+            public async ValueTask<BenchOutcome> Put(long key, bool asRead)
             {
                 if (!_isUsed) Interlocked.Increment(ref target._used);
                 _isUsed = true;
                 return await target._execute();
             }
 
-            public void GiveUp(long before)
+            public void TimeOutIfStartedBefore(long before)
             {
             }
 

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Dynamo.Cli.Tests;
 
 /// <summary>A request that a <see cref="FakeNode"/> received.</summary>
-internal sealed record SeenRequest(string Method, string Target, IHeaderDictionary Headers, byte[] Body)
+internal sealed record RecordedNodeRequest(string Method, string Target, IHeaderDictionary Headers, byte[] Body)
 {
     public string Text => Encoding.UTF8.GetString(Body);
 }
@@ -22,7 +22,7 @@ internal sealed class FakeNode : IAsyncDisposable
     private FakeNode(WebApplication app) => _app = app;
 
     /// <summary>Every request, in order.</summary>
-    public List<SeenRequest> Requests { get; } = [];
+    public List<RecordedNodeRequest> Requests { get; } = [];
 
     /// <summary>The base URL.</summary>
     public string Url { get; private set; } = "";
@@ -76,7 +76,7 @@ internal sealed class FakeNode : IAsyncDisposable
         await http.Request.Body.CopyToAsync(body);
         // Kestrel reuses its header collection for the next request.
         var headers = new HeaderDictionary(http.Request.Headers.ToDictionary(h => h.Key, h => h.Value, StringComparer.OrdinalIgnoreCase));
-        Requests.Add(new SeenRequest(http.Request.Method, target, headers, body.ToArray()));
+        Requests.Add(new RecordedNodeRequest(http.Request.Method, target, headers, body.ToArray()));
         if (_handlers.TryGetValue($"{http.Request.Method} {target}", out var handler)) await handler(http.Response);
         else http.Response.StatusCode = 404;
     }

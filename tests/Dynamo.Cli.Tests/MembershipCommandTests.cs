@@ -215,7 +215,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         Assert.Contains("Examples:", run.Text);
     }
 
-    private async Task<SeenRequest> CommitWithoutPlanId()
+    private async Task<RecordedNodeRequest> CommitWithoutPlanId()
     {
         await _node.Run("cluster", "commit");
         return _node.Requests[^1];

@@ -79,7 +79,7 @@ public sealed class OperationsTests : IAsyncLifetime
         var data = _folder.File("data");
         Directory.CreateDirectory(data);
         await File.WriteAllLinesAsync(Path.Combine(data, "dynamo.node"), ["runtime=akka", "node=node7", "cluster=abc"]);
-        var findings = await MachineChecks.Of(NodeConfig(port, data), CancellationToken.None);
+        var findings = await MachineChecks.Run(NodeConfig(port, data), CancellationToken.None);
         var inUse = Assert.Single(findings, static f => f.What == "HTTP port");
         Assert.Equal("fail", inUse.Level);
         Assert.Contains(OperatingSystem.IsLinux() ? $"(pid {Environment.ProcessId})" : "in use", inUse.Sentence);
@@ -115,7 +115,7 @@ public sealed class OperationsTests : IAsyncLifetime
         string Of(string version, DateTime clock) => $$"""{"name":"n","version":"{{version}}","clock":"{{clock:O}}"}""";
         _node.On("GET /admin/node", 200, Of("1.0.0", DateTime.UtcNow));
         second.On("GET /admin/node", 200, Of("1.1.0", DateTime.UtcNow.AddHours(-1)));
-        var findings = await ClusterChecks.Of(new Uri(_node.Url), new NodeAccess(), CancellationToken.None);
+        var findings = await ClusterChecks.Run(new Uri(_node.Url), new NodeAccess(), CancellationToken.None);
         Assert.Equal(["ok", "warn", "warn"], findings.Select(static f => f.Level));
         Assert.Contains("by 36", findings[1].Sentence);
         Assert.Equal("Nodes run 1.0.0 and 1.1.0.", findings[2].Sentence);
@@ -126,7 +126,7 @@ public sealed class OperationsTests : IAsyncLifetime
             """);
         second.On("GET /admin/node", 200, $$"""{"name":"node2","version":"1.1.0","clock":"{{DateTime.UtcNow:O}}","absence":"node2 is refused by node1: it is older."}""");
         var config = new JsonObject { ["node"] = "node2", ["cluster"] = "xyz", ["http_url"] = "http://elsewhere:8098" };
-        findings = await ClusterChecks.Of(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, config);
+        findings = await ClusterChecks.Run(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, config);
         Assert.Equal(["fail cluster", "warn name", "ok clock", "fail node", "warn open files", "ok clock", "fail node", "ok versions"], findings.Select(static f => $"{f.Level} {f.What}"));
         Assert.Equal("The configuration has cluster id xyz, but the running cluster has abc and will reject node2.", findings[0].Sentence);
         Assert.Equal("node1 rejects a process at akka.tcp://dynamo@h:1 that claims to be node3: its dynamo.cluster.key is another one.", findings[3].Sentence);

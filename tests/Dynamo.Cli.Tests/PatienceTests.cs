@@ -6,7 +6,7 @@ namespace Dynamo.Cli.Tests;
 public sealed class PatienceTests
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
-    private readonly StandstillTimer _timer = new(TimeSpan.FromMinutes(2));
+    private readonly StartupStallDetector _timer = new(TimeSpan.FromMinutes(2));
     private TimeSpan _now, _cpuTime;
 
     [Fact]
@@ -32,5 +32,5 @@ public sealed class PatienceTests
         Assert.True(TimesOut("node1: cannot reach node7 yet", TimeSpan.Zero));
     }
 
-    private bool TimesOut(string missing, TimeSpan cpuTime) => _timer.IsOver(_now += PollInterval, missing, _cpuTime += cpuTime);
+    private bool TimesOut(string missing, TimeSpan cpuTime) => _timer.IsStalled(_now += PollInterval, missing, _cpuTime += cpuTime);
 }

@@ -36,12 +36,12 @@ internal sealed class RecordedRiak : IAsyncDisposable
     public List<string> Requests { get; } = [];
 
     /// <summary>Serves a captured response for a target, regardless of the request that it was captured for.</summary>
-    public RecordedRiak Replay(string target, string title, string file = "") => Replay(target, Wire(Find(title, file).Answer));
+    public RecordedRiak Replay(string target, string title, string file = "") => Replay(target, Wire(Find(title, file).Response));
 
     /// <summary>Serves a streamed listing of names in the captured format.</summary>
     public RecordedRiak List(string target, string label, params string[] names)
     {
-        var head = Find("stream keys", "08_http_lists").Answer;
+        var head = Find("stream keys", "08_http_lists").Response;
         var documents = names.Select(name => $$"""{"{{label}}":["{{name}}"]}""").Append($$"""{"{{label}}":[]}""");
         return Replay(target, Wire(head with { Body = string.Concat(documents.Select(static d => $"{Encoding.UTF8.GetByteCount(d):x}\n{d}\n")) + "0\n\n" }));
     }
@@ -49,7 +49,7 @@ internal sealed class RecordedRiak : IAsyncDisposable
     /// <summary>Serves a JSON document with the headers of a captured one.</summary>
     public RecordedRiak ServeJson(string target, string json)
     {
-        var head = Find("get props", "").Answer;
+        var head = Find("get props", "").Response;
         return Replay(target, Wire(head with { Headers = [.. head.Headers.Where(static h => h.Name != "Content-Length"), ("Content-Length", $"{json.Length}")], Body = json }));
     }
 
@@ -85,7 +85,7 @@ internal sealed class RecordedRiak : IAsyncDisposable
 
     // The captures lack carriage returns and print bytes below 32 as two characters. The latter affects only
     // counters, whose raw bytes are never read.
-    private static byte[] Wire(RawAnswer response)
+    private static byte[] Wire(RawResponse response)
     {
         var body = response.Body;
         var usesCrLf = response.Header("Transfer-Encoding") is not null || response.Header("Content-Type")?.StartsWith("multipart/", StringComparison.Ordinal) == true;
@@ -137,10 +137,10 @@ internal sealed class RecordedRiak : IAsyncDisposable
         lock (_responses)
         {
             Requests.Add($"{method} {target} {tag}".TrimEnd());
-            if (!_responses.TryGetValue(target, out var wire) && !_responses.TryGetValue(target.Split('?')[0], out wire)) wire = Wire(Find("GET absent (404)", "").Answer);
+            if (!_responses.TryGetValue(target, out var wire) && !_responses.TryGetValue(target.Split('?')[0], out wire)) wire = Wire(Find("GET absent (404)", "").Response);
             var end = wire.AsSpan().IndexOf("\r\n\r\n"u8) + 4;
             if (tag.Length > 0 && Encoding.Latin1.GetString(wire, 0, end).Contains($"ETag: {tag}", StringComparison.Ordinal))
-                return Wire(Find("If-None-Match equal (304)", "").Answer);
+                return Wire(Find("If-None-Match equal (304)", "").Response);
             return method == "HEAD" ? wire[..end] : wire;
         }
     }

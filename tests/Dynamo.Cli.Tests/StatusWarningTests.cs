@@ -71,12 +71,12 @@ public sealed class StatusWarningTests : IDisposable
             HttpPort = 0,
             HttpCertificate = DevelopmentCertificates.NodeFile(_folder.Path, "node"),
         });
-        var (url, access) = (new Uri(cluster["node1"].Url), new NodeAccess(AnyCertificate: true));
+        var (url, access) = (new Uri(cluster["node1"].Url), new NodeAccess(SkipVerification: true));
 
         var status = await ToolRun.Of("status", "--url", $"{url}", "--insecure");
-        var findings = await ClusterChecks.Of(url, access, CancellationToken.None);
+        var findings = await ClusterChecks.Run(url, access, CancellationToken.None);
         using var client = new NodeClient(url, access);
-        using var metrics = await client.Ask(HttpMethod.Get, "/metrics", "", CancellationToken.None);
+        using var metrics = await client.SendUnchecked(HttpMethod.Get, "/metrics", "", CancellationToken.None);
 
         Assert.Contains(
             $"dynamo_certificate_expiry_timestamp_seconds{{listener=\"http\"}} {expiry}\n",
@@ -103,7 +103,7 @@ public sealed class StatusWarningTests : IDisposable
                 """);
         }
 
-        return (await first.Run("status"), await ClusterChecks.Of(new Uri(first.Url), new NodeAccess(), default));
+        return (await first.Run("status"), await ClusterChecks.Run(new Uri(first.Url), new NodeAccess(), default));
     }
 
     // Returns the earliest expiry in Unix seconds. The file also holds an expired certificate outside the chain.

@@ -16,15 +16,15 @@ public sealed class UpFolderTests : IDisposable
     [Fact]
     public async Task Omitted_options_are_read_from_the_data_directory()
     {
-        Assert.Equal(Defaults, UpFolder.Complete(Defaults, Explicit(), embedded: false));
+        Assert.Equal(Defaults, UpDataDirectory.Complete(Defaults, Explicit(), embedded: false));
         await CreateCluster(nodes: 2, partitions: 16);
-        UpFolder.Keep(Defaults with { Http = 9098, Engine = "buffered" });
+        UpDataDirectory.Save(Defaults with { Http = 9098, Engine = "buffered" });
 
-        var again = UpFolder.Complete(Defaults, Explicit(), embedded: false);
+        var again = UpDataDirectory.Complete(Defaults, Explicit(), embedded: false);
         Assert.Equal((2, 16, 9098, "buffered"), (again.Nodes, again.Partitions, again.Http, again.Engine));
         Assert.Equal(["node1", "node2"], again.Names);
-        Assert.Equal((8098, "sqlite"), (UpFolder.Complete(Defaults, Explicit("--http"), false).Http, UpFolder.Complete(Defaults, Explicit("--engine"), false).Engine));
-        Assert.Null(UpFolder.Complete(Defaults with { Engine = "memory" }, Explicit("--engine"), false).Kept);
+        Assert.Equal((8098, "sqlite"), (UpDataDirectory.Complete(Defaults, Explicit("--http"), false).Http, UpDataDirectory.Complete(Defaults, Explicit("--engine"), false).Engine));
+        Assert.Null(UpDataDirectory.Complete(Defaults with { Engine = "memory" }, Explicit("--engine"), false).Existing);
     }
 
     [Fact]
@@ -39,9 +39,9 @@ public sealed class UpFolderTests : IDisposable
             ErrorOf(Defaults with { Nodes = 2 }, embedded: false, "--nodes"), StringComparison.Ordinal);
         Assert.Contains("add nodes while the cluster runs", ErrorOf(Defaults with { Nodes = 4 }, embedded: true, "--nodes"), StringComparison.Ordinal);
 
-        var more = UpFolder.Complete(Defaults with { Nodes = 5 }, Explicit("--nodes"), embedded: false);
-        Assert.Equal(["node4", "node5"], more.Newcomers);
-        Assert.Equal([0, 1, 2, 3, 4], more.Places);
+        var more = UpDataDirectory.Complete(Defaults with { Nodes = 5 }, Explicit("--nodes"), embedded: false);
+        Assert.Equal(["node4", "node5"], more.UnjoinedNodes);
+        Assert.Equal([0, 1, 2, 3, 4], more.IndexesToStart);
         Assert.Contains("dynamo.node.address=127.0.0.1:18101", new NodeLaunch("/n.dll", more, 3).Arguments);
         Assert.Contains("dynamo.cluster.members=[\"node1@127.0.0.1:18098\",\"node2@127.0.0.1:18099\",\"node3@127.0.0.1:18100\"]", new NodeLaunch("/n.dll", more, 3).Arguments);
     }
@@ -58,9 +58,9 @@ public sealed class UpFolderTests : IDisposable
             await cluster.WhenSettled();
         });
 
-        var again = UpFolder.Complete(Defaults, Explicit(), embedded: false);
+        var again = UpDataDirectory.Complete(Defaults, Explicit(), embedded: false);
         Assert.Equal(["node1", "node2", "node3", "node4", "node10"], again.Names);
-        Assert.Equal([0, 2, 3, 4], again.Places);
+        Assert.Equal([0, 2, 3, 4], again.IndexesToStart);
         var third = new NodeLaunch("/n.dll", again, 2).Arguments;
         Assert.Contains("dynamo.node.contacts=[\"node4@127.0.0.1:18101\",\"node10@127.0.0.1:18102\"]", third);
         Assert.DoesNotContain(third, static argument => argument.StartsWith("dynamo.node.address", StringComparison.Ordinal));
@@ -69,9 +69,9 @@ public sealed class UpFolderTests : IDisposable
         // A joined member without a directory here runs elsewhere; an initial member without one restarts empty.
         Directory.Delete(Path.Combine(Data, "node4"), recursive: true);
         Directory.Delete(Path.Combine(Data, "node3"), recursive: true);
-        again = UpFolder.Complete(Defaults, Explicit(), embedded: false);
-        Assert.Equal([0, 2, 4], again.Places);
-        Assert.Equal(["node4"], again.Kept!.Elsewhere);
+        again = UpDataDirectory.Complete(Defaults, Explicit(), embedded: false);
+        Assert.Equal([0, 2, 4], again.IndexesToStart);
+        Assert.Equal(["node4"], again.Existing!.Elsewhere);
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class UpFolderTests : IDisposable
     private static HashSet<string> Explicit(params string[] options) => [.. options];
 
     private static string ErrorOf(UpOptions options, bool embedded, params string[] explicitOptions) =>
-        Assert.Throws<CommandFailure>(() => UpFolder.Complete(options, Explicit(explicitOptions), embedded)).Message;
+        Assert.Throws<CommandFailure>(() => UpDataDirectory.Complete(options, Explicit(explicitOptions), embedded)).Message;
 
     private async Task CreateCluster(int nodes, int partitions, Func<EmbeddedCluster, Task>? change = null)
     {

@@ -53,11 +53,11 @@ public sealed class UpTests : IDisposable
     {
         using var folder = new TemporaryFolder();
         var program = folder.File("Dynamo.Node.dll");
-        Assert.True(NodeLaunch.SpeaksRiak(program), "A single-file program includes every assembly.");
+        Assert.True(NodeLaunch.SupportsRiak(program), "A single-file program includes every assembly.");
         File.WriteAllText(folder.File("Dynamo.Core.dll"), "");
-        Assert.False(NodeLaunch.SpeaksRiak(program));
+        Assert.False(NodeLaunch.SupportsRiak(program));
         File.WriteAllText(folder.File("Dynamo.Riak.dll"), "");
-        Assert.True(NodeLaunch.SpeaksRiak(program));
+        Assert.True(NodeLaunch.SupportsRiak(program));
     }
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class UpTests : IDisposable
     public async Task A_truncated_or_rotated_log_continues_at_offset_zero()
     {
         var path = _folder.File("node.log");
-        var log = new AppendedLog(path);
+        var log = new AppendOnlyLogFile(path);
         log.Add("before");
         // As 'truncate -s 0' does.
         await using (var emptied = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite)) emptied.SetLength(0);
@@ -218,8 +218,8 @@ public sealed class UpTests : IDisposable
     private sealed class RunningUp : IAsyncDisposable
     {
         private readonly CancellationTokenSource _stop = new();
-        private readonly WatchedText _output = new();
-        private readonly WatchedText _error = new();
+        private readonly CapturedOutput _output = new();
+        private readonly CapturedOutput _error = new();
         private readonly AkkaUp? _akka;
         private readonly Task<int> _run;
 

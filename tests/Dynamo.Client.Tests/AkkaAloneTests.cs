@@ -22,7 +22,7 @@ public sealed class AkkaAloneTests
         using var node = akka.CreateSystem(ConfigurationFactory.ParseString(
             $"akka.remote.dot-netty.tcp.transport-class = \"{ClientProtocol.AkkaTransport}\""));
         using var store = new MemoryEngine();
-        var options = new DynamoActorOptions { Self = self, Founding = LoopbackCluster.Found("old", 1), Endpoints = endpoints };
+        var options = new DynamoActorOptions { Self = self, Founding = LoopbackCluster.CreateBootstrapConfig("old", 1), Endpoints = endpoints };
         await DynamoSystem.StartAsync(node, options, store);
 
         using var shop = ActorSystem.Create("shop", "akka.loglevel = ERROR");
@@ -77,7 +77,7 @@ public sealed class AkkaAloneTests
         using var node = akka.CreateSystem(ConfigurationFactory.ParseString(
             $"akka.remote.dot-netty.tcp.transport-class = \"{ClientProtocol.AkkaTransport}\""));
         using var store = new MemoryEngine();
-        var options = new DynamoActorOptions { Self = self, Founding = LoopbackCluster.Found("old", 1), Endpoints = endpoints };
+        var options = new DynamoActorOptions { Self = self, Founding = LoopbackCluster.CreateBootstrapConfig("old", 1), Endpoints = endpoints };
         await DynamoSystem.StartAsync(node, options, store);
 
         using var shop = ActorSystem.Create("shop", "akka.loglevel = ERROR");

@@ -20,7 +20,7 @@ public sealed class ChangedRingTests
     [Fact]
     public async Task A_client_follows_the_ring_through_a_join_and_the_departure_of_its_only_contact()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(3, 1);
+        await using var cluster = LoopbackCluster.WithJoiners(3, 1);
         await cluster.StartAll();
         var system = ActorSystem.Create(
             "shop", ConfigurationFactory.ParseString("akka.loglevel = ERROR").WithFallback(DynamoClient.DefaultConfig()));
@@ -45,7 +45,7 @@ public sealed class ChangedRingTests
     [Fact]
     public async Task A_contact_that_is_not_a_member_directs_the_client_to_the_members()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(1, 1);
+        await using var cluster = LoopbackCluster.WithJoiners(1, 1);
         await cluster.Start(1);
         await cluster.Start(2);
         using var system = ActorSystem.Create("shop", "akka.loglevel = ERROR");

@@ -140,7 +140,7 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task A_disposed_client_fails_pending_and_later_requests()
     {
-        var client = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"] });
+        var client = DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"] });
         var waiting = client.Get("b", "waiting");
         await client.DisposeAsync();
         Assert.IsType<NotReady>((await waiting).Outcome);

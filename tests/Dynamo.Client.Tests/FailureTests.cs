@@ -15,7 +15,7 @@ public sealed class FailureTests : IAsyncLifetime
     [Fact]
     public async Task Requests_fail_over_from_a_killed_node_and_return_to_it_after_its_restart()
     {
-        await using var client = DynamoClient.Start(_nodes.Outside(), new DynamoClientOptions
+        await using var client = DynamoClient.Start(_nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)],
             NodeTimeout = TimeSpan.FromMilliseconds(300),
@@ -45,7 +45,7 @@ public sealed class FailureTests : IAsyncLifetime
     [Fact]
     public async Task A_client_recovers_after_all_nodes_restart()
     {
-        await using var client = DynamoClient.Start(_nodes.Outside(), new DynamoClientOptions
+        await using var client = DynamoClient.Start(_nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)],
             NodeTimeout = TimeSpan.FromMilliseconds(300),

@@ -10,33 +10,33 @@ public sealed class FallbackTests
     [Fact]
     public void Pending_and_new_requests_go_to_the_fallback_cluster_until_a_primary_node_responds()
     {
-        var driver = new RouterDriver(hasFallback: true) { IsFallbackThere = true };
+        var driver = new RouterDriver(hasFallback: true) { IsFallbackAvailable = true };
         driver.Request(RouterDriver.Read, "get");
         driver.Request(RouterDriver.Write(context: true), "put");
-        foreach (var node in driver.Preference) driver.Lose(node);
+        foreach (var node in driver.Preference) driver.Disconnect(node);
         driver.Request(RouterDriver.Write(context: false), "blind");
-        driver.Pass(RouterDriver.NodeTimeout / 2);
-        Assert.Empty(driver.Elsewhere);
-        driver.Pass(RouterDriver.NodeTimeout);
-        Assert.Equal(["blind", "get", "put"], driver.Elsewhere.Select(static e => (string)e.Asker).Order());
-        Assert.All(driver.Elsewhere, static e => Assert.True(e.Left > TimeSpan.Zero && e.Left < TimeSpan.FromSeconds(10)));
+        driver.Advance(RouterDriver.NodeTimeout / 2);
+        Assert.Empty(driver.SentToFallback);
+        driver.Advance(RouterDriver.NodeTimeout);
+        Assert.Equal(["blind", "get", "put"], driver.SentToFallback.Select(static e => (string)e.Caller).Order());
+        Assert.All(driver.SentToFallback, static e => Assert.True(e.Remaining > TimeSpan.Zero && e.Remaining < TimeSpan.FromSeconds(10)));
         driver.Request(RouterDriver.Count, "count");
-        Assert.Equal("count", driver.Elsewhere[^1].Asker);
+        Assert.Equal("count", driver.SentToFallback[^1].Caller);
         driver.Ring(driver.Preference[1]);
         driver.Request(RouterDriver.Read, "home");
         Assert.Equal(driver.Preference[1], driver.Sent[^1].To);
-        Assert.Equal(4, driver.Elsewhere.Count);
-        Assert.Empty(driver.Ended);
+        Assert.Equal(4, driver.SentToFallback.Count);
+        Assert.Empty(driver.Completed);
     }
 
     [Fact]
     public void A_write_that_may_have_taken_effect_is_not_retried_on_the_fallback_cluster()
     {
-        var driver = new RouterDriver(hasFallback: true) { IsFallbackThere = true };
+        var driver = new RouterDriver(hasFallback: true) { IsFallbackAvailable = true };
         driver.Request(RouterDriver.Count, "count");
-        driver.Pass(TimeSpan.FromSeconds(11));
-        Assert.Empty(driver.Elsewhere);
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["count"]).MayTakeEffect);
+        driver.Advance(TimeSpan.FromSeconds(11));
+        Assert.Empty(driver.SentToFallback);
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["count"]).MayTakeEffect);
     }
 
     [Fact]
@@ -44,8 +44,8 @@ public sealed class FallbackTests
     {
         var driver = new RouterDriver(hasFallback: true, knowsRing: false);
         driver.Request(RouterDriver.Read);
-        driver.Pass(TimeSpan.FromSeconds(5));
-        Assert.Empty(driver.Elsewhere);
+        driver.Advance(TimeSpan.FromSeconds(5));
+        Assert.Empty(driver.SentToFallback);
         driver.Ring(driver.Preference[0]);
         Assert.Single(driver.Sent);
     }

@@ -147,7 +147,7 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
                 .Index<Order>(bucket, "total", static x => x.Total)
                 .Index<Order>(bucket, "placed", static x => x.Placed)
                 .Index<Order>(bucket, "tag", static x => x.Tags);
-        var client = DynamoClient.Start(nodes.Outside(), options);
+        var client = DynamoClient.Start(nodes.CreateClientSystem(), options);
         // Wait until every node has reported its protocol level.
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while (true)

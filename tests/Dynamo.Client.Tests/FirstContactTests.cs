@@ -11,7 +11,7 @@ public sealed class FirstContactTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     [InlineData(true)]
     public async Task One_reachable_contact_is_enough(bool clusterClient)
     {
-        await using var client = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions
+        await using var client = DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = ["127.0.0.1:1", nodes.Contact(2)],
             UseClusterClient = clusterClient,
@@ -25,14 +25,14 @@ public sealed class FirstContactTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     public async Task Without_a_reachable_contact_a_request_fails_as_NotReady_within_its_timeout()
     {
         await using var client = DynamoClient.Start(
-            nodes.Outside(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"], Timeout = TimeSpan.FromSeconds(1) });
+            nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"], Timeout = TimeSpan.FromSeconds(1) });
         Assert.IsType<NotReady>((await client.Put("b", "k", "milk"u8.ToArray())).Outcome);
     }
 
     [Fact]
     public void All_invalid_options_are_reported_together()
     {
-        var fault = Assert.Throws<ArgumentException>(() => DynamoClient.Start(nodes.Outside(), new DynamoClientOptions
+        var fault = Assert.Throws<ArgumentException>(() => DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = ["no where"],
             Timeout = TimeSpan.Zero,

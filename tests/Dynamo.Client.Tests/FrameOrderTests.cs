@@ -8,7 +8,7 @@ public sealed class FrameOrderTests
     {
         using var slow = new SlowStream();
         using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("The connection failed unexpectedly."));
-        for (byte i = 10; i < 13; i++) Assert.True(sender.WriteBehind([1], [i]));
+        for (byte i = 10; i < 13; i++) Assert.True(sender.WriteLowPriority([1], [i]));
         for (byte i = 0; i < 3; i++) Assert.True(sender.Write([2], [i]));
         Assert.Equal([[1, 10]], slow.Take());
         Assert.Equal([[2, 0], [2, 1], [2, 2], [1, 11]], slow.Take());
@@ -25,8 +25,8 @@ public sealed class FrameOrderTests
         using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("The connection failed unexpectedly."));
         var value = new byte[100_000];
         value[^1] = 7;
-        Assert.True(sender.WriteBehind([1], value));
-        Assert.True(sender.WriteBehind([3], value));
+        Assert.True(sender.WriteLowPriority([1], value));
+        Assert.True(sender.WriteLowPriority([3], value));
         Assert.True(sender.Write([2], [0]));
         var (first, second) = (slow.TakeBytes(), slow.TakeBytes());
         Assert.Equal([.. BitConverter.GetBytes(100_001), 1], first);
@@ -42,9 +42,9 @@ public sealed class FrameOrderTests
         using var slow = new SlowStream();
         using var sender = new FrameSender(slow, 100, static () => Assert.Fail("The connection failed unexpectedly."));
         Assert.True(sender.Write([], [1]));
-        Assert.True(sender.WriteBehind([], new byte[101]));
+        Assert.True(sender.WriteLowPriority([], new byte[101]));
         Assert.False(sender.Write([], [1]));
-        Assert.False(sender.WriteBehind([], [1]));
+        Assert.False(sender.WriteLowPriority([], [1]));
         Assert.Single(slow.Take());
         Assert.True(sender.Write([], [1]));
     }

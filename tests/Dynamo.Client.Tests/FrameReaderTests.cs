@@ -33,9 +33,9 @@ public sealed class FrameReaderTests
                 var before = seen.Count;
                 while (reader.TryRead(out var payload)) seen.Add(payload.ToArray());
                 severalAtOnce += seen.Count - before > 1 ? 1 : 0;
-                var partialBytes = at - seen.Sum(static f => f.Length + FrameReader.HeadBytes);
-                cutHeads += partialBytes is > 0 and < FrameReader.HeadBytes ? 1 : 0;
-                cutBodies += partialBytes > FrameReader.HeadBytes ? 1 : 0;
+                var partialBytes = at - seen.Sum(static f => f.Length + FrameReader.PrefixBytes);
+                cutHeads += partialBytes is > 0 and < FrameReader.PrefixBytes ? 1 : 0;
+                cutBodies += partialBytes > FrameReader.PrefixBytes ? 1 : 0;
             }
 
             Assert.Equal(frames.Select(Convert.ToHexString), seen.Select(Convert.ToHexString));
@@ -56,7 +56,7 @@ public sealed class FrameReaderTests
     {
         var reader = new FrameReader(MaxFrameLength);
         BinaryPrimitives.WriteInt32LittleEndian(reader.GetMemory().Span, length);
-        reader.Advance(FrameReader.HeadBytes);
+        reader.Advance(FrameReader.PrefixBytes);
         Assert.Throws<InvalidDataException>(() => reader.TryRead(out _));
     }
 
@@ -72,9 +72,9 @@ public sealed class FrameReaderTests
 
     private static byte[] Framed(byte[] frame)
     {
-        var framed = new byte[FrameReader.HeadBytes + frame.Length];
+        var framed = new byte[FrameReader.PrefixBytes + frame.Length];
         BinaryPrimitives.WriteInt32LittleEndian(framed, frame.Length);
-        frame.CopyTo(framed, FrameReader.HeadBytes);
+        frame.CopyTo(framed, FrameReader.PrefixBytes);
         return framed;
     }
 }

@@ -43,7 +43,7 @@ public sealed class HostingTests : IDisposable
         using var store = new MemoryEngine();
         var akka = new AkkaSettings { Self = self, Host = endpoints[self].Host, Port = endpoints[self].Port };
         var node = akka.CreateSystem();
-        var founding = LoopbackCluster.Found("hosted", 1);
+        var founding = LoopbackCluster.CreateBootstrapConfig("hosted", 1);
         await DynamoSystem.StartAsync(
             node, new DynamoActorOptions { Self = self, Founding = founding, Endpoints = endpoints }, store);
         Assert.Equal(["milk", "bread"], (await remote.Ask<Basket>(new Add("bread"), TestTimeout)).Items);

@@ -40,7 +40,7 @@ public sealed class IndexingTests
         // Terms come from the object or, as after a merge, from the deserialized value.
         foreach (var item in (object?[])[thing, null])
         {
-            var value = index.Describe(JsonFormat.Web.Write(thing), item, JsonFormat.Web);
+            var value = index.AddTerms(JsonFormat.Web.Write(thing), item, JsonFormat.Web);
             Assert.True(Has("text_bin", "Smith, John") && Has("id_bin", "0f8fad5b-d9cb-469f-a165-70867728950e"));
             Assert.True(Has("yes_bin", "true") && Has("day_bin", "Friday"));
             Assert.True(Has("number_int", "-5") && Has("due_int", "20261224") && Has("sizes_int", "1"));
@@ -100,7 +100,7 @@ public sealed class IndexingTests
     {
         var index = Options.Index<Thing>("things", "number", x => x.Number).Indexes["things"];
         var text = JsonFormat.Web.Write("a text").WithIndex("own_bin", "mine");
-        Assert.Same(text, index.Describe(text, "a text", JsonFormat.Web));
+        Assert.Same(text, index.AddTerms(text, "a text", JsonFormat.Web));
     }
 
     private sealed record Thing

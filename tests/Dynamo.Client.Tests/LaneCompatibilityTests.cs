@@ -51,7 +51,7 @@ public sealed class LaneCompatibilityTests : IAsyncLifetime
     private static ActorSystem Create() => ActorSystem.Create(
         "test",
         ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.lanes = on")
-            .WithFallback(OwnSystem.Settings("127.0.0.1")));
+            .WithFallback(PrivateActorSystem.Settings("127.0.0.1")));
 
     private sealed class Recipient : ReceiveActor
     {

@@ -12,7 +12,7 @@ public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task Disposing_a_client_produces_no_dead_letters()
     {
-        var system = nodes.Outside();
+        var system = nodes.CreateClientSystem();
         var lost = new ConcurrentQueue<AllDeadLetters>();
         system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Collector(lost))), typeof(AllDeadLetters));
         var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = [nodes.Contact(1)] });
@@ -22,7 +22,7 @@ public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await client.DisposeAsync();
         await Task.WhenAll(late);
         Assert.IsType<NotReady>((await client.Get("b", "k")).Outcome);
-        await LoopbackCluster.Until(() => lost.Any(static l => l.Message is LineEnded), "The connection-closed message is suppressed.");
+        await LoopbackCluster.Until(() => lost.Any(static l => l.Message is ClientConnectionClosed), "The connection-closed message is suppressed.");
         Assert.DoesNotContain(lost, static l => l is DeadLetter);
     }
 
@@ -31,7 +31,7 @@ public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     {
         await using var first = LoopbackCluster.Of(1, "first");
         await first.StartAll();
-        await using var client = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions
+        await using var client = DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [$"127.0.0.1:{first.Endpoints[LoopbackCluster.Name(1)].Port}"],
             Timeout = TimeSpan.FromSeconds(1),

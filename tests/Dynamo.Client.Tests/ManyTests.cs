@@ -46,18 +46,18 @@ public sealed class ManyTests
     [Fact]
     public void The_window_halves_once_per_burst_of_rejections()
     {
-        var window = new FlightWindow();
+        var window = new ConcurrencyWindow();
         var sent = Enumerable.Range(0, 32).Select(_ => window.Begin()).ToList();
-        foreach (var number in sent) window.OnRefusal(number);
+        foreach (var number in sent) window.OnRejection(number);
         Assert.Equal(16, window.Size);
-        window.OnRefusal(window.Begin());
+        window.OnRejection(window.Begin());
         Assert.Equal(8, window.Size);
-        for (var i = 0; i < 16; i++) window.OnAnswer();
+        for (var i = 0; i < 16; i++) window.OnResponse();
         Assert.Equal(9, window.Size);
     }
 
     private IAsyncEnumerable<(int Index, bool Answer)> Requests(IEnumerable<int> items, int limit, TimeSpan? timeout = null) =>
-        new ManyRequests<int, bool>(items, (_, _) => Ask(limit), static isRejected => isRejected, timeout ?? TimeSpan.FromMinutes(1)).Answer(default);
+        new MultiKeyExecutor<int, bool>(items, (_, _) => Ask(limit), static isRejected => isRejected, timeout ?? TimeSpan.FromMinutes(1)).Execute(default);
 
     private async Task<bool> Ask(int limit)
     {

@@ -45,7 +45,7 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
                 var held = Held(cluster, owners[owner], key);
                 if (responses[0] is OwnerRead read && read.Versions != VersionsHash.Of(held)) continue;
                 merged = merged.Merge(held);
-                agreement.On(owner, responses[0]);
+                agreement.OnResponse(owner, responses[0]);
                 if (agreement.State == Agreement.Reached) break;
             }
 
@@ -53,10 +53,10 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
             if (agreement.State != Agreement.Reached) continue;
             Assert.True(agreement.Agreeing >= r);
             var expected = new ReadResult(null, merged, key.Bucket == "lww", default).ToOutcome(key, cluster.Contexts);
-            Assert.Equal(expected.GetType(), agreement.Answer!.GetType());
-            Assert.Equal(VirtualCluster.Texts(expected), VirtualCluster.Texts(agreement.Answer));
-            Assert.Equal(VectorOf(cluster, key, expected), VectorOf(cluster, key, agreement.Answer));
-            Note(agreement.Answer switch
+            Assert.Equal(expected.GetType(), agreement.Result!.GetType());
+            Assert.Equal(VirtualCluster.Texts(expected), VirtualCluster.Texts(agreement.Result));
+            Assert.Equal(VectorOf(cluster, key, expected), VectorOf(cluster, key, agreement.Result));
+            Note(agreement.Result switch
             {
                 Found { Siblings.Length: > 1 } => "siblings",
                 Found => "one value",
@@ -111,13 +111,13 @@ public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
                 foreach (var owner in Enumerable.Range(0, owners.Length).OrderBy(_ => random.Next()).ToList())
                 {
                     if (!cluster.IsUp(owners[owner])) continue;
-                    agreement.On(owner, cluster.Execute(owners[owner], new OwnerReadRequest(key, version, int.MaxValue, GetOptions.None)));
+                    agreement.OnResponse(owner, cluster.Execute(owners[owner], new OwnerReadRequest(key, version, int.MaxValue, GetOptions.None)));
                     if (agreement.State != Agreement.Open) break;
                 }
 
                 if (agreement.State == Agreement.Reached)
                 {
-                    Assert.Contains(text, VirtualCluster.Texts(agreement.Answer!));
+                    Assert.Contains(text, VirtualCluster.Texts(agreement.Result!));
                     agreed[version]++;
                 }
                 else

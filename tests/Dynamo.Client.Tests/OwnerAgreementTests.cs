@@ -46,7 +46,7 @@ public sealed class OwnerAgreementTests
         var quorum = new ReadQuorum(owners, r, pr, NotFoundOk: true, BasicQuorum: false);
         Deliver(agreement, responses, quorum);
         Assert.Equal(expected, agreement.State.ToString());
-        if (agreement.State == Agreement.Reached) Assert.NotNull(agreement.Answer);
+        if (agreement.State == Agreement.Reached) Assert.NotNull(agreement.Result);
     }
 
     [Theory]
@@ -60,15 +60,15 @@ public sealed class OwnerAgreementTests
         var agreement = new OwnerAgreement(3);
         Deliver(agreement, responses, new ReadQuorum(3, 2, 0, true, false));
         Assert.Equal((Agreement.Reached, isStale, true), (agreement.State, agreement.IsStale, agreement.IsComplete));
-        Assert.Equal(ResultOf(7), agreement.Answer);
+        Assert.Equal(ResultOf(7), agreement.Result);
     }
 
     [Fact]
     public void Owners_with_different_quorum_settings_do_not_agree()
     {
         var agreement = new OwnerAgreement(3);
-        agreement.On(0, ParseResponse("s7", new ReadQuorum(3, 2, 0, true, false)));
-        agreement.On(1, ParseResponse("s7", new ReadQuorum(3, 2, 1, true, false)));
+        agreement.OnResponse(0, ParseResponse("s7", new ReadQuorum(3, 2, 0, true, false)));
+        agreement.OnResponse(1, ParseResponse("s7", new ReadQuorum(3, 2, 1, true, false)));
         Assert.Equal(Agreement.Failed, agreement.State);
     }
 
@@ -88,9 +88,9 @@ public sealed class OwnerAgreementTests
     {
         var agreement = new OwnerAgreement(3);
         var quorum = new ReadQuorum(3, 2, 0, true, false);
-        agreement.On(0, ParseResponse("s7", quorum));
-        agreement.On(0, ParseResponse("s7", quorum));
-        agreement.On(3, ParseResponse("s7", quorum));
+        agreement.OnResponse(0, ParseResponse("s7", quorum));
+        agreement.OnResponse(0, ParseResponse("s7", quorum));
+        agreement.OnResponse(3, ParseResponse("s7", quorum));
         Assert.Equal((Agreement.Open, 1), (agreement.State, agreement.Agreeing));
     }
 
@@ -98,15 +98,15 @@ public sealed class OwnerAgreementTests
     public void An_unexpected_outcome_counts_as_a_rejection()
     {
         var agreement = new OwnerAgreement(2);
-        agreement.On(0, new Found([], default));
-        agreement.On(1, ParseResponse("s7", new ReadQuorum(2, 2, 0, true, false)));
+        agreement.OnResponse(0, new Found([], default));
+        agreement.OnResponse(1, ParseResponse("s7", new ReadQuorum(2, 2, 0, true, false)));
         Assert.Equal(Agreement.Failed, agreement.State);
     }
 
     private static void Deliver(OwnerAgreement agreement, string responses, ReadQuorum quorum)
     {
         var owner = 0;
-        foreach (var response in responses.Split(' ')) agreement.On(owner++, ParseResponse(response, quorum));
+        foreach (var response in responses.Split(' ')) agreement.OnResponse(owner++, ParseResponse(response, quorum));
     }
 
     private static Outcome ParseResponse(string response, ReadQuorum quorum)

@@ -128,7 +128,7 @@ public sealed class OwnersGetTests : IAsyncLifetime
     [Fact]
     public async Task During_a_ring_change_every_get_sees_the_preceding_put()
     {
-        await using var cluster = LoopbackCluster.OfAndMore(3, 1);
+        await using var cluster = LoopbackCluster.WithJoiners(3, 1);
         await cluster.StartAll();
         var system = ActorSystem.Create(
             "shop", ConfigurationFactory.ParseString("akka.loglevel = ERROR").WithFallback(DynamoClient.DefaultConfig()));
@@ -173,7 +173,7 @@ public sealed class OwnersGetTests : IAsyncLifetime
     // on a busy machine.
     private async Task<DynamoClient> Client(TimeSpan? nodeTimeout = null)
     {
-        var client = DynamoClient.Start(_nodes.Outside(), new DynamoClientOptions
+        var client = DynamoClient.Start(_nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)], CoordinateGets = true,
             NodeTimeout = nodeTimeout ?? TimeSpan.FromSeconds(20), RingRefresh = TimeSpan.FromSeconds(1),

@@ -135,8 +135,8 @@ public sealed class RequestThreadsTests
     [Fact]
     public async Task Each_actor_system_has_its_own_request_threads()
     {
-        using var first = ActorSystem.Create("first", OwnSystem.Settings("127.0.0.1"));
-        using var second = ActorSystem.Create("second", OwnSystem.Settings("127.0.0.1"));
+        using var first = ActorSystem.Create("first", PrivateActorSystem.Settings("127.0.0.1"));
+        using var second = ActorSystem.Create("second", PrivateActorSystem.Settings("127.0.0.1"));
         var (ofFirst, ofSecond) = (RequestThreads.Of(first, ClientProtocol.Dispatcher), RequestThreads.Of(second, ClientProtocol.Dispatcher));
         Assert.NotNull(ofFirst);
         Assert.NotNull(ofSecond);

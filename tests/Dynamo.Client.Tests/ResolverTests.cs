@@ -7,7 +7,7 @@ namespace Dynamo.Client.Tests;
 /// <summary>Merge functions that an application registers for its buckets.</summary>
 public sealed class ResolverTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
-    private DynamoClient Client() => DynamoClient.Start(nodes.Outside(), new DynamoClientOptions
+    private DynamoClient Client() => DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions
     {
         Contacts = [nodes.Contact(1)],
         Resolvers = new Dictionary<string, Resolver> { ["joined"] = Join },

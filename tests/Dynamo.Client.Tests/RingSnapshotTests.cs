@@ -78,7 +78,7 @@ public sealed class RingSnapshotTests
         // A snapshot without owners only updates reachability, and an older ring is ignored.
         driver.Ring(newer with { Owners = [] });
         driver.Ring();
-        driver.Answer(0, NotFound.Nothing);
+        driver.Respond(0, NotFound.Nothing);
         driver.Request(RouterDriver.Read, "more");
         Assert.Equal(onlyNode, driver.Sent[1].To);
     }

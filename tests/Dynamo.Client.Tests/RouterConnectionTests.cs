@@ -18,8 +18,8 @@ public sealed class RouterConnectionTests
         Assert.Equal(2, driver.Sent.Count);
 
         // Meanwhile the client connects to the other nodes, so the next request goes to an owner.
-        driver.Pass(TimeSpan.FromMilliseconds(1), driver.Preference[0]);
-        Assert.Equal(driver.Preference[..4].Order(), driver.Asked.Order());
+        driver.Advance(TimeSpan.FromMilliseconds(1), driver.Preference[0]);
+        Assert.Equal(driver.Preference[..4].Order(), driver.RingRequests.Order());
         driver.Request(RouterDriver.Read, "next");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
     }
@@ -33,9 +33,9 @@ public sealed class RouterConnectionTests
         driver.Request(RouterDriver.Write(context: false), "blind");
         driver.Request(RouterDriver.Count, "count");
         var lost = driver.Sent.Select(static s => s.To).ToList();
-        foreach (var node in lost.Distinct().ToList()) driver.Lose(node);
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["blind"]).MayTakeEffect);
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["count"]).MayTakeEffect);
+        foreach (var node in lost.Distinct().ToList()) driver.Disconnect(node);
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["blind"]).MayTakeEffect);
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["count"]).MayTakeEffect);
         Assert.DoesNotContain(driver.Sent[^1].To, lost);
         Assert.Equal(2, driver.InFlight);
     }
@@ -45,16 +45,16 @@ public sealed class RouterConnectionTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
-        foreach (var node in driver.Preference) driver.Lose(node);
+        foreach (var node in driver.Preference) driver.Disconnect(node);
         var sent = driver.Sent.Count;
-        driver.Pass(TimeSpan.FromSeconds(2));
+        driver.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(sent, driver.Sent.Count);
-        Assert.Empty(driver.Ended);
-        Assert.True(driver.ContactsAsked > 0);
+        Assert.Empty(driver.Completed);
+        Assert.True(driver.ContactQueries > 0);
         driver.Ring(driver.Preference[3]);
         Assert.Equal(driver.Preference[3], driver.Sent[^1].To);
-        driver.Answer(driver.Sent.Count - 1, NotFound.Nothing);
-        Assert.Same(NotFound.Nothing, driver.Ended["it"]);
+        driver.Respond(driver.Sent.Count - 1, NotFound.Nothing);
+        Assert.Same(NotFound.Nothing, driver.Completed["it"]);
     }
 
     [Fact]
@@ -65,9 +65,9 @@ public sealed class RouterConnectionTests
         driver.Unsent(0);
         Assert.Equal(driver.Preference.Take(2), driver.Sent.Select(static s => s.To));
         for (var i = 1; i < driver.Preference.Length; i++) driver.Unsent(i);
-        Assert.Empty(driver.Ended);
-        driver.Pass(TimeSpan.FromSeconds(11));
-        Assert.False(Assert.IsType<TimedOut>(driver.Ended["it"]).MayTakeEffect);
+        Assert.Empty(driver.Completed);
+        driver.Advance(TimeSpan.FromSeconds(11));
+        Assert.False(Assert.IsType<TimedOut>(driver.Completed["it"]).MayTakeEffect);
     }
 
     [Fact]
@@ -77,14 +77,14 @@ public sealed class RouterConnectionTests
         driver.Request(RouterDriver.Read, "get");
         driver.Request(RouterDriver.Write(context: false), "blind");
         var node = driver.Sent[0].To;
-        foreach (var other in driver.Preference.Where(n => n != node)) driver.Lose(other);
+        foreach (var other in driver.Preference.Where(n => n != node)) driver.Disconnect(other);
         var before = driver.Sent.Count;
         driver.Reconnect(node);
         Assert.Equal(before + 1, driver.Sent.Count);
         Assert.Equal(node, driver.Sent[^1].To);
         Assert.IsType<GetRequest>(driver.Sent[^1].Request);
-        driver.Answer(driver.Sent.Count - 1, NotFound.Nothing);
-        Assert.Same(NotFound.Nothing, driver.Ended["get"]);
+        driver.Respond(driver.Sent.Count - 1, NotFound.Nothing);
+        Assert.Same(NotFound.Nothing, driver.Completed["get"]);
     }
 
     [Fact]
@@ -92,20 +92,20 @@ public sealed class RouterConnectionTests
     {
         var driver = new RouterDriver();
         driver.Request(Put(new Value { Body = new byte[17_000_000] }), "17 MB");
-        Assert.IsType<TooLarge>(driver.Ended["17 MB"]);
+        Assert.IsType<TooLarge>(driver.Completed["17 MB"]);
         driver.Request(Put(new Value { ContentType = new string('x', 1000) }), "type");
-        Assert.IsType<BadRequest>(driver.Ended["type"]);
+        Assert.IsType<BadRequest>(driver.Completed["type"]);
         driver.Request(Put(new Value()) with { Context = new byte[200_000] }, "context");
-        Assert.IsType<BadContext>(driver.Ended["context"]);
+        Assert.IsType<BadContext>(driver.Completed["context"]);
         Assert.Empty(driver.Sent);
 
         // The limit applies once a node has reported its maximum value size.
         driver.Request(Put(new Value { Body = new byte[2_000_000] }), "before");
         driver.Ring(maxValueBytes: 1 << 20);
         driver.Request(Put(new Value { Body = new byte[2_000_000] }), "after");
-        Assert.IsType<TooLarge>(driver.Ended["after"]);
+        Assert.IsType<TooLarge>(driver.Completed["after"]);
         Assert.Single(driver.Sent);
-        driver.Answer(0, Ok);
+        driver.Respond(0, Ok);
 
         static PutRequest Put(Value value) => new(RouterDriver.Cart, default, value, PutOptions.None);
     }

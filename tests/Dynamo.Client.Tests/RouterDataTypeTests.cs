@@ -29,10 +29,10 @@ public sealed class RouterDataTypeTests
         driver.Request(new GetRequest(Cart, GetOptions.None), "get");
         driver.Request(Add(), "add");
         Assert.Equal(areSent ? 2 : 0, driver.Sent.Count);
-        Assert.All(driver.Ended.Values, static o => Assert.Equal(
+        Assert.All(driver.Completed.Values, static o => Assert.Equal(
             "Every node of the cluster must run a version that supports data types.",
                 Assert.IsType<NotReady>(o).Reason));
-        Assert.Equal(areSent ? 0 : 2, driver.Ended.Count);
+        Assert.Equal(areSent ? 0 : 2, driver.Completed.Count);
     }
 
     [Fact]
@@ -52,8 +52,8 @@ public sealed class RouterDataTypeTests
         driver.Request(Add(new byte[DataContext.MaxTokenBytes + 1]), "longer");
         driver.Request(
             RouterDriver.Write(context: false) with { Context = new byte[ContextCodec.MaxTokenBytes + 1] }, "plain");
-        Assert.IsType<BadContext>(driver.Ended["longer"]);
-        Assert.IsType<BadContext>(driver.Ended["plain"]);
+        Assert.IsType<BadContext>(driver.Completed["longer"]);
+        Assert.IsType<BadContext>(driver.Completed["plain"]);
         Assert.Single(driver.Sent);
     }
 
@@ -65,10 +65,10 @@ public sealed class RouterDataTypeTests
     {
         var driver = new RouterDriver(policy);
         driver.Request(Count);
-        driver.Lose(driver.Sent[0].To);
-        driver.Pass(TimeSpan.FromMinutes(2));
+        driver.Disconnect(driver.Sent[0].To);
+        driver.Advance(TimeSpan.FromMinutes(2));
         Assert.Single(driver.Sent);
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["it"]).MayTakeEffect);
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["it"]).MayTakeEffect);
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class RouterDataTypeTests
     {
         var driver = new RouterDriver(policy);
         driver.Request(Add(context ? new byte[] { 1 } : []));
-        driver.Pass(RouterDriver.NodeTimeout * 1.5);
+        driver.Advance(RouterDriver.NodeTimeout * 1.5);
         Assert.Equal(again ? 2 : 1, driver.Sent.Count);
     }
 

@@ -14,10 +14,10 @@ public sealed class RouterDistanceTests
         for (var i = 0; i < 20; i++) driver.Request(RouterDriver.Write(context: false), $"{i}");
         Assert.All(driver.Sent, send => Assert.Equal(driver.Preference[2], send.To));
         // Its responses are now overdue by more than the round trip to the other owners.
-        driver.Pass(Far * 3);
+        driver.Advance(Far * 3);
         driver.Request(RouterDriver.Write(context: false), "late");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
-        driver.Answer(0, NotFound.Nothing);
+        driver.Respond(0, NotFound.Nothing);
         driver.Request(RouterDriver.Write(context: false), "next");
         Assert.Equal(driver.Preference[2], driver.Sent[^1].To);
     }
@@ -46,11 +46,11 @@ public sealed class RouterDistanceTests
         foreach (var driver in (RouterDriver[])[near, far])
         {
             driver.Request(RouterDriver.Read);
-            driver.Pass(RouterDriver.NodeTimeout * 1.1);
+            driver.Advance(RouterDriver.NodeTimeout * 1.1);
         }
 
         Assert.Equal((2, 1), (near.Sent.Count, far.Sent.Count));
-        far.Pass(RouterDriver.NodeTimeout / 2);
+        far.Advance(RouterDriver.NodeTimeout / 2);
         Assert.Equal(2, far.Sent.Count);
     }
 
@@ -61,18 +61,18 @@ public sealed class RouterDistanceTests
         // The first response includes connection setup, so only later ones measure the round trip.
         for (var round = 0; round < 4; round++)
         {
-            driver.Asked.Clear();
-            while (driver.Asked.Count == 0) driver.Pass(TimeSpan.FromMilliseconds(1));
-            Assert.Equal(driver.Preference.Order(), driver.Asked.Distinct().Order());
+            driver.RingRequests.Clear();
+            while (driver.RingRequests.Count == 0) driver.Advance(TimeSpan.FromMilliseconds(1));
+            Assert.Equal(driver.Preference.Order(), driver.RingRequests.Distinct().Order());
             for (var i = 0; i < driver.Preference.Length; i++)
                 if (!far.Contains(i)) driver.Ring(driver.Preference[i]);
-            driver.Pass(Far);
+            driver.Advance(Far);
             foreach (var i in far) driver.Ring(driver.Preference[i]);
         }
 
-        driver.Asked.Clear();
-        driver.Pass(RouterDriver.NodeTimeout * 2);
-        Assert.Empty(driver.Asked);
+        driver.RingRequests.Clear();
+        driver.Advance(RouterDriver.NodeTimeout * 2);
+        Assert.Empty(driver.RingRequests);
         driver.Sent.Clear();
         return driver;
     }

@@ -29,7 +29,7 @@ internal sealed class RouterDriver
         if (!knowsRing) return;
         Ring();
         Sent.Clear();
-        Asked.Clear();
+        RingRequests.Clear();
     }
 
     public Founding Founding { get; }
@@ -43,19 +43,19 @@ internal sealed class RouterDriver
     public List<RouterEffect.Send> Sent { get; } = [];
 
     /// <summary>Nodes that were asked for the ring.</summary>
-    public List<NodeId> Asked { get; } = [];
+    public List<NodeId> RingRequests { get; } = [];
 
-    public int ContactsAsked { get; private set; }
+    public int ContactQueries { get; private set; }
 
     /// <summary>The outcomes of completed requests, by request name.</summary>
-    public SortedDictionary<string, Outcome> Ended { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, Outcome> Completed { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The requests passed to the fallback cluster's client.</summary>
-    public List<RouterEffect.FallBack> Elsewhere { get; } = [];
+    public List<RouterEffect.FallBack> SentToFallback { get; } = [];
 
-    public bool IsFallbackThere
+    public bool IsFallbackAvailable
     {
-        set => _router.IsFallbackThere = value;
+        set => _router.IsFallbackAvailable = value;
     }
 
     public int InFlight => _router.InFlight;
@@ -80,16 +80,16 @@ internal sealed class RouterDriver
     }
 
     /// <summary>Delivers the response to the request at the given index of <see cref="Sent"/>.</summary>
-    public void Answer(int index, Outcome outcome)
+    public void Respond(int index, Outcome outcome)
     {
         _router.OnOutcome(Sent[index].To, Sent[index].Correlation, outcome, Now, _effects);
         Collect();
     }
 
     /// <summary>Closes the connection to a node.</summary>
-    public void Lose(NodeId node)
+    public void Disconnect(NodeId node)
     {
-        _router.OnLost(node, Now, _effects);
+        _router.OnConnectionLost(node, Now, _effects);
         Collect();
     }
 
@@ -134,18 +134,18 @@ internal sealed class RouterDriver
     /// Advances the clock and wakes the router at each of its deadlines. The <paramref name="responsive"/> nodes respond to
     /// ring requests.
     /// </summary>
-    public void Pass(TimeSpan time, params NodeId[] responsive)
+    public void Advance(TimeSpan time, params NodeId[] responsive)
     {
         var end = Now + time;
         while (_router.Deadline <= end)
         {
             var next = _router.Deadline;
             Now = next > Now ? next : Now;
-            var asked = Asked.Count;
+            var asked = RingRequests.Count;
             _router.OnTime(Now, _effects);
             Collect();
             Assert.True(_router.Deadline > Now, "The deadline must advance after a timer tick.");
-            foreach (var node in Asked.Skip(asked).Where(responsive.Contains).ToList()) Ring(node);
+            foreach (var node in RingRequests.Skip(asked).Where(responsive.Contains).ToList()) Ring(node);
         }
 
         Now = end;
@@ -167,16 +167,16 @@ internal sealed class RouterDriver
                     Sent.Add(send);
                     break;
                 case RouterEffect.Done done:
-                    Assert.True(Ended.TryAdd((string)done.Asker, done.Outcome), "A request must complete only once.");
+                    Assert.True(Completed.TryAdd((string)done.Caller, done.Outcome), "A request must complete only once.");
                     break;
                 case RouterEffect.FallBack request:
-                    Elsewhere.Add(request);
+                    SentToFallback.Add(request);
                     break;
                 case RouterEffect.AskRing ask:
-                    Asked.Add(ask.Node);
+                    RingRequests.Add(ask.Node);
                     break;
                 case RouterEffect.AskContacts:
-                    ContactsAsked++;
+                    ContactQueries++;
                     break;
             }
         }

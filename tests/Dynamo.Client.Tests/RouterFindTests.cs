@@ -17,41 +17,41 @@ public sealed class RouterFindTests
     public void A_rejected_query_goes_to_another_node_with_the_remaining_timeout()
     {
         _driver.Request(Find with { Timeout = TimeSpan.FromSeconds(4) });
-        _driver.Answer(0, new NotReady("It starts."));
+        _driver.Respond(0, new NotReady("It starts."));
         Assert.NotEqual(_driver.Sent[0].To, _driver.Sent[1].To);
         Assert.All(_driver.Sent, static sent => Assert.InRange(
             Assert.IsType<FindRequest>(sent.Request).Timeout!.Value, TimeSpan.FromSeconds(3),
             TimeSpan.FromSeconds(3.99)));
-        _driver.Answer(1, Page);
-        Assert.Equal(Page, _driver.Ended["it"]);
+        _driver.Respond(1, Page);
+        Assert.Equal(Page, _driver.Completed["it"]);
     }
 
     [Fact]
     public void A_slow_node_is_awaited_but_an_unresponsive_or_disconnected_node_is_not()
     {
         _driver.Request(Find);
-        _driver.Pass(TimeSpan.FromSeconds(5), [.. _driver.Preference]);
+        _driver.Advance(TimeSpan.FromSeconds(5), [.. _driver.Preference]);
         Assert.Single(_driver.Sent);
-        _driver.Pass(TimeSpan.FromSeconds(2), [.. _driver.Preference.Remove(_driver.Sent[0].To)]);
+        _driver.Advance(TimeSpan.FromSeconds(2), [.. _driver.Preference.Remove(_driver.Sent[0].To)]);
         Assert.Equal(2, _driver.Sent.Count);
-        _driver.Lose(_driver.Sent[1].To);
-        _driver.Pass(TimeSpan.FromSeconds(1), [.. _driver.Preference.Remove(_driver.Sent[0].To)]);
+        _driver.Disconnect(_driver.Sent[1].To);
+        _driver.Advance(TimeSpan.FromSeconds(1), [.. _driver.Preference.Remove(_driver.Sent[0].To)]);
         Assert.Equal(3, _driver.Sent.Select(static sent => sent.To).Distinct().Count());
         // A late response is still accepted.
-        _driver.Answer(0, Page);
-        Assert.Equal(Page, _driver.Ended["it"]);
+        _driver.Respond(0, Page);
+        Assert.Equal(Page, _driver.Completed["it"]);
     }
 
     [Fact]
     public void A_query_without_a_result_fails_like_a_read()
     {
         _driver.Request(Find);
-        _driver.Pass(TimeSpan.FromSeconds(11));
-        Assert.Equal(QuorumKind.R, Assert.IsType<TimedOut>(_driver.Ended["it"]).Kind);
+        _driver.Advance(TimeSpan.FromSeconds(11));
+        Assert.Equal(QuorumKind.R, Assert.IsType<TimedOut>(_driver.Completed["it"]).Kind);
         _driver.Request(Find, "refused");
-        while (!_driver.Ended.ContainsKey("refused"))
-            _driver.Answer(_driver.Sent.Count - 1, new NotReady("40 keys are left."));
-        Assert.Equal(new NotReady("40 keys are left."), _driver.Ended["refused"]);
+        while (!_driver.Completed.ContainsKey("refused"))
+            _driver.Respond(_driver.Sent.Count - 1, new NotReady("40 keys are left."));
+        Assert.Equal(new NotReady("40 keys are left."), _driver.Completed["refused"]);
         Assert.Equal(0, _driver.InFlight);
     }
 
@@ -72,7 +72,7 @@ public sealed class RouterFindTests
         var reporter = driver.Preference[0];
         ReportLevel(FindRequest.Level - 1);
         driver.Request(find, "early");
-        var rejected = Assert.IsType<NotReady>(driver.Ended["early"]);
+        var rejected = Assert.IsType<NotReady>(driver.Completed["early"]);
         Assert.Equal("Every node of the cluster must run a version that supports secondary indexes.", rejected.Reason);
         Assert.Empty(driver.Sent);
         ReportLevel(FindRequest.Level);

@@ -16,13 +16,13 @@ public sealed class RouterOwnersTests
         Assert.Equal(_driver.Preference.Take(3), _driver.Sent.Select(static s => s.To));
         Assert.All(_driver.Sent, static s => Assert.IsType<OwnerReadRequest>(s.Request));
         Assert.Equal([int.MaxValue, 1024, 1024], _driver.Sent.Select(static s => ((OwnerReadRequest)s.Request).ShowUpTo));
-        _driver.Answer(2, Holds(7));
-        Assert.Empty(_driver.Ended);
-        _driver.Answer(0, Holds(7));
-        Assert.Same(Seven, _driver.Ended["it"]);
+        _driver.Respond(2, Holds(7));
+        Assert.Empty(_driver.Completed);
+        _driver.Respond(0, Holds(7));
+        Assert.Same(Seven, _driver.Completed["it"]);
         Assert.Equal(0, _driver.InFlight);
-        _driver.Answer(1, Holds(7));
-        _driver.Answer(1, Holds(8));
+        _driver.Respond(1, Holds(7));
+        _driver.Respond(1, Holds(8));
         Assert.Equal(3, _driver.Sent.Count);
     }
 
@@ -32,11 +32,11 @@ public sealed class RouterOwnersTests
         _driver.Request(RouterDriver.Read, "mine");
         _driver.Request(RouterDriver.Read, "a node's", coordinate: false);
         Assert.True(_driver.Deadline <= _driver.Now + RouterDriver.NodeTimeout);
-        _driver.Answer(3, Seven);
-        foreach (var owner in (int[])[0, 1]) _driver.Answer(owner, Holds(7));
+        _driver.Respond(3, Seven);
+        foreach (var owner in (int[])[0, 1]) _driver.Respond(owner, Holds(7));
         // One owner has not responded yet.
         Assert.True(_driver.Deadline <= _driver.Now + RouterDriver.NodeTimeout);
-        _driver.Answer(2, Holds(7));
+        _driver.Respond(2, Holds(7));
         Assert.True(_driver.Deadline > _driver.Now + RouterDriver.NodeTimeout, "Only the ring refresh should be scheduled.");
     }
 
@@ -66,17 +66,17 @@ public sealed class RouterOwnersTests
     public void When_owners_disagree_a_responsive_node_coordinates_within_the_remaining_time()
     {
         _driver.Request(new GetRequest(RouterDriver.Cart, new GetOptions { R = QuorumSize.All }));
-        _driver.Pass(TimeSpan.FromMilliseconds(100));
-        _driver.Answer(1, Holds(7));
-        _driver.Answer(0, Holds(8));
+        _driver.Advance(TimeSpan.FromMilliseconds(100));
+        _driver.Respond(1, Holds(7));
+        _driver.Respond(0, Holds(8));
         var handedOver = _driver.Sent[3];
         Assert.Equal(_driver.Preference[1], handedOver.To);
         var get = Assert.IsType<GetRequest>(handedOver.Request);
         Assert.Equal((QuorumSize.All, TimeSpan.FromMilliseconds(9_700)), (get.Options.R, get.Options.Timeout));
-        Assert.Empty(_driver.Ended);
-        _driver.Answer(2, Holds(8));
-        _driver.Answer(3, Seven);
-        Assert.Same(Seven, _driver.Ended["it"]);
+        Assert.Empty(_driver.Completed);
+        _driver.Respond(2, Holds(8));
+        _driver.Respond(3, Seven);
+        Assert.Same(Seven, _driver.Completed["it"]);
         Assert.Equal((4, 0), (_driver.Sent.Count, _driver.InFlight));
     }
 
@@ -86,8 +86,8 @@ public sealed class RouterOwnersTests
         ReadWithAStaleOwner("first");
         ReadWithAStaleOwner("second");
         var repair = Assert.Single(_driver.Sent, static s => s.Request is GetRequest);
-        _driver.Answer(_driver.Sent.IndexOf(repair), Seven);
-        Assert.Equal(["first", "second"], _driver.Ended.Keys);
+        _driver.Respond(_driver.Sent.IndexOf(repair), Seven);
+        Assert.Equal(["first", "second"], _driver.Completed.Keys);
         Assert.Equal(0, _driver.InFlight);
 
         // Another repair starts once the first has completed.
@@ -98,9 +98,9 @@ public sealed class RouterOwnersTests
         {
             _driver.Request(RouterDriver.Read, name);
             var last = _driver.Sent.Count - 1;
-            _driver.Answer(last - 2, Holds(7));
-            _driver.Answer(last - 1, Holds(7));
-            _driver.Answer(last, Holds(6));
+            _driver.Respond(last - 2, Holds(7));
+            _driver.Respond(last - 1, Holds(7));
+            _driver.Respond(last, Holds(6));
         }
     }
 
@@ -108,15 +108,15 @@ public sealed class RouterOwnersTests
     public void Nodes_coordinate_for_a_while_during_a_ring_change()
     {
         _driver.Request(RouterDriver.Read, "first");
-        _driver.Answer(0, new NotReady("Another ring."));
-        _driver.Answer(1, new NotReady("Another ring."));
-        _driver.Answer(2, Holds(7));
+        _driver.Respond(0, new NotReady("Another ring."));
+        _driver.Respond(1, new NotReady("Another ring."));
+        _driver.Respond(2, Holds(7));
         Assert.Equal(_driver.Preference[2], _driver.Sent[3].To);
-        _driver.Answer(3, Seven);
+        _driver.Respond(3, Seven);
         _driver.Request(RouterDriver.Read, "second");
         Assert.IsType<GetRequest>(_driver.Sent[4].Request);
-        _driver.Answer(4, Seven);
-        _driver.Pass(RouterDriver.NodeTimeout);
+        _driver.Respond(4, Seven);
+        _driver.Advance(RouterDriver.NodeTimeout);
         _driver.Request(RouterDriver.Read, "third");
         Assert.Equal(3, _driver.Sent.Skip(5).Count(static s => s.Request is OwnerReadRequest));
     }
@@ -125,11 +125,11 @@ public sealed class RouterOwnersTests
     public void An_unresponsive_owner_causes_no_delay_and_nodes_coordinate_once_it_is_suspected()
     {
         _driver.Request(RouterDriver.Read);
-        _driver.Answer(0, Holds(7));
-        _driver.Answer(2, Holds(7));
-        Assert.Same(Seven, _driver.Ended["it"]);
-        _driver.Pass(RouterDriver.NodeTimeout * 1.1, _driver.Preference[0], _driver.Preference[2]);
-        Assert.Contains(_driver.Preference[1], _driver.Asked);
+        _driver.Respond(0, Holds(7));
+        _driver.Respond(2, Holds(7));
+        Assert.Same(Seven, _driver.Completed["it"]);
+        _driver.Advance(RouterDriver.NodeTimeout * 1.1, _driver.Preference[0], _driver.Preference[2]);
+        Assert.Contains(_driver.Preference[1], _driver.RingRequests);
         _driver.Request(RouterDriver.Read, "next");
         Assert.Equal(_driver.Preference[0], Assert.IsType<RouterEffect.Send>(_driver.Sent[3]).To);
         Assert.IsType<GetRequest>(_driver.Sent[3].Request);
@@ -139,23 +139,23 @@ public sealed class RouterOwnersTests
     public void Without_a_quorum_a_responsive_node_takes_over_and_late_responses_are_ignored()
     {
         _driver.Request(RouterDriver.Read);
-        _driver.Answer(1, Holds(7));
-        _driver.Pass(RouterDriver.NodeTimeout / 2);
+        _driver.Respond(1, Holds(7));
+        _driver.Advance(RouterDriver.NodeTimeout / 2);
         Assert.Equal(_driver.Preference[1], _driver.Sent[3].To);
-        _driver.Answer(0, Holds(7));
-        Assert.Empty(_driver.Ended);
-        _driver.Answer(3, NotFound.Nothing);
-        Assert.Same(NotFound.Nothing, _driver.Ended["it"]);
+        _driver.Respond(0, Holds(7));
+        Assert.Empty(_driver.Completed);
+        _driver.Respond(3, NotFound.Nothing);
+        Assert.Same(NotFound.Nothing, _driver.Completed["it"]);
     }
 
     [Fact]
     public void A_get_times_out_when_no_node_responds()
     {
         _driver.Request(new GetRequest(RouterDriver.Cart, new GetOptions { Timeout = TimeSpan.FromMilliseconds(300) }));
-        _driver.Pass(TimeSpan.FromMilliseconds(299));
-        Assert.Empty(_driver.Ended);
-        _driver.Pass(TimeSpan.FromMilliseconds(1));
-        Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), _driver.Ended["it"]);
+        _driver.Advance(TimeSpan.FromMilliseconds(299));
+        Assert.Empty(_driver.Completed);
+        _driver.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), _driver.Completed["it"]);
         Assert.Equal(0, _driver.InFlight);
     }
 
@@ -172,15 +172,15 @@ public sealed class RouterOwnersTests
     {
         _driver.Request(RouterDriver.Read, "first");
         var five = Quorum with { N = 5, R = 3 };
-        for (var i = 0; i < 3; i++) _driver.Answer(i, new OwnerRead(five, 7, Seven));
-        Assert.Same(Seven, _driver.Ended["first"]);
+        for (var i = 0; i < 3; i++) _driver.Respond(i, new OwnerRead(five, 7, Seven));
+        Assert.Same(Seven, _driver.Completed["first"]);
         _driver.Request(RouterDriver.Read, "second");
         Assert.Equal(_driver.Preference, _driver.Sent.Skip(3).Select(static s => s.To));
 
         // N drops to 1: the other nodes reject the read, and a single owner needs no agreement.
-        _driver.Answer(3, new OwnerRead(Quorum with { N = 1, R = 1 }, 7, Seven));
-        for (var i = 4; i < 8; i++) _driver.Answer(i, new Unavailable(QuorumKind.R, 1, 0));
-        Assert.Same(Seven, _driver.Ended["second"]);
+        _driver.Respond(3, new OwnerRead(Quorum with { N = 1, R = 1 }, 7, Seven));
+        for (var i = 4; i < 8; i++) _driver.Respond(i, new Unavailable(QuorumKind.R, 1, 0));
+        Assert.Same(Seven, _driver.Completed["second"]);
         _driver.Request(RouterDriver.Read, "third");
         Assert.IsType<GetRequest>(_driver.Sent[8].Request);
         Assert.Equal(9, _driver.Sent.Count);
@@ -190,10 +190,10 @@ public sealed class RouterOwnersTests
     public void An_owner_read_does_not_complete_a_node_coordinated_get()
     {
         _driver.Request(RouterDriver.Read, coordinate: false);
-        _driver.Answer(0, Holds(7));
-        Assert.Empty(_driver.Ended);
-        _driver.Answer(0, Seven);
-        Assert.Same(Seven, _driver.Ended["it"]);
+        _driver.Respond(0, Holds(7));
+        Assert.Empty(_driver.Completed);
+        _driver.Respond(0, Seven);
+        Assert.Same(Seven, _driver.Completed["it"]);
     }
 
     [Fact]
@@ -202,9 +202,9 @@ public sealed class RouterOwnersTests
         var driver = new RouterDriver(maxInFlight: 1, coordinateGets: true);
         driver.Request(RouterDriver.Read, "first");
         driver.Request(RouterDriver.Read, "second");
-        Assert.IsType<Overloaded>(driver.Ended["second"]);
+        Assert.IsType<Overloaded>(driver.Completed["second"]);
         driver.Stop();
-        Assert.IsType<NotReady>(driver.Ended["first"]);
+        Assert.IsType<NotReady>(driver.Completed["first"]);
         Assert.Equal(0, driver.InFlight);
     }
 

@@ -10,8 +10,8 @@ public sealed class RouterRingTests
     {
         var driver = new RouterDriver(knowsRing: false);
         driver.Request(RouterDriver.Read);
-        driver.Pass(TimeSpan.FromSeconds(3));
-        Assert.True(driver.ContactsAsked >= 3);
+        driver.Advance(TimeSpan.FromSeconds(3));
+        Assert.True(driver.ContactQueries >= 3);
         Assert.Empty(driver.Sent);
         driver.Ring();
         Assert.Equal(driver.Preference[0], Assert.Single(driver.Sent).To);
@@ -22,20 +22,20 @@ public sealed class RouterRingTests
     {
         var driver = new RouterDriver(knowsRing: false);
         driver.Request(RouterDriver.Write(context: false));
-        driver.Pass(TimeSpan.FromSeconds(11));
-        Assert.IsType<NotReady>(driver.Ended["it"]);
+        driver.Advance(TimeSpan.FromSeconds(11));
+        Assert.IsType<NotReady>(driver.Completed["it"]);
     }
 
     [Fact]
     public void The_ring_is_refreshed_every_ten_seconds_from_another_node_each_time()
     {
         var driver = new RouterDriver();
-        driver.Pass(TimeSpan.FromSeconds(9.9), [.. driver.Preference]);
-        Assert.Empty(driver.Asked);
-        driver.Pass(TimeSpan.FromSeconds(40), [.. driver.Preference]);
-        Assert.Equal(4, driver.Asked.Count);
-        Assert.Equal(4, driver.Asked.Distinct().Count());
-        Assert.Equal(0, driver.ContactsAsked);
+        driver.Advance(TimeSpan.FromSeconds(9.9), [.. driver.Preference]);
+        Assert.Empty(driver.RingRequests);
+        driver.Advance(TimeSpan.FromSeconds(40), [.. driver.Preference]);
+        Assert.Equal(4, driver.RingRequests.Count);
+        Assert.Equal(4, driver.RingRequests.Distinct().Count());
+        Assert.Equal(0, driver.ContactQueries);
     }
 
     [Fact]
@@ -43,11 +43,11 @@ public sealed class RouterRingTests
     {
         var driver = new RouterDriver();
         driver.RingVersion(0);
-        driver.Pass(TimeSpan.FromSeconds(1), [.. driver.Preference]);
-        Assert.Empty(driver.Asked);
+        driver.Advance(TimeSpan.FromSeconds(1), [.. driver.Preference]);
+        Assert.Empty(driver.RingRequests);
         driver.RingVersion(1);
-        driver.Pass(TimeSpan.FromMilliseconds(1));
-        Assert.Single(driver.Asked);
+        driver.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Single(driver.RingRequests);
     }
 
     [Fact]
@@ -59,13 +59,13 @@ public sealed class RouterRingTests
         driver.Ring(joined);
         driver.Request(RouterDriver.Write(context: true), "before");
         Assert.Equal(joined.Ring!.PreferenceList(ring.PartitionOf(RouterDriver.Cart), 2)[1], driver.Sent[0].To);
-        driver.Pass(TimeSpan.FromMilliseconds(1), newcomer);
-        Assert.Equal([newcomer], driver.Asked);
+        driver.Advance(TimeSpan.FromMilliseconds(1), newcomer);
+        Assert.Equal([newcomer], driver.RingRequests);
 
         driver.Request(RouterDriver.Write(context: true), "after");
         Assert.Equal(newcomer, driver.Sent[1].To);
-        driver.Pass(TimeSpan.FromMilliseconds(100));
-        Assert.Equal([newcomer], driver.Asked);
+        driver.Advance(TimeSpan.FromMilliseconds(100));
+        Assert.Equal([newcomer], driver.RingRequests);
     }
 
     [Fact]
@@ -74,8 +74,8 @@ public sealed class RouterRingTests
         var driver = new RouterDriver();
         var newcomer = new NodeId("node6");
         driver.Ring(WithOneMore(driver.Founding, newcomer, RouterDriver.Cart));
-        driver.Pass(RouterDriver.NodeTimeout * 3, [.. driver.Preference]);
-        Assert.InRange(driver.Asked.Count(node => node == newcomer), 3, 4);
+        driver.Advance(RouterDriver.NodeTimeout * 3, [.. driver.Preference]);
+        Assert.InRange(driver.RingRequests.Count(node => node == newcomer), 3, 4);
         driver.Request(RouterDriver.Write(context: true));
         Assert.NotEqual(newcomer, Assert.Single(driver.Sent).To);
     }
@@ -85,16 +85,16 @@ public sealed class RouterRingTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
-        driver.Pass(RouterDriver.NodeTimeout * 1.5, driver.Preference[1..].ToArray());
-        Assert.Contains(driver.Asked, node => node != driver.Preference[0]);
+        driver.Advance(RouterDriver.NodeTimeout * 1.5, driver.Preference[1..].ToArray());
+        Assert.Contains(driver.RingRequests, node => node != driver.Preference[0]);
     }
 
     [Fact]
     public void The_contacts_are_queried_again_when_no_member_responds()
     {
         var driver = new RouterDriver();
-        driver.Pass(TimeSpan.FromSeconds(14));
-        Assert.True(driver.ContactsAsked > 0);
+        driver.Advance(TimeSpan.FromSeconds(14));
+        Assert.True(driver.ContactQueries > 0);
     }
 
     [Fact]
@@ -104,8 +104,8 @@ public sealed class RouterRingTests
         driver.Request(RouterDriver.Read);
         driver.Ring(driver.Preference[1], version: 2);
         driver.Ring(driver.Preference[1], version: 1);
-        driver.Pass(RouterDriver.NodeTimeout * 1.5);
-        driver.Answer(1, NotFound.Nothing);
+        driver.Advance(RouterDriver.NodeTimeout * 1.5);
+        driver.Respond(1, NotFound.Nothing);
         Assert.Equal(driver.Preference.Take(2), driver.Sent.Select(static s => s.To));
     }
 
@@ -125,15 +125,15 @@ public sealed class RouterRingTests
         var driver = new RouterDriver();
         var others = driver.Preference[1..].ToArray();
         driver.Ring(driver.Preference[0], unreachable: others);
-        driver.Pass(TimeSpan.FromMilliseconds(1), others);
-        Assert.Equal(others.Order(), driver.Asked.Order());
+        driver.Advance(TimeSpan.FromMilliseconds(1), others);
+        Assert.Equal(others.Order(), driver.RingRequests.Order());
 
         // The reporting node is itself isolated: it rejects the write, and the next node serves it.
         driver.Request(RouterDriver.Write(context: false));
-        driver.Answer(0, new Unavailable(QuorumKind.W, 2, 1));
+        driver.Respond(0, new Unavailable(QuorumKind.W, 2, 1));
         Assert.Equal(driver.Preference.Take(2), driver.Sent.Select(static s => s.To));
-        driver.Answer(1, new Stored(default, []));
-        Assert.IsType<Stored>(driver.Ended["it"]);
+        driver.Respond(1, new Stored(default, []));
+        Assert.IsType<Stored>(driver.Completed["it"]);
     }
 
     [Fact]
@@ -141,12 +141,12 @@ public sealed class RouterRingTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "first");
-        driver.Answer(0, NotFound.Nothing);
+        driver.Respond(0, NotFound.Nothing);
         driver.Ring(driver.Preference[4], unreachable: driver.Preference[..4].ToArray());
         driver.Request(RouterDriver.Read, "second");
         Assert.Equal(driver.Preference[0], driver.Sent[1].To);
 
-        driver.Pass(RouterDriver.NodeTimeout);
+        driver.Advance(RouterDriver.NodeTimeout);
         driver.Ring(driver.Preference[4], unreachable: driver.Preference[..4].ToArray());
         driver.Request(RouterDriver.Read, "third");
         Assert.Equal(driver.Preference[4], driver.Sent[^1].To);

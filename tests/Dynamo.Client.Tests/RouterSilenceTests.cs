@@ -13,11 +13,11 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
-        driver.Pass(Second * 0.6);
-        Assert.Contains(driver.Preference[0], driver.Asked);
-        driver.Pass(Second);
+        driver.Advance(Second * 0.6);
+        Assert.Contains(driver.Preference[0], driver.RingRequests);
+        driver.Advance(Second);
         Assert.Equal(driver.Preference.Take(2), driver.Sent.Select(static s => s.To));
-        driver.Answer(1, NotFound.Nothing);
+        driver.Respond(1, NotFound.Nothing);
         driver.Request(RouterDriver.Read, "next");
         Assert.Equal(driver.Preference[1], driver.Sent[2].To);
     }
@@ -27,11 +27,11 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
-        driver.Pass(Second * 1.5);
-        driver.Answer(1, NotFound.Nothing);
-        driver.Asked.Clear();
-        driver.Pass(Second * 2, driver.Preference[0]);
-        Assert.Contains(driver.Preference[0], driver.Asked);
+        driver.Advance(Second * 1.5);
+        driver.Respond(1, NotFound.Nothing);
+        driver.RingRequests.Clear();
+        driver.Advance(Second * 2, driver.Preference[0]);
+        Assert.Contains(driver.Preference[0], driver.RingRequests);
         driver.Request(RouterDriver.Read, "next");
         Assert.Equal(driver.Preference[0], driver.Sent[2].To);
     }
@@ -46,7 +46,7 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver(policy);
         driver.Request(RouterDriver.Write(context));
-        driver.Pass(Second * 1.5);
+        driver.Advance(Second * 1.5);
         Assert.Equal(again ? 2 : 1, driver.Sent.Count);
     }
 
@@ -58,9 +58,9 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver(policy);
         driver.Request(RouterDriver.Count);
-        driver.Pass(TimeSpan.FromMinutes(2));
+        driver.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(driver.Preference[0], Assert.Single(driver.Sent).To);
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["it"]).MayTakeEffect);
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["it"]).MayTakeEffect);
     }
 
     [Fact]
@@ -68,10 +68,10 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver(ResendPolicy.Never);
         driver.Request(RouterDriver.Count);
-        driver.Answer(0, new NotReady("Starting."));
+        driver.Respond(0, new NotReady("Starting."));
         Assert.Equal(driver.Preference.Take(2), driver.Sent.Select(static s => s.To));
-        driver.Answer(1, Ok);
-        Assert.IsType<Stored>(driver.Ended["it"]);
+        driver.Respond(1, Ok);
+        Assert.IsType<Stored>(driver.Completed["it"]);
     }
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver(policy);
         driver.Request(RouterDriver.Remove(context));
-        driver.Pass(Second * 1.5);
+        driver.Advance(Second * 1.5);
         Assert.Equal(again ? 2 : 1, driver.Sent.Count);
     }
 
@@ -90,10 +90,10 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
-        driver.Pass(Second * 5, driver.Preference[0]);
+        driver.Advance(Second * 5, driver.Preference[0]);
         Assert.Single(driver.Sent);
-        driver.Answer(0, Ok);
-        Assert.Same(Ok, driver.Ended["it"]);
+        driver.Respond(0, Ok);
+        Assert.Same(Ok, driver.Completed["it"]);
     }
 
     [Fact]
@@ -101,10 +101,10 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: false));
-        driver.Pass(TimeSpan.FromSeconds(9.99));
-        Assert.Empty(driver.Ended);
-        driver.Pass(TimeSpan.FromSeconds(0.02));
-        Assert.Equal(new TimedOut(QuorumKind.W, 2, 0, MayTakeEffect: true), driver.Ended["it"]);
+        driver.Advance(TimeSpan.FromSeconds(9.99));
+        Assert.Empty(driver.Completed);
+        driver.Advance(TimeSpan.FromSeconds(0.02));
+        Assert.Equal(new TimedOut(QuorumKind.W, 2, 0, MayTakeEffect: true), driver.Completed["it"]);
     }
 
     [Fact]
@@ -112,9 +112,9 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
-        driver.Pass(TimeSpan.FromSeconds(11));
+        driver.Advance(TimeSpan.FromSeconds(11));
         Assert.Equal(driver.Preference, driver.Sent.Select(static s => s.To));
-        Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), driver.Ended["it"]);
+        Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), driver.Completed["it"]);
     }
 
     [Fact]
@@ -122,9 +122,9 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
-        driver.Pass(Second * 1.5);
-        driver.Answer(0, Ok);
-        Assert.Same(Ok, driver.Ended["it"]);
+        driver.Advance(Second * 1.5);
+        driver.Respond(0, Ok);
+        Assert.Same(Ok, driver.Completed["it"]);
     }
 
     [Fact]
@@ -132,11 +132,11 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
-        driver.Pass(Second * 1.5);
-        for (var i = 1; i < driver.Sent.Count; i++) driver.Answer(i, new NotReady("Starting."));
-        Assert.Empty(driver.Ended);
-        driver.Pass(TimeSpan.FromSeconds(10));
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["it"]).MayTakeEffect);
+        driver.Advance(Second * 1.5);
+        for (var i = 1; i < driver.Sent.Count; i++) driver.Respond(i, new NotReady("Starting."));
+        Assert.Empty(driver.Completed);
+        driver.Advance(TimeSpan.FromSeconds(10));
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["it"]).MayTakeEffect);
     }
 
     [Fact]
@@ -144,9 +144,9 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: true));
-        driver.Pass(Second * 1.5);
-        driver.Answer(1, new TimedOut(QuorumKind.W, 2, 0));
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["it"]).MayTakeEffect);
+        driver.Advance(Second * 1.5);
+        driver.Respond(1, new TimedOut(QuorumKind.W, 2, 0));
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["it"]).MayTakeEffect);
     }
 
     [Fact]
@@ -154,12 +154,12 @@ public sealed class RouterSilenceTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read, "first");
-        driver.Pass(Second * 1.5);
-        driver.Answer(1, NotFound.Nothing);
+        driver.Advance(Second * 1.5);
+        driver.Respond(1, NotFound.Nothing);
         driver.Sent.Clear();
         driver.Request(RouterDriver.Write(context: false));
-        for (var i = 0; i < 4; i++) driver.Answer(i, new Unavailable(QuorumKind.W, 3, 2));
-        Assert.Equal(new Unavailable(QuorumKind.W, 3, 2), driver.Ended["it"]);
+        for (var i = 0; i < 4; i++) driver.Respond(i, new Unavailable(QuorumKind.W, 3, 2));
+        Assert.Equal(new Unavailable(QuorumKind.W, 3, 2), driver.Completed["it"]);
         Assert.DoesNotContain(driver.Preference[0], driver.Sent.Select(static s => s.To));
     }
 }

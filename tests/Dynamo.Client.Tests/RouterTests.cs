@@ -13,8 +13,8 @@ public sealed class RouterTests
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
         Assert.Equal(driver.Preference[0], Assert.Single(driver.Sent).To);
-        driver.Answer(0, NotFound.Nothing);
-        Assert.Same(NotFound.Nothing, driver.Ended["it"]);
+        driver.Respond(0, NotFound.Nothing);
+        Assert.Same(NotFound.Nothing, driver.Completed["it"]);
         Assert.Equal(0, driver.InFlight);
     }
 
@@ -34,10 +34,10 @@ public sealed class RouterTests
         for (var i = 0; i < 4; i++) driver.Request(RouterDriver.Write(context: false), $"{i}");
         // Each owner gets one request, then the first gets another because the load is equal. Only owners are used.
         Assert.Equal([0, 1, 2, 0], driver.Sent.Select(s => driver.Preference.IndexOf(s.To)));
-        driver.Answer(1, Ok);
+        driver.Respond(1, Ok);
         driver.Request(RouterDriver.Read, "4");
         Assert.Equal(driver.Preference[1], driver.Sent[^1].To);
-        foreach (var index in (int[])[0, 2, 3, 4]) driver.Answer(index, Ok);
+        foreach (var index in (int[])[0, 2, 3, 4]) driver.Respond(index, Ok);
         driver.Request(RouterDriver.Read, "5");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
     }
@@ -47,14 +47,14 @@ public sealed class RouterTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: false) with { Options = new PutOptions { Timeout = TimeSpan.FromMilliseconds(300) } }, "lost");
-        driver.Pass(TimeSpan.FromMilliseconds(400));
-        Assert.IsType<TimedOut>(driver.Ended["lost"]);
+        driver.Advance(TimeSpan.FromMilliseconds(400));
+        Assert.IsType<TimedOut>(driver.Completed["lost"]);
         driver.Request(RouterDriver.Read, "next");
         Assert.Equal(driver.Preference[0], driver.Sent[^1].To);
         // The late response is ignored.
-        driver.Answer(0, Ok);
-        driver.Answer(1, NotFound.Nothing);
-        driver.Answer(1, NotFound.Nothing);
+        driver.Respond(0, Ok);
+        driver.Respond(1, NotFound.Nothing);
+        driver.Respond(1, NotFound.Nothing);
         for (var i = 0; i < 3; i++) driver.Request(RouterDriver.Read, $"{i}");
         Assert.Equal([0, 1, 2], driver.Sent.TakeLast(3).Select(s => driver.Preference.IndexOf(s.To)));
     }
@@ -79,10 +79,10 @@ public sealed class RouterTests
         Assert.Equal(first, driver.Sent.Skip(4).Select(static s => s.To));
 
         var rejected = first.FindIndex(node => node != driver.Preference[1]);
-        driver.Answer(rejected, new NotReady("Starting."));
+        driver.Respond(rejected, new NotReady("Starting."));
         Assert.Equal(driver.Preference[1], driver.Sent[^1].To);
-        driver.Answer(8, Ok);
-        Assert.Same(Ok, driver.Ended[$"{rejected}"]);
+        driver.Respond(8, Ok);
+        Assert.Same(Ok, driver.Completed[$"{rejected}"]);
     }
 
     [Fact]
@@ -119,11 +119,11 @@ public sealed class RouterTests
     {
         var driver = new RouterDriver();
         driver.Request(write ? RouterDriver.Write(context: false) : RouterDriver.Read);
-        driver.Answer(0, rejection);
-        driver.Answer(1, rejection);
+        driver.Respond(0, rejection);
+        driver.Respond(1, rejection);
         Assert.Equal(driver.Preference.Take(3), driver.Sent.Select(static s => s.To));
-        driver.Answer(2, Ok);
-        Assert.Same(Ok, driver.Ended["it"]);
+        driver.Respond(2, Ok);
+        Assert.Same(Ok, driver.Completed["it"]);
     }
 
     [Fact]
@@ -131,8 +131,8 @@ public sealed class RouterTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Write(context: false));
-        for (var i = 0; i < 5; i++) driver.Answer(i, new NotReady($"Refused {i}."));
-        Assert.Equal(new NotReady("Refused 4."), driver.Ended["it"]);
+        for (var i = 0; i < 5; i++) driver.Respond(i, new NotReady($"Refused {i}."));
+        Assert.Equal(new NotReady("Refused 4."), driver.Completed["it"]);
     }
 
     [Theory]
@@ -145,8 +145,8 @@ public sealed class RouterTests
         Outcome outcome = mayTakeEffect
             ? new Unavailable(QuorumKind.W, 2, 1, MayTakeEffect: true)
             : new BadContext("Damaged.");
-        driver.Answer(0, outcome);
-        Assert.Same(outcome, driver.Ended["it"]);
+        driver.Respond(0, outcome);
+        Assert.Same(outcome, driver.Completed["it"]);
         Assert.Single(driver.Sent);
     }
 
@@ -157,10 +157,10 @@ public sealed class RouterTests
         driver.Request(RouterDriver.Read, "1");
         driver.Request(RouterDriver.Read, "2");
         driver.Request(RouterDriver.Read, "3");
-        Assert.IsType<Overloaded>(driver.Ended["3"]);
-        driver.Answer(0, NotFound.Nothing);
+        Assert.IsType<Overloaded>(driver.Completed["3"]);
+        driver.Respond(0, NotFound.Nothing);
         driver.Request(RouterDriver.Read, "4");
-        Assert.DoesNotContain("4", driver.Ended.Keys);
+        Assert.DoesNotContain("4", driver.Completed.Keys);
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class RouterTests
     {
         var driver = new RouterDriver();
         driver.Request(new GetRequest(RouterDriver.Cart, new GetOptions { Timeout = TimeSpan.Zero }));
-        Assert.IsType<BadRequest>(driver.Ended["it"]);
+        Assert.IsType<BadRequest>(driver.Completed["it"]);
     }
 
     [Fact]
@@ -188,9 +188,9 @@ public sealed class RouterTests
     {
         var driver = new RouterDriver();
         driver.Request(RouterDriver.Read);
-        driver.Answer(0, NotFound.Nothing);
-        driver.Answer(0, NotFound.Nothing);
-        driver.Answer(0, new NotReady("Too late."));
+        driver.Respond(0, NotFound.Nothing);
+        driver.Respond(0, NotFound.Nothing);
+        driver.Respond(0, new NotReady("Too late."));
         Assert.Single(driver.Sent);
         Assert.Equal(0, driver.InFlight);
     }
@@ -202,7 +202,7 @@ public sealed class RouterTests
         driver.Request(RouterDriver.Read, "get");
         driver.Request(RouterDriver.Write(context: false), "put");
         driver.Stop();
-        Assert.IsType<NotReady>(driver.Ended["get"]);
-        Assert.True(Assert.IsType<TimedOut>(driver.Ended["put"]).MayTakeEffect);
+        Assert.IsType<NotReady>(driver.Completed["get"]);
+        Assert.True(Assert.IsType<TimedOut>(driver.Completed["put"]).MayTakeEffect);
     }
 }

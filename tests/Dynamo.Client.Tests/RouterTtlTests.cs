@@ -65,6 +65,6 @@ public sealed class RouterTtlTests
         List<RouterEffect.Done> done = [.. _effects.OfType<RouterEffect.Done>()];
         _effects.Clear();
         Assert.All(done, static d => Assert.Contains("Every node", Assert.IsType<NotReady>(d.Outcome).Reason, StringComparison.Ordinal));
-        return [.. done.Select(static d => (string)d.Asker)];
+        return [.. done.Select(static d => (string)d.Caller)];
     }
 }

@@ -126,7 +126,7 @@ public sealed class SocketTransportTests : IAsyncLifetime
     {
         var system = ActorSystem.Create("test", ConfigurationFactory.ParseString("akka.loglevel = ERROR\n" + hocon)
             .WithFallback(ConfigurationFactory.ParseString("akka.actor.serialize-messages = off"))
-            .WithFallback(OwnSystem.Settings("127.0.0.1")));
+            .WithFallback(PrivateActorSystem.Settings("127.0.0.1")));
         _systems.Add(system);
         return system;
     }

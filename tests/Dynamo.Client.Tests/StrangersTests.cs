@@ -12,7 +12,7 @@ public sealed class StrangersTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     public async Task A_node_drops_unknown_JSON_messages_and_keeps_serving()
     {
         // This system uses Akka's default JSON serializer.
-        var outsider = nodes.Outside("akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
+        var outsider = nodes.CreateClientSystem("akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
         var gateway = $"akka.tcp://dynamo@{nodes.Contact(1)}{ClientProtocol.GatewayPath}";
         var selection = outsider.ActorSelection(gateway);
         for (var i = 0; i < 10; i++) selection.Tell(new Foreign("hello"));
@@ -35,7 +35,7 @@ public sealed class StrangersTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [Fact]
     public void Every_protocol_message_round_trips_through_the_client_serializer()
     {
-        var system = nodes.Outside();
+        var system = nodes.CreateClientSystem();
         object[] messages =
         [
             new ClientRequests(new byte[] { 1 }),

@@ -12,7 +12,7 @@ public sealed class ThreeNodes : IAsyncLifetime
     internal LoopbackCluster Cluster { get; } = LoopbackCluster.Of(3);
 
     /// <summary>An actor system outside the cluster, with the settings that an application would have.</summary>
-    public ActorSystem Outside(string hocon = "")
+    public ActorSystem CreateClientSystem(string hocon = "")
     {
         var own = ConfigurationFactory.ParseString("akka.loglevel = ERROR\n" + hocon);
         var system = ActorSystem.Create("shop", own.WithFallback(DynamoClient.DefaultConfig()));
@@ -28,7 +28,7 @@ public sealed class ThreeNodes : IAsyncLifetime
     }
 
     public DynamoClient Client(params int[] contacts) =>
-        DynamoClient.Start(Outside(), new DynamoClientOptions { Contacts = [.. contacts.Select(Contact)] });
+        DynamoClient.Start(CreateClientSystem(), new DynamoClientOptions { Contacts = [.. contacts.Select(Contact)] });
 
     public Task InitializeAsync() => Cluster.StartAll();
 

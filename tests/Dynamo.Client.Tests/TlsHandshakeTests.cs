@@ -62,7 +62,7 @@ public sealed class TlsHandshakeTests : IDisposable
     {
         Renew();
         var tls = new DynamoClientTls { Certificate = CertificateFile, Password = "secret", Authority = DevelopmentCertificates.AuthorityFile(_folder) };
-        var client = new ClientHandshake(tls);
+        var client = new ClientTlsHandshake(tls);
         Assert.Equal(CurrentThumbprint(), await PresentedThumbprint(client));
         Renew();
         Assert.Equal(CurrentThumbprint(), await PresentedThumbprint(client));
@@ -85,7 +85,7 @@ public sealed class TlsHandshakeTests : IDisposable
     [Fact]
     public void A_missing_certificate_file_is_reported()
     {
-        var fault = Assert.Throws<ArgumentException>(() => new ClientHandshake(new DynamoClientTls { Certificate = CertificateFile }));
+        var fault = Assert.Throws<ArgumentException>(() => new ClientTlsHandshake(new DynamoClientTls { Certificate = CertificateFile }));
         Assert.Equal($"The certificate file {CertificateFile} cannot be read: Could not find file '{CertificateFile}'.", fault.Message);
     }
 
@@ -127,7 +127,7 @@ public sealed class TlsHandshakeTests : IDisposable
               ssl { suppress-validation = on, certificate { path = "{{CertificateFile.Replace('\\', '/')}}", password = secret } }
             }
             """);
-        using var system = ActorSystem.Create("test", config.WithFallback(OwnSystem.Settings("127.0.0.1")));
+        using var system = ActorSystem.Create("test", config.WithFallback(PrivateActorSystem.Settings("127.0.0.1")));
         var reported = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new ErrorListener(reported))), typeof(Answered));
         var transport = new SocketTransport(system, system.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
@@ -148,10 +148,10 @@ public sealed class TlsHandshakeTests : IDisposable
         }
     }
 
-    private static string ThumbprintOf(TlsIdentity identity) => identity.Now().Certificate.Thumbprint;
+    private static string ThumbprintOf(TlsIdentity identity) => identity.Current().Certificate.Thumbprint;
 
     // Returns the thumbprint that the client presents to a server using the latest valid certificate.
-    private async Task<string?> PresentedThumbprint(ClientHandshake client)
+    private async Task<string?> PresentedThumbprint(ClientTlsHandshake client)
     {
         if (new FileInfo(CertificateFile).Length > 100) _server = await File.ReadAllBytesAsync(CertificateFile);
         using var certificate = X509CertificateLoader.LoadPkcs12(_server, "secret");

@@ -10,7 +10,7 @@ namespace Dynamo.Client.Tests;
 public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     private DynamoClient Client() => DynamoClient.Start(
-        nodes.Outside(),
+        nodes.CreateClientSystem(),
         new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.Merge<Basket>("baskets", static (a, b) => a.Union(b)).KeepLatest("profiles"));
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await LoopbackCluster.Until(
             () => Enumerable.Range(1, 3).All(i => nodes.Cluster[i].View.BucketTypes.GetValueOrDefault("shop") is { IsActive: true }), "all know the type");
         await using var client = DynamoClient.Start(
-            nodes.Outside(),
+            nodes.CreateClientSystem(),
             new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.Merge<Basket>("shop", "baskets", static (a, b) => a.Union(b)));
         var key = Key.Of("shop", "baskets", "typed");
         Assert.True((await client.Put(key, """{"items":["milk"]}"""u8.ToArray())).IsSuccess);
@@ -96,7 +96,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     {
         var merges = 0;
         await using var client = DynamoClient.Start(
-            nodes.Outside(), new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.Merge<Basket>("baskets", (a, b) =>
+            nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.Merge<Basket>("baskets", (a, b) =>
             {
                 Interlocked.Increment(ref merges);
                 return a.Union(b);
@@ -165,7 +165,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     public async Task Typed_calls_retry_under_overload_while_raw_puts_fail_fast()
     {
         await using var client = DynamoClient.Start(
-            nodes.Outside(), new DynamoClientOptions { Contacts = [nodes.Contact(1)], MaxInFlight = 8 }.Merge<Basket>("baskets", static (a, b) => a.Union(b)));
+            nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = [nodes.Contact(1)], MaxInFlight = 8 }.Merge<Basket>("baskets", static (a, b) => a.Union(b)));
         await client.Write("baskets", "first", new Basket([]));
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => client.Write("baskets", $"burst{i}", new Basket(["milk"]))));
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => client.Read<Basket>("baskets", $"burst{i}")));
@@ -233,7 +233,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task Cancellation_ends_pending_calls()
     {
-        await using var nowhere = DynamoClient.Start(nodes.Outside(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"] });
+        await using var nowhere = DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = ["127.0.0.1:1"] });
         using var cancel = new CancellationTokenSource();
         Task[] waiting =
         [
@@ -254,7 +254,7 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await cluster.StartAll();
         var node = cluster.Endpoints[LoopbackCluster.Name(1)];
         await using var client = DynamoClient.Start(
-            nodes.Outside(), new DynamoClientOptions { Contacts = [$"{node.Host}:{node.Port}"], Timeout = limit }.Merge<int>("b", Math.Max));
+            nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = [$"{node.Host}:{node.Port}"], Timeout = limit }.Merge<int>("b", Math.Max));
         await client.Write("b", "k", 1);
         Task? later = null;
         var update = client.Update<int>("b", "k", n =>

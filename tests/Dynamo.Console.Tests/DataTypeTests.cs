@@ -34,7 +34,7 @@ public sealed class DataTypeTests(Browser browser)
         await Button(page, "Yes, delete it now").ClickAsync();
         await Expect(page["key-result"]).ToContainTextAsync("Nothing is stored under this key.");
         Assert.False((await cart.Get()).Exists);
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -60,13 +60,13 @@ public sealed class DataTypeTests(Browser browser)
         await Expect(page.Page.Locator(".elements li")).ToHaveCountAsync(2);
         await Button(page, "Remove the field name").ClickAsync();
         await Expect(page["key-result"]).ToContainTextAsync("A map with 4 fields.");
-        await page.Shot("map");
+        await page.Screenshot("map");
         var seen = await person.Get();
         Assert.Equal(
             (42, "Bergen", false, null),
             (seen.Counter("visits"), seen.Map("home").Register("city"), seen.Flag("vip"), seen.Register("name")));
         Assert.Equal(["kind", "new"], seen.Set("tags"));
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -85,14 +85,14 @@ public sealed class DataTypeTests(Browser browser)
         await Enter(page.Page.Locator(".entry"), "milk");
         await Expect(page.Page.Locator(".elements li")).ToHaveCountAsync(1);
         Assert.Equal(["milk"], await cluster["node1"].Set("baskets", "carts", "alice").Get());
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
-    private static ILocator Button(Watched page, string name) =>
+    private static ILocator Button(WatchedPage page, string name) =>
         page.Page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
     // The innermost field of that name.
-    private static ILocator Field(Watched page, string name) =>
+    private static ILocator Field(WatchedPage page, string name) =>
         page.Page.Locator(".fields-of > div")
             .Filter(new() { Has = page.Page.Locator("dt b", new() { HasTextRegex = new($"^{name}$") }) }).Last;
 

@@ -25,14 +25,14 @@ public sealed class FindTests(Browser browser)
         var rows = page.Page.Locator(".found tbody tr");
         await Expect(rows).ToHaveTextAsync(["100order 1", "200order 2", "300order 3"]);
         Assert.Equal(width, await page.Page.EvaluateAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
-        await page.Shot(shot);
+        await page.Screenshot(shot);
 
         await rows.Nth(1).GetByRole(AriaRole.Link).ClickAsync();
         var sibling = page.Page.Locator(".sibling");
         await Expect(sibling).ToContainTextAsync("Index total_int200");
         await Expect(sibling.Locator(".terms").First.Locator("li")).ToHaveTextAsync([Hostile, "c0"], new() { UseInnerText = true });
         Assert.Equal(width, await page.Page.EvaluateAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
-        await page.Shot(shot + "-key");
+        await page.Screenshot(shot + "-key");
         // A term links to all keys that have it, whatever characters it contains.
         await sibling.GetByRole(AriaRole.Link, new() { Name = Hostile }).ClickAsync();
         await Expect(page.Page.Locator(".found li")).ToHaveCountAsync(5);
@@ -40,7 +40,7 @@ public sealed class FindTests(Browser browser)
         await page.Page.GoBackAsync();
         await Expect(sibling).ToBeVisibleAsync();
         Assert.False(await page.Page.EvaluateAsync<bool>("() => 'hurt' in window"));
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -61,7 +61,7 @@ public sealed class FindTests(Browser browser)
         await Expect(page["head-found"]).ToHaveTextAsync("No keys found");
         await Find(page, "name", "x");
         await Expect(page["key-result"].GetByRole(AriaRole.Alert)).ToContainTextAsync("Unknown field type");
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -86,10 +86,10 @@ public sealed class FindTests(Browser browser)
         await page["new-index"].FillAsync("age_int: old");
         await page["put"].ClickAsync();
         await Expect(page["put-wrong"]).ToHaveTextAsync("Could not parse field 'age_int', value 'old'.");
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
-    private static async Task Find(Watched page, string field, string from, string to = "")
+    private static async Task Find(WatchedPage page, string field, string from, string to = "")
     {
         if (!await page["find-form"].IsVisibleAsync()) await page.Page.GetByText("Find keys of a bucket:").ClickAsync();
         await page["find-bucket"].FillAsync("orders");

@@ -21,15 +21,15 @@ public sealed class KeyTests(Browser browser)
         var siblings = page.Page.Locator(".sibling");
         await Expect(siblings).ToHaveCountAsync(2);
         await Expect(page["key-result"]).ToContainTextAsync("2 siblings: versions from concurrent writes.");
-        await page.Shot("siblings");
+        await page.Screenshot("siblings");
 
         await siblings.Filter(new() { HasText = "bread" }).GetByRole(AriaRole.Button).ClickAsync();
         await Expect(siblings).ToHaveCountAsync(1);
         await Expect(siblings.Locator("pre")).ToHaveTextAsync("bread");
         await Expect(siblings).ToContainTextAsync("text/plain; charset=utf-8");
         foreach (var member in cluster.Nodes)
-            await World.Until(async () => await World.Held(member, "carts", "alice") is ["bread"], $"{member.Name} holds only bread");
-        Assert.Empty(page.Complaints);
+            await World.Until(async () => await World.LocalValues(member, "carts", "alice") is ["bread"], $"{member.Name} holds only bread");
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -48,7 +48,7 @@ public sealed class KeyTests(Browser browser)
         await Expect(page.Page.Locator(".sibling pre")).ToHaveTextAsync("tea and jam, grün");
         await Expect(page.Page.Locator(".sibling")).ToContainTextAsync("Meta OwnerBøb");
         foreach (var member in cluster.Nodes)
-            await World.Until(async () => await World.Held(member, "carts", "bob") is ["tea and jam, grün"], $"{member.Name} holds the merge");
+            await World.Until(async () => await World.LocalValues(member, "carts", "bob") is ["tea and jam, grün"], $"{member.Name} holds the merge");
 
         // A concurrent put survives the delete, whose context covers only what the page has shown.
         await World.Put(cluster["node1"], "carts", "bob", "honey");
@@ -60,7 +60,7 @@ public sealed class KeyTests(Browser browser)
         await page["delete"].ClickAsync();
         await Expect(page["key-result"]).ToContainTextAsync("Deleted: only a tombstone and its context remain.");
         Assert.IsType<NotFound>(await cluster["node1"].Get("carts", "bob"));
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -157,6 +157,6 @@ public sealed class KeyTests(Browser browser)
         await Expect(page.Page.Locator(".chain li")).ToHaveCountAsync(3);
         await Expect(page.Page.Locator("img:not(.mark), #key-result script")).ToHaveCountAsync(0);
         Assert.False(await page.Page.EvaluateAsync<bool>("() => 'hurt' in window"));
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 }

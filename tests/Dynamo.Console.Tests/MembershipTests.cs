@@ -32,7 +32,7 @@ public sealed class MembershipTests(Browser browser)
         Assert.Equal(0, plan.Nodes.Single(n => n.Node.Name == "node4").Before);
         Assert.True(plan.Nodes.Single(n => n.Node.Name == "node4").After > 0);
         await Expect(page["plan"]).ToContainTextAsync($"{plan.OwnerMoves.Length} partitions change their owner");
-        await page.Shot("plan");
+        await page.Screenshot("plan");
 
         // The change stalls while a member is unreachable, which gives the test time to inspect it.
         cluster.Partition(["node1", "node2"], ["node3"]);
@@ -44,9 +44,9 @@ public sealed class MembershipTests(Browser browser)
         await Expect(page["ring-drawing"].Locator(".moving")).ToHaveCountAsync(plan.OwnerMoves.Length);
         await Expect(World.Row(page, "node4").Locator(".figures")).ToHaveTextAsync($"0 → {plan.Nodes.Single(n => n.Node.Name == "node4").After}");
         await Expect(World.Row(page, "node4").Locator(".chip").First).ToHaveTextAsync("joining");
-        await page.Shot("join");
+        await page.Screenshot("join");
         await page.Go(cluster["node1"].Url, "membership");
-        await page.Shot("join-progress");
+        await page.Screenshot("join-progress");
 
         cluster.Heal();
         await Expect(page["settled"]).ToContainTextAsync("Every node uses ring 1, after 1 commit.");
@@ -56,7 +56,7 @@ public sealed class MembershipTests(Browser browser)
         await Expect(page.Page.Locator("#segments path[data-owner='node4']")).ToHaveCountAsync(share);
         await Expect(page["ring-drawing"].Locator(".moving")).ToHaveCountAsync(0);
         await Expect(page["banners"]).ToBeEmptyAsync();
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]

@@ -147,7 +147,7 @@ public sealed class OutsideTests(Browser browser)
         foreach (var key in (string[])["k", "c"]) Assert.IsType<Core.NotFound>(await cluster["node1"].Get("b", key));
     }
 
-    private static Task Hide(Watched page, bool hidden) => page.Page.EvaluateAsync(
+    private static Task Hide(WatchedPage page, bool hidden) => page.Page.EvaluateAsync(
         """
         hidden => {
             Object.defineProperty(document, "hidden", { value: hidden, configurable: true });

@@ -43,17 +43,17 @@ public sealed class ReadingTests(Browser browser)
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node5")).ToBeVisibleAsync();
         await AssertFitsWidth(page, width);
-        if (width == 400) await page.Shot("narrow");
+        if (width == 400) await page.Screenshot("narrow");
         await page.Go(cluster["node1"].Url, "keys/carts/a%20key%20with%20a%20rather%20long%20name");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);
         await AssertFitsWidth(page, width);
-        if (width == 400) await page.Shot("narrow-key");
+        if (width == 400) await page.Screenshot("narrow-key");
         await page.Go(cluster["node1"].Url, "membership");
         await page["change-node"].FillAsync("a-node-with-a-long-name.example.org");
         await page["stage"].ClickAsync();
         await Expect(page["commit"]).ToBeVisibleAsync();
         await AssertFitsWidth(page, width);
-        if (width == 400) await page.Shot("narrow-plan");
+        if (width == 400) await page.Screenshot("narrow-plan");
     }
 
     [BrowserFact]
@@ -85,7 +85,7 @@ public sealed class ReadingTests(Browser browser)
         await TabTo(page, "Put");
         await page.Page.Keyboard.PressAsync("Enter");
         await Expect(page["announce"]).ToHaveTextAsync("The value is stored.");
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -119,7 +119,7 @@ public sealed class ReadingTests(Browser browser)
         await page.Go(cluster["node1"].Url, "keys/carts/alice");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);
         await AssertContrast(page);
-        if (scheme == ColorScheme.Dark) await page.Shot("dark-siblings");
+        if (scheme == ColorScheme.Dark) await page.Screenshot("dark-siblings");
         await page.Go(cluster["node1"].Url, "find/notes");
         await Expect(page["head-found"]).ToHaveTextAsync("12 keys");
         await AssertContrast(page);
@@ -128,7 +128,7 @@ public sealed class ReadingTests(Browser browser)
         await page["stage"].ClickAsync();
         await Expect(page["commit"]).ToBeVisibleAsync();
         await AssertContrast(page);
-        if (scheme == ColorScheme.Dark) await page.Shot("dark-plan");
+        if (scheme == ColorScheme.Dark) await page.Screenshot("dark-plan");
     }
 
     [BrowserFact]
@@ -153,18 +153,18 @@ public sealed class ReadingTests(Browser browser)
         }
     }
 
-    private static async Task AssertContrast(Watched page)
+    private static async Task AssertContrast(WatchedPage page)
     {
         var found = await page.Page.EvaluateAsync<string[]>(LowContrastScript);
         Assert.True(int.Parse(found[0]) > 30, $"only {found[0]} text elements were checked");
         Assert.Empty(found[1..]);
     }
 
-    private static async Task AssertFitsWidth(Watched page, int width) => Assert.Equal(
+    private static async Task AssertFitsWidth(WatchedPage page, int width) => Assert.Equal(
         width, await page.Page.EvaluateAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
 
     // Presses Tab until the element with this text or id has the focus, and checks that its outline is visible.
-    private static async Task TabTo(Watched page, string name)
+    private static async Task TabTo(WatchedPage page, string name)
     {
         for (var i = 0; i < 60; i++)
         {

@@ -38,7 +38,7 @@ public sealed class RingViewTests(Browser browser)
         await Expect(page["here"]).ToContainTextAsync("Failed puts of 400");
         await Expect(page["coming"]).ToContainTextAsync("None: the ring is settled.");
         await Expect(page["banners"]).ToBeEmptyAsync();
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -80,14 +80,14 @@ public sealed class RingViewTests(Browser browser)
 
         if (Environment.GetEnvironmentVariable("CONSOLE_SCREENSHOTS") is not null)
             await Expect(page["gets"].Locator(".line.p2")).ToHaveAttributeAsync("d", new System.Text.RegularExpressions.Regex("(L[^L]*){10}"));
-        await page.Shot("healthy");
+        await page.Screenshot("healthy");
         await page["theme"].ClickAsync();
         await page["theme"].ClickAsync();
         await Expect(page["theme"]).ToHaveTextAsync("Theme: dark");
-        await page.Shot("dark");
+        await page.Screenshot("dark");
         await stop.CancelAsync();
         await load;
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]
@@ -109,13 +109,13 @@ public sealed class RingViewTests(Browser browser)
         for (var i = 0; i < 12; i++) await World.Put(cluster["node1"], "carts", $"k{i}", "v");
         await World.Until(async () => (await cluster["node1"].Port.Status()).Hints.Values.Sum() > 0, "node1 keeps a hint");
         await Expect(page["coming"].Locator("li[data-key='node3'] b")).Not.ToHaveTextAsync("0");
-        await page.Shot("partition");
+        await page.Screenshot("partition");
 
         cluster.Heal();
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("reachable");
         await Expect(page["banners"]).ToBeEmptyAsync();
         await Expect(page["coming"]).ToContainTextAsync("None: no writes are waiting for handoff");
-        Assert.Empty(page.Complaints);
+        Assert.Empty(page.Errors);
     }
 
     [BrowserFact]

@@ -21,7 +21,7 @@ internal static class World
     }
 
     /// <summary>Returns the sorted values in a node's local store for a key; tombstones are "†".</summary>
-    public static async Task<string[]> Held(EmbeddedMember member, string bucket, string key)
+    public static async Task<string[]> LocalValues(EmbeddedMember member, string bucket, string key)
     {
         var local = await member.Port.Local(Key.Of(bucket, key));
         return local?.Record is not { } record ? [] :
@@ -43,10 +43,10 @@ internal static class World
     }
 
     /// <summary>The row of a node in the table of nodes.</summary>
-    public static ILocator Row(Watched page, string node) => page.Page.Locator($"#nodes tr[data-key='{node}']");
+    public static ILocator Row(WatchedPage page, string node) => page.Page.Locator($"#nodes tr[data-key='{node}']");
 
     /// <summary>Looks a key up by the form.</summary>
-    public static async Task LookUp(Watched page, string bucket, string key)
+    public static async Task LookUp(WatchedPage page, string bucket, string key)
     {
         await page["bucket"].FillAsync(bucket);
         await page["key"].FillAsync(key);

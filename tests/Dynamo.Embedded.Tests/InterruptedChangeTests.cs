@@ -183,15 +183,15 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         Assert.True(phase.Puts > 0 && phase.Found > 0, phase.ToString());
     }
 
-    private async Task AssertPlanKept(EmbeddedCluster cluster, PlanPromise promise)
+    private async Task AssertPlanKept(EmbeddedCluster cluster, PlanPrediction promise)
     {
-        foreach (var node in cluster.Nodes.Where(static n => n.IsUp)) Assert.Equal("", string.Join('\n', promise.Broken(await _admin.Owners(node.Url))));
+        foreach (var node in cluster.Nodes.Where(static n => n.IsUp)) Assert.Equal("", string.Join('\n', promise.Differences(await _admin.Owners(node.Url))));
         Log($"as planned: {promise.PartitionsMoved} partitions, {promise.ReplicasMoved} replicas moved");
     }
 
     // Checks that the ring matches the plan, then stops all nodes and inspects their stores, so that read repair cannot
     // hide a missing replica.
-    private async Task AssertStoresMatch(EmbeddedCluster cluster, PlanPromise promise, params HttpLoad[] loads)
+    private async Task AssertStoresMatch(EmbeddedCluster cluster, PlanPrediction promise, params HttpLoad[] loads)
     {
         await AssertPlanKept(cluster, promise);
         EmbeddedMember[] members = [.. cluster.Nodes.Where(static n => n.IsUp)];
@@ -207,7 +207,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         using var stores = new StoppedStores(names.Select(n => KeyValuePair.Create(n, Path.Combine(_folder.Path, n))));
         foreach (var load in loads)
         {
-            var errors = stores.Wrong(load, owners, out var compared);
+            var errors = stores.FindMisplacedCopies(load, owners, out var compared);
             Assert.True(errors.Count == 0, $"{errors.Count} copies are wrong: {string.Join('\n', errors.Take(10))}");
             Assert.Equal(3 * load.KeysWritten, compared);
             Log($"{load.Bucket}: {compared} copies of {load.KeysWritten} keys, each where it belongs");

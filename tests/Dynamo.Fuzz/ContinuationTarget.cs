@@ -11,7 +11,7 @@ public sealed class ContinuationTarget : FuzzTarget
 
     public override IReadOnlyList<string> Expected => ["valid: read", "mutated: read", "mutated: refused", "cut: refused", "random: refused"];
 
-    public override long? MostAllocated(int inputBytes) => 20_000 + (100L * inputBytes);
+    public override long? MaxAllocatedBytes(int inputBytes) => 20_000 + (100L * inputBytes);
 
     public override byte[] Make(Prng random, out string kind) => Damage(random, ValidContinuation(random), ValidContinuation(random), out kind);
 

@@ -13,7 +13,7 @@ public sealed class WireTarget : FuzzTarget
     public override IReadOnlyList<string> Expected =>
         ["valid: read", "mutated: read", "mutated: refused", "cut: refused", "length bomb: refused", "spliced: refused", "random: refused"];
 
-    public override long? MostAllocated(int inputBytes) => 40_000 + (400L * inputBytes);
+    public override long? MaxAllocatedBytes(int inputBytes) => 40_000 + (400L * inputBytes);
 
     public override byte[] Make(Prng random, out string kind)
     {
@@ -50,7 +50,7 @@ public sealed class RecordTarget : FuzzTarget
 
     public override IReadOnlyList<string> Expected => ["valid: read", "mutated: read", "mutated: refused", "cut: refused", "length bomb: refused", "random: refused"];
 
-    public override long? MostAllocated(int inputBytes) => 20_000 + (200L * inputBytes);
+    public override long? MaxAllocatedBytes(int inputBytes) => 20_000 + (200L * inputBytes);
 
     public override byte[] Make(Prng random, out string kind)
     {
@@ -82,7 +82,7 @@ public sealed class ContextTarget : FuzzTarget
     public override IReadOnlyList<string> Expected =>
         ["valid: read", "mutated: refused", "cut: refused", "random: refused", "forged: read", "forged: refused", "another key's: refused"];
 
-    public override long? MostAllocated(int inputBytes) => 20_000 + (200L * inputBytes);
+    public override long? MaxAllocatedBytes(int inputBytes) => 20_000 + (200L * inputBytes);
 
     public override byte[] Make(Prng random, out string kind)
     {
@@ -111,7 +111,7 @@ public sealed class ContextTarget : FuzzTarget
 }
 
 /// <summary>The membership and bucket property metadata that a node loads from disk.</summary>
-public sealed class CellsTarget : FuzzTarget
+public sealed class MetadataTarget : FuzzTarget
 {
     private byte[] _cell = [1], _other = [1];
     private long _made;

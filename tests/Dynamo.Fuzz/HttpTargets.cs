@@ -19,7 +19,7 @@ public sealed class QueryTarget : FuzzTarget
 
     public override IReadOnlyList<string> Expected => ["operation: read", "operation: refused", "anything: read", "list: read"];
 
-    public override long? MostAllocated(int inputBytes) => 20_000 + (1_000L * inputBytes);
+    public override long? MaxAllocatedBytes(int inputBytes) => 20_000 + (1_000L * inputBytes);
 
     public override byte[] Make(Prng random, out string kind)
     {
@@ -34,10 +34,10 @@ public sealed class QueryTarget : FuzzTarget
         var target = RequestTarget.Parse(Encoding.UTF8.GetString(input.Span));
         foreach (var segment in target.Segments)
         {
-            if (!Percent.TryDecode(segment, false, out var bytes)) continue;
-            if (!Percent.TryDecode(Percent.Encode(bytes), false, out var again) || !again.AsSpan().SequenceEqual(bytes))
+            if (!PercentEncoding.TryDecode(segment, false, out var bytes)) continue;
+            if (!PercentEncoding.TryDecode(PercentEncoding.Encode(bytes), false, out var again) || !again.AsSpan().SequenceEqual(bytes))
                 throw new FuzzException($"{segment} changed when it was re-encoded.");
-            if (Percent.TryText(bytes, out var text)) _ = Key.CheckBucket(text);
+            if (PercentEncoding.TryDecodeUtf8(bytes, out var text)) _ = Key.CheckBucket(text);
             Key.TryCreate("b", bytes, out _, out _);
         }
 
@@ -73,7 +73,7 @@ public sealed class PreconditionsTarget : FuzzTarget
         foreach (var (name, value) in names.Zip(lines)) headers[name] = value;
         var conditions = new Preconditions(headers);
         var modified = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-        if (conditions.AllowWrite("tag", modified) && !conditions.ConcernWrites && conditions.HasIfMatch) throw new FuzzException("If-Match was forgotten.");
+        if (conditions.AllowWrite("tag", modified) && !conditions.AppliesToWrites && conditions.HasIfMatch) throw new FuzzException("If-Match was forgotten.");
         return conditions.OnRead("tag", modified).ToString();
     }
 }
@@ -117,7 +117,7 @@ public sealed class JsonTarget : FuzzTarget
         if (message.Length == 0 && changed.Check() is { Length: > 0 }) _ = "refused by the check that follows";
         foreach (var kind in (string[])["join", "leave", "remove", "replace", "weight"])
         {
-            var known = MembershipBody.Known(kind);
+            var known = MembershipBody.AllowedFields(kind);
             if (MembershipBody.Read(input, known, out var body) is { Length: > 0 } bodyError) Refused(bodyError);
             else
             {

@@ -6,7 +6,7 @@ public static class Targets
     /// <summary>Creates fresh targets, since each keeps state between inputs.</summary>
     public static FuzzTarget[] All() =>
     [
-        new WireTarget(), new RecordTarget(), new ContextTarget(), new CellsTarget(), new QueryTarget(), new PreconditionsTarget(), new JsonTarget(),
+        new WireTarget(), new RecordTarget(), new ContextTarget(), new MetadataTarget(), new QueryTarget(), new PreconditionsTarget(), new JsonTarget(),
         new KeptHeadersTarget(), new ContinuationTarget(),
     ];
 }

@@ -91,7 +91,7 @@ public sealed class CacheTests : IClassFixture<Nodes>, IAsyncDisposable
             else await Cache.SetAsync(key, expected, TwentyMinutes);
             // Simulate a delayed sliding extension by a client that read the entry earlier.
             _clock.Now += TimeSpan.FromMinutes(1);
-            await Client.Put(seen.Key, CacheEntry.Read(seen.Value!).Touched(_clock.Now).ToValue(), seen.Context);
+            await Client.Put(seen.Key, CacheEntry.Read(seen.Value!).Renewed(_clock.Now).ToValue(), seen.Context);
             Assert.Equal(2, (await Client.Get("cache", key)).Siblings.Length);
             Assert.Equal(expected, await Cache.GetAsync(key));
         }

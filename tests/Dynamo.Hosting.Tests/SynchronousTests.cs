@@ -23,7 +23,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
     public async Task Synchronous_cache_calls_complete(string call)
     {
         await using var services = nodes.Services(static services => services.AddDynamoDistributedCache());
-        await OneThread.Run(() =>
+        await SingleThreadContext.Run(() =>
         {
             var cache = (IBufferDistributedCache)services.GetRequiredService<IDistributedCache>();
             switch (call)
@@ -59,7 +59,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
     public async Task Data_protection_works_before_the_key_ring_has_been_loaded()
     {
         await using var services = nodes.Services(static services => services.AddDataProtection().SetApplicationName("shop").PersistKeysToDynamo("ring", "one"));
-        await OneThread.Run(() =>
+        await SingleThreadContext.Run(() =>
         {
             var protector = services.GetDataProtector("cookies");
             Assert.Equal("milk", protector.Unprotect(protector.Protect("milk")));
@@ -72,7 +72,7 @@ public sealed class SynchronousTests(Nodes nodes) : IClassFixture<Nodes>
     public async Task Blocking_on_a_client_call_does_not_deadlock()
     {
         await using var services = nodes.Services(static _ => { }, static options => options.Merge<int>("numbers", Math.Max));
-        await OneThread.Run(() =>
+        await SingleThreadContext.Run(() =>
         {
             var client = services.GetRequiredService<DynamoClient>();
             Task[] calls =

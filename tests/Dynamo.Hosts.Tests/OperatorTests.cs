@@ -8,7 +8,7 @@ namespace Dynamo.Hosts.Tests;
 
 /// <summary>Nodes on separate hosts: misdirected requests, rejected peers, clock skew and connection limits.</summary>
 [TestCaseOrderer("Dynamo.Hosts.Tests.ByName", "Dynamo.Hosts.Tests")]
-public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedNodes>
+public sealed class OperatorTests(MultiHostFixture nodes) : IClassFixture<MultiHostFixture>
 {
     private const int IdleConnections = 1400;
 
@@ -70,7 +70,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
 
         var metrics = await nodes.Http.GetStringAsync(new Uri(nodes.Url(1), "/metrics"));
         Assert.DoesNotContain("dynamo_connections_refused_total 0", metrics);
-        Assert.Contains($"process_max_fds {OperatedNodes.Files}", metrics);
+        Assert.Contains($"process_max_fds {MultiHostFixture.Files}", metrics);
         Assert.Single(nodes.Cluster.Log.Split('\n'), static line => line.Contains("event=connections_refused", StringComparison.Ordinal));
     }
 
@@ -80,7 +80,7 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
         var health = new Uri(nodes.Url(3), "/health/ready");
         await nodes.Cluster.Kill("node3");
         nodes.Cluster.Clocks[3] = TimeSpan.FromHours(1);
-        await nodes.Start(3, OperatedNodes.ExposedSettings);
+        await nodes.Start(3, MultiHostFixture.ExposedSettings);
         const string reason = "node3's clock is 60 min ahead of most members'.";
         await nodes.Until(nodes.Http, health, static (status, body) => status == HttpStatusCode.ServiceUnavailable && body.Contains(reason, StringComparison.Ordinal));
         await nodes.Until(
@@ -89,15 +89,15 @@ public sealed class OperatorTests(OperatedNodes nodes) : IClassFixture<OperatedN
 
         await nodes.Cluster.Kill("node3");
         nodes.Cluster.Clocks.Clear();
-        await nodes.Start(3, OperatedNodes.ExposedSettings);
+        await nodes.Start(3, MultiHostFixture.ExposedSettings);
         await nodes.Until(nodes.Http, health, static (status, _) => status == HttpStatusCode.OK);
     }
 
     [HostsFact]
     public async Task Writes_fail_on_a_rejected_node_and_succeed_on_an_isolated_one()
     {
-        await nodes.AssertRejected(OperatedNodes.WrongKeyPort, "its dynamo.cluster.key is another one");
-        await nodes.AssertRejected(OperatedNodes.DuplicateNamePort, "another process has its name");
+        await nodes.AssertRejected(MultiHostFixture.WrongKeyPort, "its dynamo.cluster.key is another one");
+        await nodes.AssertRejected(MultiHostFixture.DuplicateNamePort, "another process has its name");
         var status = await nodes.Cluster.RunCli(1, "status");
         Assert.Contains("claims to be node3 and is rejected: it belongs to another cluster", status);
         Assert.Contains("claims to be node2 and is rejected: another process has its name and that address.", status);

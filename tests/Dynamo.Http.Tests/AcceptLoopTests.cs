@@ -43,7 +43,7 @@ public sealed class AcceptLoopTests
     }
 
     private ValueTask<IConnectionListener> Listen(ConnectionLimiter limiter, params ConnectionContext[] pending) =>
-        limiter.Before(new QueuedTransport(new(pending)), new HttpLog(_log.Add), [])
+        limiter.Wrap(new QueuedTransport(new(pending)), new HttpLog(_log.Add), [])
             .BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
 
     private sealed record SocketFeature(Socket Socket) : IConnectionSocketFeature;

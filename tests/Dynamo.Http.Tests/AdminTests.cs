@@ -77,15 +77,15 @@ public sealed class AdminTests
             """{"name":"node1","pid":4711,"serving":true,"absence":null,"runtime":"embedded","keys":1,"tombstones":0,"partitions":1,"""
             + "\"hints\":{\"node2\":5}"
             + ""","exchanges":9,"storage":{"engine":"memory","error":"The disk is full."},"requests_in_flight":2,"version":"0.4.0","asking":null,"clock":"2""",
-            (await service.Ask("GET", "/admin/node")).Body, StringComparison.Ordinal);
-        Assert.Contains("\"clock_doubt\":null", (await service.Ask("GET", "/admin/node")).Body, StringComparison.Ordinal);
-        service.Node.ClockDoubt = "node2's clock is 60 min ahead of most members'.";
-        Assert.Equal(service.Node.ClockDoubt, (await service.Json("/admin/node")).GetProperty("clock_doubt").GetString());
+            (await service.Request("GET", "/admin/node")).Body, StringComparison.Ordinal);
+        Assert.Contains("\"clock_doubt\":null", (await service.Request("GET", "/admin/node")).Body, StringComparison.Ordinal);
+        service.Node.ClockSkewWarning = "node2's clock is 60 min ahead of most members'.";
+        Assert.Equal(service.Node.ClockSkewWarning, (await service.Json("/admin/node")).GetProperty("clock_doubt").GetString());
         service.Node.Absence = "node1 is no longer a member of the cluster: it has left.";
         Assert.StartsWith(
             """{"name":"node1","pid":4711,"serving":false,"absence":"node1 is no longer a member of the cluster: it has left.",""",
-            (await service.Ask("GET", "/admin/node")).Body, StringComparison.Ordinal);
-        Assert.Contains("dynamo_serving 0", (await service.Ask("GET", "/metrics")).Body, StringComparison.Ordinal);
+            (await service.Request("GET", "/admin/node")).Body, StringComparison.Ordinal);
+        Assert.Contains("dynamo_serving 0", (await service.Request("GET", "/metrics")).Body, StringComparison.Ordinal);
         Assert.Equal(
             service.Node.Absence,
             (await service.Json("/admin/cluster")).GetProperty("membership").GetProperty("absence").GetString());
@@ -98,8 +98,8 @@ public sealed class AdminTests
         await using var service = await Service.Start();
         Assert.Equal(
             """{"name":"node1","pairs":30,"pairs_of_repair":0,"pairs_left":0,""" + done,
-            (await service.Ask("GET", "/admin/repair")).Body);
-        var started = await service.Ask("POST", "/admin/repair");
+            (await service.Request("GET", "/admin/repair")).Body);
+        var started = await service.Request("POST", "/admin/repair");
         Assert.Equal(
             (202, "application/json", """{"name":"node1","pairs":30,"pairs_of_repair":30,"pairs_left":30,""" + done),
             (started.Status, started.Header("Content-Type"), started.Body));
@@ -114,7 +114,7 @@ public sealed class AdminTests
     {
         await using var service = await Service.Start();
         service.Node.Progress = null;
-        var response = await service.Ask(method, "/admin/repair");
+        var response = await service.Request(method, "/admin/repair");
         Assert.Equal((503, "node1 is down.\n"), (response.Status, response.Body));
     }
 
@@ -124,7 +124,7 @@ public sealed class AdminTests
     public async Task Repair_rejects_PUT_and_DELETE(string method)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask(method, "/admin/repair");
+        var response = await service.Request(method, "/admin/repair");
         Assert.Equal((405, "GET, HEAD, POST"), (response.Status, response.Header("Allow")));
         Assert.Equal(0, service.Node.Progress!.PairsOfRepair);
     }
@@ -133,13 +133,13 @@ public sealed class AdminTests
     public async Task The_local_endpoint_shows_the_record_and_hints_for_a_key()
     {
         await using var service = await Service.Start();
-        Assert.Equal(404, (await service.Ask("GET", "/admin/local/b/k")).Status);
+        Assert.Equal(404, (await service.Request("GET", "/admin/local/b/k")).Status);
         service.Node.Seed("b", "k", new Value
         {
             ContentType = "a/b", Body = new byte[1025], Metadata = Value.NoMetadata.Add("Owner", "me"),
         });
         service.Node.Seed("b", "k", Service.Text("small"));
-        await service.Ask("DELETE", "/buckets/b/other");
+        await service.Request("DELETE", "/buckets/b/other");
         service.Node.Hints = [new LocalHint(new NodeId("node3"), service.Node.Stored("b", "k")!)];
         var local = await service.Json("/admin/local/b/k");
         Assert.Equal(("node1", "found"), (local.GetProperty("node").GetString(), local.GetProperty("status").GetString()));
@@ -163,7 +163,7 @@ public sealed class AdminTests
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("v"));
-        await service.Ask("DELETE", "/buckets/b/keys/k");
+        await service.Request("DELETE", "/buckets/b/keys/k");
         var record = (await service.Json("/admin/local/b/k")).GetProperty("record");
         Assert.True(record.GetProperty("deleted").GetBoolean());
         Assert.True(record.GetProperty("siblings")[0].GetProperty("tombstone").GetBoolean());
@@ -194,7 +194,7 @@ public sealed class AdminTests
     public async Task Metrics_are_in_prometheus_format()
     {
         await using var service = await Service.Start();
-        var response = await service.Ask("GET", "/metrics");
+        var response = await service.Request("GET", "/metrics");
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", response.Header("Content-Type"));
         var lines = response.Body.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Contains("dynamo_node_gets_total 7", lines);

@@ -10,7 +10,7 @@ namespace Dynamo.Http.Tests;
 /// messages after <c>&gt;&gt;&gt;</c> and <c>&lt;&lt;&lt;</c>.
 /// </remarks>
 internal sealed record Capture(
-    string File, string Title, string Method, string Target, List<(string Name, string Value)> Headers, string Body, RawAnswer Answer)
+    string File, string Title, string Method, string Target, List<(string Name, string Value)> Headers, string Body, RawResponse Response)
 {
     /// <summary>Reads the captures of a file, in order.</summary>
     public static List<Capture> Read(string file)
@@ -43,7 +43,7 @@ internal sealed record Capture(
         return new Capture(file, lines[0], words[0], words[1], [.. head.Skip(1).Select(Split)], BodyOf(lines[1]), parsed);
     }
 
-    private static RawAnswer ReadResponse(string text)
+    private static RawResponse ReadResponse(string text)
     {
         var end = text.IndexOf("\n\n", StringComparison.Ordinal);
         var status = text[..end].Split('\n');
@@ -52,7 +52,7 @@ internal sealed record Capture(
         var body = text[(end + 2)..];
         if (length is not null && !headers.Any(static h => h.Value.StartsWith("multipart/", StringComparison.Ordinal)))
             body = body[..Math.Min(body.Length, int.Parse(length))];
-        return new RawAnswer(int.Parse(status[0].Split(' ')[1]), headers, body, text);
+        return new RawResponse(int.Parse(status[0].Split(' ')[1]), headers, body, text);
     }
 
     private static (string Name, string Value) Split(string line)

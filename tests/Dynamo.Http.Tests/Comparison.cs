@@ -14,9 +14,9 @@ internal static class Comparison
     private static readonly string[] SameValue = ["X-Riak-Deleted", "X-Riak-Meta-Owner", "X-Riak-Meta-N", "Allow", "x-riak-index-age_int", "x-riak-index-mail_bin"];
 
     /// <summary>Describes each unexpected difference.</summary>
-    public static IEnumerable<string> Of(Capture capture, RawAnswer ours, Func<string, string> translate)
+    public static IEnumerable<string> Of(Capture capture, RawResponse ours, Func<string, string> translate)
     {
-        var theirs = capture.Answer;
+        var theirs = capture.Response;
         foreach (var name in SamePresence)
             if ((ours.Header(name) is null) != (theirs.Header(name) is null)
                 && !(name == "X-Riak-Vclock" && ours.Status is 201 or 204 or 304)) yield return $"{name} is {ours.Header(name) ?? "absent"}";
@@ -39,7 +39,7 @@ internal static class Comparison
     }
 
     /// <summary>Returns the parts of a multipart response, keyed by body; empty for other responses.</summary>
-    public static SortedDictionary<string, Part> Parts(RawAnswer response)
+    public static SortedDictionary<string, Part> Parts(RawResponse response)
     {
         var parts = new SortedDictionary<string, Part>(StringComparer.Ordinal);
         var type = response.Header("Content-Type") ?? "";
@@ -56,9 +56,9 @@ internal static class Comparison
         return parts;
     }
 
-    private static bool SameBody(Capture capture, RawAnswer ours, string kind, Func<string, string> translate)
+    private static bool SameBody(Capture capture, RawResponse ours, string kind, Func<string, string> translate)
     {
-        var theirs = capture.Answer;
+        var theirs = capture.Response;
         if (capture.Target is "/stats" or "/") return true;
         if (capture.Target.Contains("/index/") && theirs.Status == 200) return Matches(theirs.Body) == Matches(ours.Body);
         if (kind == "multipart/mixed")

@@ -16,19 +16,19 @@ public sealed class ConnectionTests
         Assert.Equal(200, await Ask(probing, "/health/ready"));
         using var idle = await Connect(service);
         // Connections are accepted in order, so this response proves that the earlier ones were accepted.
-        Assert.Equal(401, (await service.Ask("GET", "/admin/node")).Status);
+        Assert.Equal(401, (await service.Request("GET", "/admin/node")).Status);
         Volatile.Write(ref isNearLimit, true);
-        Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
         await WaitForClose(probing);
-        Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
         await WaitForClose(idle);
         // Once the completed requests have disconnected, no idle connection is left to evict.
-        var rejected = await service.Ask("GET", "/ping");
-        for (; rejected.Status == 200; rejected = await service.Ask("GET", "/ping")) await Task.Delay(10);
+        var rejected = await service.Request("GET", "/ping");
+        for (; rejected.Status == 200; rejected = await service.Request("GET", "/ping")) await Task.Delay(10);
         Assert.Equal((503, "1", "close"), (rejected.Status, rejected.Header("Retry-After"), rejected.Header("Connection")));
         Assert.Equal(200, await Ask(active, "/admin/node", "Authorization: Bearer secret"));
         Volatile.Write(ref isNearLimit, false);
-        Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
     }
 
     [Theory]
@@ -42,7 +42,7 @@ public sealed class ConnectionTests
     public async Task A_misdirected_request_has_no_effect(int status, params string[] headers)
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
-        var response = await service.Ask("POST", "/admin/backup", """{"folder":"/b"}""", ["Content-Type: application/json", "Authorization: Bearer secret", .. headers]);
+        var response = await service.Request("POST", "/admin/backup", """{"folder":"/b"}""", ["Content-Type: application/json", "Authorization: Bearer secret", .. headers]);
         Assert.Equal(status == 200 ? 202 : status, response.Status);
         Assert.Equal(status == 200 ? 1 : 0, service.Node.Backups.Count);
         Assert.Equal(status == 421 ? "node1" : null, response.Header("X-Dynamo-Node"));
@@ -53,22 +53,22 @@ public sealed class ConnectionTests
     public async Task A_misdirected_request_gets_421_even_without_a_token()
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
-        Assert.Equal(421, (await service.Ask("GET", "/admin/node", "", "X-Dynamo-Node: node3")).Status);
-        Assert.Equal(421, (await service.Ask("GET", "/health/ready", "", "X-Dynamo-Node: node3")).Status);
-        Assert.Equal(200, (await service.Ask("GET", "/health/ready", "", "X-Dynamo-Node: node1", $"X-Dynamo-Cluster: {service.Node.Founding.ClusterId}")).Status);
+        Assert.Equal(421, (await service.Request("GET", "/admin/node", "", "X-Dynamo-Node: node3")).Status);
+        Assert.Equal(421, (await service.Request("GET", "/health/ready", "", "X-Dynamo-Node: node3")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/health/ready", "", "X-Dynamo-Node: node1", $"X-Dynamo-Cluster: {service.Node.Founding.ClusterId}")).Status);
     }
 
     private static async Task<TcpClient> Connect(Service service)
     {
         var client = new TcpClient();
-        await client.ConnectAsync("127.0.0.1", service.Port).WaitAsync(RawHttp.Patience);
+        await client.ConnectAsync("127.0.0.1", service.Port).WaitAsync(RawHttp.Timeout);
         return client;
     }
 
     // Returns the status of a short response and leaves the connection open.
     private static async Task<int> Ask(TcpClient client, string target, string header = "X-Nothing: 1")
     {
-        using var deadline = new CancellationTokenSource(RawHttp.Patience);
+        using var deadline = new CancellationTokenSource(RawHttp.Timeout);
         await client.GetStream().WriteAsync(System.Text.Encoding.ASCII.GetBytes($"GET {target} HTTP/1.1\r\nHost: localhost\r\n{header}\r\n\r\n"), deadline.Token);
         var response = new byte[64 * 1024];
         var read = await client.GetStream().ReadAtLeastAsync(response, 12, cancellationToken: deadline.Token);
@@ -77,7 +77,7 @@ public sealed class ConnectionTests
 
     private static async Task WaitForClose(TcpClient client)
     {
-        using var deadline = new CancellationTokenSource(RawHttp.Patience);
+        using var deadline = new CancellationTokenSource(RawHttp.Timeout);
         try
         {
             while (await client.GetStream().ReadAsync(new byte[64 * 1024], deadline.Token) > 0)

@@ -14,7 +14,7 @@ public sealed class ConsoleTests
     public async Task Browsers_get_the_console_and_JSON_clients_get_the_resource_list(string accept, string type)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask("GET", "/", "", accept);
+        var response = await service.Request("GET", "/", "", accept);
         Assert.Equal((200, type, "Accept"), (response.Status, response.Header("Content-Type"), response.Header("Vary")));
         Assert.Equal(type == "application/json", response.Body.Contains("\"riak_kv_wm_ping\":\"/ping\"", StringComparison.Ordinal));
     }
@@ -26,7 +26,7 @@ public sealed class ConsoleTests
         Assert.True(ConsoleFiles.Names.Count() > 10);
         foreach (var name in ConsoleFiles.Names)
         {
-            var response = await service.Ask("GET", "/console/" + name);
+            var response = await service.Request("GET", "/console/" + name);
             var type = Path.GetExtension(name) switch
             {
                 ".js" => "text/javascript; charset=utf-8", ".css" => "text/css; charset=utf-8", ".svg" => "image/svg+xml",
@@ -38,28 +38,28 @@ public sealed class ConsoleTests
             foreach (var rule in (string[])["default-src 'none'", "script-src 'self'", "frame-ancestors 'none'", "base-uri 'none'", "form-action 'none'"])
                 Assert.Contains(rule, policy);
             Assert.DoesNotContain("unsafe", policy);
-            var again = await service.Ask("GET", "/console/" + name, "", $"If-None-Match: {response.Header("ETag")}");
+            var again = await service.Request("GET", "/console/" + name, "", $"If-None-Match: {response.Header("ETag")}");
             Assert.Equal((304, ""), (again.Status, again.Body));
-            Assert.Equal(200, (await service.Ask("GET", "/console/" + name, "", "If-None-Match: \"other\"")).Status);
-            Assert.Equal((200, ""), ((await service.Ask("HEAD", "/console/" + name)).Status, (await service.Ask("HEAD", "/console/" + name)).Body));
+            Assert.Equal(200, (await service.Request("GET", "/console/" + name, "", "If-None-Match: \"other\"")).Status);
+            Assert.Equal((200, ""), ((await service.Request("HEAD", "/console/" + name)).Status, (await service.Request("HEAD", "/console/" + name)).Body));
         }
 
-        Assert.Equal(404, (await service.Ask("GET", "/console/nothing.js")).Status);
-        Assert.Equal(404, (await service.Ask("GET", "/console/..%2Fapp.js")).Status);
-        Assert.Equal(405, (await service.Ask("PUT", "/console/app.js", "x")).Status);
+        Assert.Equal(404, (await service.Request("GET", "/console/nothing.js")).Status);
+        Assert.Equal(404, (await service.Request("GET", "/console/..%2Fapp.js")).Status);
+        Assert.Equal(405, (await service.Request("PUT", "/console/app.js", "x")).Status);
     }
 
     [Fact]
     public async Task There_is_no_inline_code_and_every_referenced_file_exists()
     {
         await using var service = await Service.Start();
-        var page = (await service.Ask("GET", "/", "", Browser)).Body;
+        var page = (await service.Request("GET", "/", "", Browser)).Body;
         Assert.DoesNotMatch(@"<script(?![^>]*\bsrc=)|<style|\bstyle=|\son[a-z]+=|javascript:", page);
         var named = Regex.Matches(page, "(?:src|href)=\"/console/([^\"]+)\"").Select(static m => m.Groups[1].Value).ToList();
         Assert.True(named.Count >= 5);
         foreach (var name in ConsoleFiles.Names.Where(static n => n.EndsWith(".js", StringComparison.Ordinal)))
         {
-            var script = (await service.Ask("GET", "/console/" + name)).Body;
+            var script = (await service.Request("GET", "/console/" + name)).Body;
             named.AddRange(Regex.Matches(script, "from \"\\./([^\"]+)\"").Select(static m => m.Groups[1].Value));
             // Untrusted data must be rendered as text, and nothing may be fetched from another origin.
             Assert.DoesNotMatch(@"innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(|new Function", script);
@@ -79,7 +79,7 @@ public sealed class ConsoleTests
     public async Task The_page_holds_no_data_and_needs_no_token(string target, string accept, int status)
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
-        Assert.Equal(status, (await service.Ask("GET", target, "", accept)).Status);
+        Assert.Equal(status, (await service.Request("GET", target, "", accept)).Status);
     }
 
     [Fact]
@@ -87,6 +87,6 @@ public sealed class ConsoleTests
     {
         await using var service = await Service.Start();
         service.Node.StatusFault = static () => new IOException("down");
-        Assert.Equal(200, (await service.Ask("GET", "/", "", Browser)).Status);
+        Assert.Equal(200, (await service.Request("GET", "/", "", Browser)).Status);
     }
 }

@@ -42,10 +42,10 @@ public sealed class DataTypeReplayTests(ITestOutputHelper output) : IAsyncLifeti
             foreach (var (name, value) in capture.Headers.Where(static h => h.Name != "Host"))
                 request.Append($"{name}: {(name == "Content-Length" ? body.Length.ToString() : Ours(value))}\r\n");
             var response = await RawHttp.Send(new Uri(_cluster["node1"].Url).Port, $"{request}\r\n{body}");
-            if (ContextOf(capture.Answer) is { } theirs && ContextOf(response) is { } ours) _ours.TryAdd(theirs, ours);
+            if (ContextOf(capture.Response) is { } theirs && ContextOf(response) is { } ours) _ours.TryAdd(theirs, ours);
             var known = RiakDifferences.Of(capture);
-            if (known is not null) output.WriteLine(known.Tell(capture));
-            var expected = known?.Status ?? capture.Answer.Status;
+            if (known is not null) output.WriteLine(known.Describe(capture));
+            var expected = known?.Status ?? capture.Response.Status;
             var found = response.Status == expected ? [] : new List<string> { $"status {response.Status}" };
             if (known is null) found.AddRange(Comparison.Of(capture, response, Ours));
             if (found.Count > 0) problems.Add($"{capture.Title}: {string.Join("; ", found)}\n{response.Wire}");
@@ -70,7 +70,7 @@ public sealed class DataTypeReplayTests(ITestOutputHelper output) : IAsyncLifeti
         return text;
     }
 
-    private static string? ContextOf(RawAnswer response) =>
+    private static string? ContextOf(RawResponse response) =>
         response.Body.Split("\"context\":\"") is [_, var context] ? context.Split('"')[0]
         : response.Header("X-Riak-Vclock");
 }

@@ -80,7 +80,7 @@ public sealed class DataTypeTests : IAsyncLifetime
         Assert.Equal((200, "\"plain\""), await Ask("GET", value));
         Assert.Equal(404, (await Ask("GET", data)).Status);
         Assert.Equal((204, ""), await Ask("POST", data, update));
-        var both = await RawHttp.Ask(Port, "GET", value, "", "Accept: multipart/mixed");
+        var both = await RawHttp.Request(Port, "GET", value, "", "Accept: multipart/mixed");
         Assert.Equal(300, both.Status);
         Assert.Contains("\"plain\"", both.Body, StringComparison.Ordinal);
         var alone = await Ask("GET", data);
@@ -126,8 +126,8 @@ public sealed class DataTypeTests : IAsyncLifetime
             var seen = JsonDocument.Parse((await Ask("GET", data)).Body).RootElement.GetProperty("context").GetString();
             Assert.Equal((204, ""), await Ask("POST", data, second));
             var deleted = isHeader
-                ? await RawHttp.Ask(Port, "DELETE", data, "{}", $"X-Riak-Vclock: {seen}", Json)
-                : await RawHttp.Ask(Port, "DELETE", data, $"{{\"context\":\"{seen}\"}}", Json);
+                ? await RawHttp.Request(Port, "DELETE", data, "{}", $"X-Riak-Vclock: {seen}", Json)
+                : await RawHttp.Request(Port, "DELETE", data, $"{{\"context\":\"{seen}\"}}", Json);
             Assert.Equal((204, ""), (deleted.Status, deleted.Body));
             Assert.Contains($"\"value\":{left}", (await Ask("GET", data)).Body, StringComparison.Ordinal);
             Assert.Equal(400, (await Ask("DELETE", data, "{\"context\":\"no\"}")).Status);
@@ -142,10 +142,10 @@ public sealed class DataTypeTests : IAsyncLifetime
     {
         const string value = "/types/sets/buckets/b/keys/w", data = "/types/sets/buckets/b/datatypes/w";
         await Ask("POST", data, "{\"add\":\"x\"}");
-        var seen = await RawHttp.Ask(Port, "GET", value);
+        var seen = await RawHttp.Request(Port, "GET", value);
         await Ask("POST", data, "{\"add\":\"y\"}");
-        Assert.Equal(412, (await RawHttp.Ask(Port, "DELETE", value, "", $"If-Match: {seen.Header("ETag")}")).Status);
-        Assert.Equal(204, (await RawHttp.Ask(Port, "DELETE", value, "", $"X-Riak-Vclock: {seen.Header("X-Riak-Vclock")}")).Status);
+        Assert.Equal(412, (await RawHttp.Request(Port, "DELETE", value, "", $"If-Match: {seen.Header("ETag")}")).Status);
+        Assert.Equal(204, (await RawHttp.Request(Port, "DELETE", value, "", $"X-Riak-Vclock: {seen.Header("X-Riak-Vclock")}")).Status);
         Assert.Equal((200, "{\"type\":\"set\",\"value\":[\"y\"]}"), await Ask("GET", data + Bare));
     }
 
@@ -168,7 +168,7 @@ public sealed class DataTypeTests : IAsyncLifetime
     [Fact]
     public async Task Keys_are_generated_and_binary_field_names_round_trip()
     {
-        var made = await RawHttp.Ask(Port, "POST", "/types/sets/buckets/b/datatypes", "{\"add\":\"x\"}");
+        var made = await RawHttp.Request(Port, "POST", "/types/sets/buckets/b/datatypes", "{\"add\":\"x\"}");
         Assert.Equal(201, made.Status);
         Assert.Contains("[\"x\"]", (await Ask("GET", made.Header("Location")!)).Body, StringComparison.Ordinal);
 
@@ -193,13 +193,13 @@ public sealed class DataTypeTests : IAsyncLifetime
         const string value = "/types/sets/buckets/b/keys/v";
         Assert.Equal(404, (await Ask("GET", value)).Status);
         await Ask("POST", "/types/sets/buckets/b/datatypes/v", "{\"add_all\":[\"a\",\"b\"]}");
-        var before = await RawHttp.Ask(Port, "GET", value);
+        var before = await RawHttp.Request(Port, "GET", value);
         Assert.Equal((200, "{\"type\":\"set\",\"value\":[\"a\",\"b\"]}"), (before.Status, before.Body));
         Assert.Equal("application/json", before.Header("Content-Type"));
         var tag = $"If-None-Match: {before.Header("ETag")}";
-        Assert.Equal(304, (await RawHttp.Ask(Port, "GET", value, "", tag)).Status);
+        Assert.Equal(304, (await RawHttp.Request(Port, "GET", value, "", tag)).Status);
         await Ask("POST", "/types/sets/buckets/b/datatypes/v", "{\"remove\":\"a\"}");
-        Assert.Equal(200, (await RawHttp.Ask(Port, "GET", value, "", tag)).Status);
+        Assert.Equal(200, (await RawHttp.Request(Port, "GET", value, "", tag)).Status);
     }
 
     [Fact]
@@ -253,7 +253,7 @@ public sealed class DataTypeTests : IAsyncLifetime
 
     private async Task<(int Status, string Body)> Ask(string method, string target, string body = "")
     {
-        var response = await RawHttp.Ask(Port, method, target, body, Json);
+        var response = await RawHttp.Request(Port, method, target, body, Json);
         return (response.Status, response.Body);
     }
 }

@@ -27,7 +27,7 @@ public sealed class DocumentedTests
                 .Select(w => w[0] == '/' ? w : path[..(path.LastIndexOf('/') + 1)] + w).Prepend(path);
             foreach (var each in paths)
             {
-                var response = await service.Ask("FOO", Regex.Replace(each, @"\{[a-z]+\}", "x"));
+                var response = await service.Request("FOO", Regex.Replace(each, @"\{[a-z]+\}", "x"));
                 Assert.True(response.Status == 405, $"{cell} names {each}, which is not a route: {response.Status}");
                 Assert.True(methods.TrueForAll(response.Header("Allow")!.Split(", ").Contains), $"{each} takes {response.Header("Allow")}, not {cell}");
                 seen++;
@@ -47,7 +47,7 @@ public sealed class DocumentedTests
                 .Select(m => (File: Path.GetFileName(file), Path: m.Groups[1].Value))).Distinct().ToList();
         Assert.True(mentioned.Count > 10, $"only {mentioned.Count} paths were found");
         foreach (var (file, path) in mentioned.Where(static m => !m.Path.EndsWith('/')))
-            Assert.True((await service.Ask("FOO", path)).Status == 405, $"{file} mentions {path}, which is not a route");
+            Assert.True((await service.Request("FOO", path)).Status == 405, $"{file} mentions {path}, which is not a route");
     }
 
     [Fact]
@@ -61,32 +61,32 @@ public sealed class DocumentedTests
         const string typed = "Content-Type: text/plain";
         List<int> given =
         [
-            (await open.Ask("PUT", Target, "v", typed)).Status,
-            (await open.Ask("GET", Target)).Status,
-            (await open.Ask("POST", "/buckets/b/keys", "v", typed)).Status,
-            (await open.Ask("GET", "/buckets/b/keys/two")).Status,
-            (await open.Ask("GET", Target, "", "If-None-Match: *")).Status,
-            (await open.Ask("GET", Target, "", "If-Match: \"x\"")).Status,
-            (await open.Ask("GET", $"{Target}?r=x")).Status,
-            (await closed.Ask("GET", "/stats")).Status,
-            (await open.Ask("PUT", Target, "v", typed, "Origin: http://elsewhere")).Status,
-            (await open.Ask("GET", "/buckets/b/keys/none")).Status,
-            (await open.Ask("POST", "/stats")).Status,
-            (await open.Ask("GET", Target, "", "Accept: image/png")).Status,
-            (await open.Ask("PUT", "/buckets/b/props", "{}", typed)).Status,
-            (await open.Ask("POST", "/buckets/lww/counters/c", "1")).Status,
-            (await open.Ask("PUT", Target, new string('x', (1 << 20) + 1), typed)).Status,
-            (await open.Ask("GET", "/" + new string('x', 40_000))).Status,
-            (await open.Ask("GET", "/", "", $"X: {new string('x', 140_000)}")).Status,
-            (await open.Ask("POST", "/mapred")).Status,
-            (await open.Ask("GET", Target, "", "X-Dynamo-Node: node9")).Status,
+            (await open.Request("PUT", Target, "v", typed)).Status,
+            (await open.Request("GET", Target)).Status,
+            (await open.Request("POST", "/buckets/b/keys", "v", typed)).Status,
+            (await open.Request("GET", "/buckets/b/keys/two")).Status,
+            (await open.Request("GET", Target, "", "If-None-Match: *")).Status,
+            (await open.Request("GET", Target, "", "If-Match: \"x\"")).Status,
+            (await open.Request("GET", $"{Target}?r=x")).Status,
+            (await closed.Request("GET", "/stats")).Status,
+            (await open.Request("PUT", Target, "v", typed, "Origin: http://elsewhere")).Status,
+            (await open.Request("GET", "/buckets/b/keys/none")).Status,
+            (await open.Request("POST", "/stats")).Status,
+            (await open.Request("GET", Target, "", "Accept: image/png")).Status,
+            (await open.Request("PUT", "/buckets/b/props", "{}", typed)).Status,
+            (await open.Request("POST", "/buckets/lww/counters/c", "1")).Status,
+            (await open.Request("PUT", Target, new string('x', (1 << 20) + 1), typed)).Status,
+            (await open.Request("GET", "/" + new string('x', 40_000))).Status,
+            (await open.Request("GET", "/", "", $"X: {new string('x', 140_000)}")).Status,
+            (await open.Request("POST", "/mapred")).Status,
+            (await open.Request("GET", Target, "", "X-Dynamo-Node: node9")).Status,
             (await RawHttp.Send(open.Port, "GET / HTTP/3.7\r\nHost: h\r\n\r\n")).Status,
         ];
         open.Node.Busy = new Overloaded("Too much.");
-        given.Add((await open.Ask("GET", Target)).Status);
+        given.Add((await open.Request("GET", Target)).Status);
         open.Node.Busy = null;
-        open.Node.Instead = static _ => throw new InvalidOperationException("planted");
-        given.Add((await open.Ask("GET", Target)).Status);
+        open.Node.Intercept = static _ => throw new InvalidOperationException("planted");
+        given.Add((await open.Request("GET", Target)).Status);
 
         var documented = Rows("| Status |").SelectMany(static cells => cells[0].Split(", ")).Select(int.Parse).ToList();
         // 408 takes several seconds to provoke, so it is not exercised.

@@ -7,7 +7,7 @@ internal sealed partial class FakeNode
     public List<(string Folder, long? Rate)> Backups { get; } = [];
 
     /// <summary>The error that a backup request fails with; empty to accept it.</summary>
-    public string BackupRefusal { get; set; } = "";
+    public string BackupError { get; set; } = "";
 
     public RestoreProgress? Restored { get; set; }
 
@@ -15,8 +15,8 @@ internal sealed partial class FakeNode
 
     public Task<string> Backup(string folder, long? bytesPerSecond)
     {
-        if (BackupRefusal.Length == 0) Backups.Add((folder, bytesPerSecond));
-        return Task.FromResult(BackupRefusal);
+        if (BackupError.Length == 0) Backups.Add((folder, bytesPerSecond));
+        return Task.FromResult(BackupError);
     }
 
     public Task<RestoreProgress?> Restore() => Task.FromResult(Restored);

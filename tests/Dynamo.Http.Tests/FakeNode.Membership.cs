@@ -14,10 +14,10 @@ internal sealed partial class FakeNode
     public SortedSet<NodeId> Reachable { get; } = [new("node1"), new("node3")];
 
     /// <summary>The error that all membership operations return; empty while the node is up.</summary>
-    public string MembershipTrouble { get; set; } = "";
+    public string MembershipError { get; set; } = "";
 
     /// <summary>The progress of each member in the ring change.</summary>
-    public List<Standing> Standings { get; } = [];
+    public List<Standing> MemberStatuses { get; } = [];
 
     public Task<MembershipAnswer<MembershipStatus>> Membership() => Answer(CurrentStatus);
 
@@ -57,11 +57,11 @@ internal sealed partial class FakeNode
     private MembershipAnswer<MembershipStatus> CurrentStatus()
     {
         var versions = History.Fold().Versions;
-        var rings = new RingState(versions[0], versions.Length > 1 ? versions[1] : null, false, Standings.Count > 0, [], [], false, 0, NValSet.Of(3));
-        return new(MembershipStatus.Of(History, rings, Standings, 7, _staged.Changes));
+        var rings = new RingState(versions[0], versions.Length > 1 ? versions[1] : null, false, MemberStatuses.Count > 0, [], [], false, 0, NValSet.Of(3));
+        return new(MembershipStatus.Of(History, rings, MemberStatuses, 7, _staged.Changes));
     }
 
     private Task<MembershipAnswer<T>> Answer<T>(Func<MembershipAnswer<T>> response)
         where T : class => Task.FromResult(
-            MembershipTrouble.Length > 0 ? new MembershipAnswer<T>(null, MembershipTrouble, IsReady: false) : response());
+            MembershipError.Length > 0 ? new MembershipAnswer<T>(null, MembershipError, IsReady: false) : response());
 }

@@ -40,7 +40,7 @@ internal sealed partial class FakeNode : INodePort
     public List<ClientRequest> Requests { get; } = [];
 
     /// <summary>Overrides the outcome of a request; returning null falls back to the normal handling.</summary>
-    public Func<ClientRequest, Task<Outcome>?>? Instead { get; set; }
+    public Func<ClientRequest, Task<Outcome>?>? Intercept { get; set; }
 
     /// <summary>Overrides the pages of a listing.</summary>
     public ImmutableArray<Outcome>? Pages { get; set; }
@@ -59,7 +59,7 @@ internal sealed partial class FakeNode : INodePort
     /// <summary>The reason why the node is not serving; empty while it is.</summary>
     public string Absence { get; set; } = "";
 
-    public string ClockDoubt { get; set; } = "";
+    public string ClockSkewWarning { get; set; } = "";
 
     /// <summary>The round-trip time to node3.</summary>
     public TimeSpan RoundTrip { get; set; }
@@ -75,7 +75,7 @@ internal sealed partial class FakeNode : INodePort
     {
         await Task.Yield();
         lock (_lock) Requests.Add(request);
-        if (Instead?.Invoke(request) is { } instead) return await instead;
+        if (Intercept?.Invoke(request) is { } instead) return await instead;
         lock (_lock)
             return request switch
             {
@@ -136,7 +136,7 @@ internal sealed partial class FakeNode : INodePort
                 new(new("node1"), true, "http://127.0.0.1:1"), new(new("node2"), false, "http://127.0.0.1:2"),
                 new(new("node3"), true, "") { RoundTrip = RoundTrip },
             ],
-            2, Counters) { Absence = Absence, ClockDoubt = ClockDoubt });
+            2, Counters) { Absence = Absence, ClockDoubt = ClockSkewWarning });
 
     public NodeReading Reading() => StatusFault is { } fault ? throw fault() : new NodeReading
     {
@@ -144,7 +144,7 @@ internal sealed partial class FakeNode : INodePort
         Cluster = "test",
         Runtime = "embedded",
         Counters = Counters,
-        Took = Took,
+        Took = Latencies,
         StorageError = StorageError,
         Hints = ImmutableSortedDictionary<string, long>.Empty.Add("node2", 5),
         Peers = ImmutableSortedDictionary<string, bool>.Empty.Add("node2", false).Add("node3", true),
@@ -152,7 +152,7 @@ internal sealed partial class FakeNode : INodePort
     };
 
     /// <summary>The request latencies to report.</summary>
-    public ImmutableArray<RequestTimes> Took { get; set; } = [];
+    public ImmutableArray<RequestTimes> Latencies { get; set; } = [];
 
     /// <summary>The anti-entropy progress to report; null simulates a node that is down.</summary>
     public SyncProgress? Progress { get; set; } = new() { Pairs = 30, Exchanges = 9, Failed = 1, KeysRepaired = 17 };

@@ -43,7 +43,7 @@ public sealed class FuzzTargetTests(ITestOutputHelper output)
 
         public override IReadOnlyList<string> Expected => ["refused"];
 
-        public override long? MostAllocated(int inputBytes) => 10_000;
+        public override long? MaxAllocatedBytes(int inputBytes) => 10_000;
 
         public override byte[] Make(Prng random, out string kind)
         {

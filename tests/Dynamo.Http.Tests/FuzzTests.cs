@@ -36,7 +36,7 @@ public sealed class FuzzTests
         }
 
         foreach (var status in (int[])[200, 204, 400, 404, 405]) Assert.True(seen.GetValueOrDefault(status) > 0, $"no {status}");
-        Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class FuzzTests
             var (read, rejected) = seen.GetValueOrDefault(kind);
             try
             {
-                if (DataForm.Read(document.RootElement, kind, out var operation) is { Length: > 0 } message)
+                if (DataOperationParser.Read(document.RootElement, kind, out var operation) is { Length: > 0 } message)
                 {
                     Assert.InRange(message.Length, 10, 400);
                     rejected++;

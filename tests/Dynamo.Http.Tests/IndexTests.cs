@@ -25,15 +25,15 @@ public sealed class IndexTests
     public async Task Keys_are_found(string query, string found)
     {
         await using var service = await StartWithData();
-        Assert.Equal(found, (await service.Ask("GET", Index + query)).Body);
-        Assert.Equal(found, (await service.Ask("GET", "/types/default" + Index + query)).Body);
+        Assert.Equal(found, (await service.Request("GET", Index + query)).Body);
+        Assert.Equal(found, (await service.Request("GET", "/types/default" + Index + query)).Body);
     }
 
     [Fact]
     public async Task A_returned_binary_term_can_be_used_in_a_query()
     {
         await using var service = await StartWithData();
-        Assert.Equal("""{"keys":["bob"]}""", (await service.Ask("GET", $"{Index}name_bin/Caf{Uri.EscapeDataString("\U0010FEE9")}")).Body);
+        Assert.Equal("""{"keys":["bob"]}""", (await service.Request("GET", $"{Index}name_bin/Caf{Uri.EscapeDataString("\U0010FEE9")}")).Body);
     }
 
     // A cluster can be configured to decode a plus as a space.
@@ -43,9 +43,9 @@ public sealed class IndexTests
         await using var service = await Service.Start();
         await service.Put("/buckets/b/keys/k", "v", "X-Riak-Index-name_bin: a b");
         await service.Put("/buckets/b/keys/l", "v", "X-Riak-Index-name_bin: a+b");
-        Assert.Equal("""{"keys":["l"]}""", (await service.Ask("GET", Index + "name_bin/a+b")).Body);
+        Assert.Equal("""{"keys":["l"]}""", (await service.Request("GET", Index + "name_bin/a+b")).Body);
         await service.Node.SetProperties(ClusterSettings.Bucket, ClusterSettings.Of(PlusInKeys.Blank));
-        Assert.Equal("""{"keys":["k"]}""", (await service.Ask("GET", Index + "name_bin/a+b")).Body);
+        Assert.Equal("""{"keys":["k"]}""", (await service.Request("GET", Index + "name_bin/a+b")).Body);
     }
 
     [Theory]
@@ -89,13 +89,13 @@ public sealed class IndexTests
     public async Task A_stream_has_a_part_for_each_page_and_one_for_the_continuation()
     {
         await using var service = await StartWithData();
-        var response = await service.Ask("GET", Index + "age_int/0/99?stream=true&max_results=3&return_terms=true");
+        var response = await service.Request("GET", Index + "age_int/0/99?stream=true&max_results=3&return_terms=true");
         var boundary = response.Header("Content-Type")!.Split("multipart/mixed;boundary=")[1];
         var head = $"\r\n--{boundary}\r\nContent-Type: application/json\r\n\r\n";
         Assert.Equal(
             [head + """{"results":[{"25":"bob"},{"30":"ann"},{"30":"cyd"}]}""", head + """{"continuation":"g2gCYR5tAAAAA2N5ZA=="}""", $"\r\n--{boundary}--\r\n"],
             RawHttp.Chunks(response));
-        response = await service.Ask("GET", Index + "age_int/99?stream=true");
+        response = await service.Request("GET", Index + "age_int/99?stream=true");
         Assert.Equal((200, $"\r\n--{response.Header("Content-Type")!.Split('=')[1]}--\r\n"), (response.Status, response.Body));
     }
 
@@ -104,7 +104,7 @@ public sealed class IndexTests
     {
         await using var service = await StartWithData();
         var pages = 0;
-        service.Node.Instead = request => request is not FindRequest ? null : Task.FromResult<Outcome>(++pages % 2 == 1
+        service.Node.Intercept = request => request is not FindRequest ? null : Task.FromResult<Outcome>(++pages % 2 == 1
             ? new Matches([new IndexPlace(IndexField.OfNumber(1), "k"u8.ToArray())], Last: false) : new NotReady("Not ready."));
         Assert.Equal((503, "Not ready.\n"), await Ask("age_int/0/99"));
         var (status, body) = await Ask("age_int/0/99?stream=true");
@@ -117,7 +117,7 @@ public sealed class IndexTests
 
         async Task<(int Status, string Body)> Ask(string query)
         {
-            var response = await service.Ask("GET", Index + query);
+            var response = await service.Request("GET", Index + query);
             return (response.Status, response.Body);
         }
     }
@@ -129,9 +129,9 @@ public sealed class IndexTests
         await using var service = await Service.Start();
         var longest = new IndexPlace("t"u8.ToArray(), Enumerable.Repeat((byte)'k', Key.MaxNameBytes).ToArray());
         var page = new Matches([.. Enumerable.Repeat(longest, FindRequest.MostOnPage)], Last: false);
-        service.Node.Instead = request => request is FindRequest ? Task.FromResult<Outcome>(page) : null;
-        await RawHttp.Leave(service.Port, $"GET {Index}name_bin/t?stream=true HTTP/1.1\r\nHost: h\r\n\r\n");
-        var response = await service.Ask("GET", Index + "name_bin/t");
+        service.Node.Intercept = request => request is FindRequest ? Task.FromResult<Outcome>(page) : null;
+        await RawHttp.SendAndDisconnect(service.Port, $"GET {Index}name_bin/t?stream=true HTTP/1.1\r\nHost: h\r\n\r\n");
+        var response = await service.Request("GET", Index + "name_bin/t");
         Assert.Equal(503, response.Status);
         Assert.Contains("stream=true", response.Body, StringComparison.Ordinal);
     }
@@ -154,7 +154,7 @@ public sealed class IndexTests
     public async Task An_invalid_query_is_rejected_with_a_message(string query, string message)
     {
         await using var service = await StartWithData();
-        var response = await service.Ask("GET", Index + query);
+        var response = await service.Request("GET", Index + query);
         Assert.Equal(400, response.Status);
         Assert.Contains(message, response.Body, StringComparison.Ordinal);
         Assert.Empty(service.Node.Requests.OfType<FindRequest>());
@@ -164,13 +164,13 @@ public sealed class IndexTests
     public async Task The_timeout_and_regex_reach_the_node_and_HEAD_runs_no_query()
     {
         await using var service = await StartWithData();
-        await service.Ask("HEAD", Index + "name_bin/a");
+        await service.Request("HEAD", Index + "name_bin/a");
         Assert.Empty(service.Node.Requests.OfType<FindRequest>());
-        await service.Ask("GET", Index + "name_bin/a/z?timeout=1500&term_regex=%5Ea.%2B");
+        await service.Request("GET", Index + "name_bin/a/z?timeout=1500&term_regex=%5Ea.%2B");
         var find = Assert.Single(service.Node.Requests.OfType<FindRequest>());
         Assert.Equal(("^a.+", TimeSpan.FromMilliseconds(1500)), (find.Pattern, find.Timeout));
-        Assert.Equal(404, (await service.Ask("GET", Index + "name_bin/a/b/c")).Status);
-        Assert.Equal(404, (await service.Ask("GET", "/types/none/buckets/b/index/name_bin/a")).Status);
+        Assert.Equal(404, (await service.Request("GET", Index + "name_bin/a/b/c")).Status);
+        Assert.Equal(404, (await service.Request("GET", "/types/none/buckets/b/index/name_bin/a")).Status);
     }
 
     private static async Task<Service> StartWithData()

@@ -12,7 +12,7 @@ public sealed class InspectTests
         await using var service = await Service.Start();
         Assert.Equal(
             """{"bucket":"b","key":"k","path":"/buckets/b/keys/k","deleted":false,"context":null,"counter":null,"last_write_wins":false,"siblings":[]}""",
-            (await service.Ask("GET", "/admin/inspect/b/k")).Body);
+            (await service.Request("GET", "/admin/inspect/b/k")).Body);
         service.Node.Seed("b", "k", Service.Text("one"));
         var context = service.Node.Seed("b", "k", new Value { ContentType = "a/b", Body = new byte[70_000], Metadata = Value.NoMetadata.Add("Owner", "me") });
         var shown = await service.Json("/admin/inspect/b/k");
@@ -27,7 +27,7 @@ public sealed class InspectTests
         Assert.NotEqual(Convert.ToBase64String(context), shown.GetProperty("context").GetString());
         await service.Put("/buckets/b/keys/k", "both", $"X-Riak-Vclock: {shown.GetProperty("context").GetString()}");
         Assert.Equal(1, (await service.Json("/admin/inspect/b/k")).GetProperty("siblings").GetArrayLength());
-        await service.Ask("DELETE", "/buckets/b/keys/k");
+        await service.Request("DELETE", "/buckets/b/keys/k");
         var deleted = await service.Json("/admin/inspect/b/k");
         Assert.True(deleted.GetProperty("deleted").GetBoolean());
         Assert.NotNull(deleted.GetProperty("context").GetString());
@@ -37,7 +37,7 @@ public sealed class InspectTests
     public async Task Inspect_returns_the_index_fields_and_headers_that_recreate_a_value()
     {
         await using var service = await Service.Start();
-        await service.Ask(
+        await service.Request(
             "PUT", "/buckets/b/keys/k", "v", "Content-Type: a/b", "X-Riak-Index-name_bin: ann", "X-Dynamo-Index-name_bin: Smith%2C%20John", "X-Riak-Index-age_int: 30, 5",
             "X-Riak-Meta-Owner: Zoe", "Link: </buckets/b/keys/other>; riaktag=\"next\"");
         var value = (await service.Json("/admin/inspect/b/k")).GetProperty("siblings")[0];
@@ -46,7 +46,7 @@ public sealed class InspectTests
         var headers = value.GetProperty("headers").EnumerateObject().Select(static header => $"{header.Name}: {header.Value.GetString()}").ToArray();
         Assert.Contains("Content-Type: a/b", headers);
         Assert.Contains("X-Riak-Meta-Owner: Zoe", headers);
-        await service.Ask("PUT", "/buckets/b/keys/copy", "v", headers);
+        await service.Request("PUT", "/buckets/b/keys/copy", "v", headers);
         var copy = (await service.Json("/admin/inspect/b/copy")).GetProperty("siblings")[0];
         foreach (var part in (string[])["index", "headers", "metadata"]) Assert.Equal(value.GetProperty(part).GetRawText(), copy.GetProperty(part).GetRawText());
     }
@@ -55,11 +55,11 @@ public sealed class InspectTests
     public async Task Inspect_returns_a_counter_as_a_string_and_fails_like_a_get()
     {
         await using var service = await Service.Start();
-        await service.Ask("POST", "/buckets/b/counters/c", "-7");
+        await service.Request("POST", "/buckets/b/counters/c", "-7");
         Assert.Equal("-7", (await service.Json("/admin/inspect/b/c")).GetProperty("counter").GetString());
-        Assert.Equal(400, (await service.Ask("GET", "/admin/inspect/b/c?r=9")).Status);
-        service.Node.Instead = static _ => Task.FromResult<Outcome>(new Unavailable(QuorumKind.R, 2, 1, false));
-        var response = await service.Ask("GET", "/admin/inspect/b/c");
+        Assert.Equal(400, (await service.Request("GET", "/admin/inspect/b/c?r=9")).Status);
+        service.Node.Intercept = static _ => Task.FromResult<Outcome>(new Unavailable(QuorumKind.R, 2, 1, false));
+        var response = await service.Request("GET", "/admin/inspect/b/c");
         Assert.Equal((503, "R-value unsatisfied: 1/2.\n"), (response.Status, response.Body));
     }
 
@@ -72,8 +72,8 @@ public sealed class InspectTests
         Assert.Equal("[1,2,0]", ring.GetProperty("replicas")[1].GetRawText());
         Assert.Equal(System.Text.Json.JsonValueKind.Null, ring.GetProperty("change").ValueKind);
 
-        await service.Ask("POST", "/admin/cluster/join", """{"node":"node4"}""", "Content-Type: application/json");
-        Assert.Equal(202, (await service.Ask("POST", "/admin/cluster/commit")).Status);
+        await service.Request("POST", "/admin/cluster/join", """{"node":"node4"}""", "Content-Type: application/json");
+        Assert.Equal(202, (await service.Request("POST", "/admin/cluster/commit")).Status);
         var change = (await service.Json("/admin/ring")).GetProperty("change");
         var (now, next) = (Names("owners"), Names("owners_next"));
         var moved = change.GetProperty("moved").EnumerateArray().Select(static p => p.GetInt32()).ToArray();

@@ -20,11 +20,11 @@ public sealed class KeptHeaderTests
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put(Target, "v", $"Link: {sent}")).Status);
-        var response = await service.Ask("GET", Target);
+        var response = await service.Request("GET", Target);
         Assert.Equal(shown, response.Header("Link"));
         // Writing the returned header back must not change it.
         await service.Put(Target, "w", $"Link: {shown}", $"X-Riak-Vclock: {response.Header("X-Riak-Vclock")}");
-        Assert.Equal(shown, (await service.Ask("GET", Target)).Header("Link"));
+        Assert.Equal(shown, (await service.Request("GET", Target)).Header("Link"));
     }
 
     [Fact]
@@ -33,10 +33,10 @@ public sealed class KeptHeaderTests
         await using var service = await Service.Start();
         await service.Put(Target, "v", "Link: </buckets/b/keys/a%2Fb>; riaktag=\"x\"", "Link: </riak/b/c>; riaktag=\"y\"");
         Assert.Equal(
-            "</riak/b/a%2Fb>; riaktag=\"x\", </riak/b/c>; riaktag=\"y\", </riak/b>; rel=\"up\"", (await service.Ask("GET", "/riak/b/k")).Header("Link"));
+            "</riak/b/a%2Fb>; riaktag=\"x\", </riak/b/c>; riaktag=\"y\", </riak/b>; rel=\"up\"", (await service.Request("GET", "/riak/b/k")).Header("Link"));
         Assert.Equal(
             "</buckets/b/keys/a%2Fb>; riaktag=\"x\", </buckets/b/keys/c>; riaktag=\"y\", </buckets/b>; rel=\"up\"",
-            (await service.Ask("GET", "/types/default/buckets/b/keys/k")).Header("Link"));
+            (await service.Request("GET", "/types/default/buckets/b/keys/k")).Header("Link"));
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class KeptHeaderTests
         static string Links(int count) =>
             string.Join(", ", Enumerable.Range(0, count).Select(static i => $"</buckets/other/keys/key{i}>; riaktag=\"caf%C3%A9\""));
         Assert.Equal(204, (await service.Put(Target, "v", $"Link: {Links(1000)}", "X-Riak-Meta-Title: Caf\u00e9")).Status);
-        var response = await service.Ask("GET", Target);
+        var response = await service.Request("GET", Target);
         Assert.Equal((Links(1000) + ", </buckets/b>; rel=\"up\"", "Caf\u00e9"), (response.Header("Link"), response.Header("X-Riak-Meta-Title")));
         var random = new Random(5);
         var unlike = string.Join(", ", Enumerable.Range(0, 1000).Select(_ => $"</buckets/b/keys/{random.NextInt64():x}{random.NextInt64():x}>; riaktag=\"x\""));
@@ -60,7 +60,7 @@ public sealed class KeptHeaderTests
     [InlineData("!")]
     [InlineData("AAAA")]
     [InlineData("////")]
-    public void Unpacking_an_invalid_entry_returns_an_empty_string(string entry) => Assert.Equal("", LongText.Unpack(entry));
+    public void Unpacking_an_invalid_entry_returns_an_empty_string(string entry) => Assert.Equal("", MetadataCompression.Decompress(entry));
 
     [Theory]
     [InlineData("age_int", "42", "42")]
@@ -73,7 +73,7 @@ public sealed class KeptHeaderTests
     {
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put(Target, "v", $"X-Riak-Index-{field}: {sent}")).Status);
-        var response = await service.Ask("GET", Target);
+        var response = await service.Request("GET", Target);
         Assert.Contains(($"x-riak-index-{field.ToLowerInvariant()}", shown), response.Headers);
         Assert.DoesNotContain(response.Headers, static h => h.Name.StartsWith("X-Riak-Meta", StringComparison.OrdinalIgnoreCase));
     }
@@ -100,7 +100,7 @@ public sealed class KeptHeaderTests
         await using var service = await Service.Start();
         await service.Put(Target, "one", "Link: </buckets/b/keys/a>; riaktag=\"x\"", "X-Riak-Meta-Title: Caf\u00e9");
         await service.Put(Target, "two", "X-Riak-Index-age_int: 3", "X-Riak-Meta-Title: Caf\u00c3\u00a9");
-        var parts = (await service.Ask("GET", Target, "", "Accept: multipart/mixed")).Body.Split("\r\n--");
+        var parts = (await service.Request("GET", Target, "", "Accept: multipart/mixed")).Body.Split("\r\n--");
         var one = Assert.Single(parts, static p => p.EndsWith("\r\n\r\none", StringComparison.Ordinal));
         Assert.Contains("\r\nLink: </buckets/b/keys/a>; riaktag=\"x\", </buckets/b>; rel=\"up\"\r\n", one);
         Assert.Contains("\r\nX-Riak-Meta-Title: Caf\u00e9\r\n", one);
@@ -131,7 +131,7 @@ public sealed class KeptHeaderTests
             var value = Assert.Single(service.Node.Stored("b", "k")!.Siblings).Value!;
             Assert.Equal((stored ?? value).Metadata, value.Metadata);
             stored = value;
-            var response = await service.Ask("GET", Target);
+            var response = await service.Request("GET", Target);
             Assert.Equal((riaks, ours), (response.Header($"x-riak-index-{field}"), response.Header($"X-Dynamo-Index-{field}")));
             headers = [.. response.Headers.Where(static h => h.Name == "X-Riak-Vclock" || h.Name.Contains("-Index-", StringComparison.OrdinalIgnoreCase)).Select(static h => $"{h.Name}: {h.Value}")];
         }
@@ -157,9 +157,9 @@ public sealed class KeptHeaderTests
         const string entry = "header:x-riak-index-name_bin";
         var metadata = Value.NoMetadata.Add(entry, "John, Smith, €é").Add("header:latin-1", entry);
         service.Node.Seed("b", "k", new Value { ContentType = "text/plain", Metadata = metadata });
-        Assert.Equal("John, Smith, \u0080\u00e9", (await service.Ask("GET", Target)).Header("x-riak-index-name_bin"));
+        Assert.Equal("John, Smith, \u0080\u00e9", (await service.Request("GET", Target)).Header("x-riak-index-name_bin"));
         foreach (var (term, found) in ((string, string)[])[("Smith", "\"k\""), ("%80%E9", "\"k\""), ("John%2C%20Smith", ""), ("%E2%82%AC%C3%A9", "")])
-            Assert.Equal($"{{\"keys\":[{found}]}}", (await service.Ask("GET", $"/buckets/b/index/name_bin/{term}")).Body);
+            Assert.Equal($"{{\"keys\":[{found}]}}", (await service.Request("GET", $"/buckets/b/index/name_bin/{term}")).Body);
     }
 
     // Each character is a byte here.
@@ -175,7 +175,7 @@ public sealed class KeptHeaderTests
         await using var service = await Service.Start();
         await service.Put(Target, "v", $"X-Riak-Meta-Title: {bytes}");
         Assert.Equal(text, service.Node.Stored("b", "k")!.Siblings[0].Value!.Metadata["Title"]);
-        Assert.Equal(bytes, (await service.Ask("GET", Target)).Header("X-Riak-Meta-Title"));
+        Assert.Equal(bytes, (await service.Request("GET", Target)).Header("X-Riak-Meta-Title"));
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class KeptHeaderTests
         await using var service = await Service.Start();
         var metadata = Value.NoMetadata.Add("header:latin-1", "Title Other").Add("Title", "Ж").Add("header:\r\nX-Forged", "x").Add("header:X-Forged", "x");
         service.Node.Seed("b", "k", new Value { ContentType = "text/plain", Metadata = metadata });
-        var response = await service.Ask("GET", Target);
+        var response = await service.Request("GET", Target);
         Assert.Equal("\u00d0\u0096", response.Header("X-Riak-Meta-Title"));
         Assert.DoesNotContain("Forged", response.Wire);
     }
@@ -202,6 +202,6 @@ public sealed class KeptHeaderTests
         RecordCodec.Write(writer, value);
         var reader = new WireReader(writer.Written);
         Assert.Equal(value, RecordCodec.ReadValue(ref reader));
-        Assert.Equal("mine", (await service.Ask("GET", Target)).Header("X-Riak-Meta-Link"));
+        Assert.Equal("mine", (await service.Request("GET", Target)).Header("X-Riak-Meta-Link"));
     }
 }

@@ -14,11 +14,11 @@ public sealed class KeyBytesTests
         var name = Enumerable.Range(0, 256).Select(static b => (byte)b).ToArray();
         var encoded = string.Concat(name.Select(static b => $"%{b:x2}"));
         Assert.Equal(204, (await service.Put($"/buckets/b/keys/{encoded}", "all bytes")).Status);
-        Assert.Equal("all bytes", (await service.Ask("GET", $"/buckets/b/keys/{encoded}")).Body);
+        Assert.Equal("all bytes", (await service.Request("GET", $"/buckets/b/keys/{encoded}")).Body);
         Assert.Equal(name, ((PutRequest)service.Node.Requests[0]).Key.Name.ToArray());
 
         var listed = await ListedKey(service, "/buckets/b/keys?keys=true");
-        Assert.Equal("all bytes", (await service.Ask("GET", $"/buckets/b/keys/{Uri.EscapeDataString(listed)}")).Body);
+        Assert.Equal("all bytes", (await service.Request("GET", $"/buckets/b/keys/{Uri.EscapeDataString(listed)}")).Body);
     }
 
     // Raw UUIDs, truncated and invalid UTF-8, Latin-1, and the private-use characters that escape bytes.
@@ -38,21 +38,21 @@ public sealed class KeyBytesTests
     {
         await using var service = await Service.Start();
         var name = Convert.FromHexString(hex);
-        var made = await service.Ask("PUT", $"/buckets/u/keys/{Percent.Encode(Encoding.UTF8.GetBytes(KeyText.Of(name)))}", "v", "Content-Type: a/b");
+        var made = await service.Request("PUT", $"/buckets/u/keys/{PercentEncoding.Encode(Encoding.UTF8.GetBytes(KeyText.Of(name)))}", "v", "Content-Type: a/b");
         Assert.Equal(204, made.Status);
         Assert.Equal(name, ((PutRequest)service.Node.Requests[0]).Key.Name.ToArray());
         var listed = await ListedKey(service, "/buckets/u/keys?keys=true");
         Assert.Equal(KeyText.Of(name), listed);
         foreach (var path in (string[])["/buckets/u/keys/", "/riak/u/", "/admin/preflist/u/", "/admin/inspect/u/"])
-            Assert.Equal(200, (await service.Ask("GET", path + Uri.EscapeDataString(listed))).Status);
+            Assert.Equal(200, (await service.Request("GET", path + Uri.EscapeDataString(listed))).Status);
         if (!hex.StartsWith("F48FB", StringComparison.Ordinal))
-            Assert.Equal("v", (await service.Ask("GET", $"/buckets/u/keys/{Percent.Encode(name)}")).Body);
+            Assert.Equal("v", (await service.Request("GET", $"/buckets/u/keys/{PercentEncoding.Encode(name)}")).Body);
     }
 
     // RawHttp decodes response bodies as Latin-1.
     private static async Task<string> ListedKey(Service service, string target)
     {
-        using var list = JsonDocument.Parse(Encoding.Latin1.GetBytes((await service.Ask("GET", target)).Body));
+        using var list = JsonDocument.Parse(Encoding.Latin1.GetBytes((await service.Request("GET", target)).Body));
         return list.RootElement.GetProperty("keys")[0].GetString()!;
     }
 
@@ -70,7 +70,7 @@ public sealed class KeyBytesTests
             Assert.Equal(name, KeyText.Bytes(Encoding.UTF8.GetBytes(text)));
             Assert.Equal(Convert.ToHexString(name), seen.GetValueOrDefault(text, Convert.ToHexString(name)));
             seen[text] = Convert.ToHexString(name);
-            if (!Percent.TryText(name, out _)) escaped++;
+            if (!PercentEncoding.TryDecodeUtf8(name, out _)) escaped++;
         }
 
         Assert.InRange(escaped, 1_000, 4_999);
@@ -84,7 +84,7 @@ public sealed class KeyBytesTests
         Assert.Equal(204, (await service.Put("/buckets/caf\u00c3\u00a9/keys/\u00e9?w=1&note=\u00ff", "v")).Status);
         var put = (PutRequest)service.Node.Requests.Single();
         Assert.Equal(("café", "E9", QuorumSize.One), (put.Key.Bucket, Convert.ToHexString(put.Key.Name), put.Options.W));
-        Assert.Equal("v", (await service.Ask("GET", "/buckets/caf%C3%A9/keys/%E9")).Body);
+        Assert.Equal("v", (await service.Request("GET", "/buckets/caf%C3%A9/keys/%E9")).Body);
     }
 
     [Theory]
@@ -151,9 +151,9 @@ public sealed class KeyBytesTests
         {
             var bytes = new byte[random.Next(0, 40)];
             random.NextBytes(bytes);
-            Assert.True(Percent.TryDecode(Percent.Encode(bytes), i % 2 == 0, out var back));
+            Assert.True(PercentEncoding.TryDecode(PercentEncoding.Encode(bytes), i % 2 == 0, out var back));
             Assert.Equal(bytes, back);
-            if (Percent.TryText(bytes, out var text)) Assert.Equal(bytes, Encoding.UTF8.GetBytes(text));
+            if (PercentEncoding.TryDecodeUtf8(bytes, out var text)) Assert.Equal(bytes, Encoding.UTF8.GetBytes(text));
         }
     }
 
@@ -162,6 +162,6 @@ public sealed class KeyBytesTests
     {
         var made = Enumerable.Range(0, 1_000).Select(static _ => Vtag.Random()).ToHashSet();
         Assert.Equal(1_000, made.Count);
-        Assert.All(made, static key => Assert.Equal(key, Percent.Encode(Encoding.UTF8.GetBytes(key))));
+        Assert.All(made, static key => Assert.Equal(key, PercentEncoding.Encode(Encoding.UTF8.GetBytes(key))));
     }
 }

@@ -14,10 +14,10 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(false, "a", "b"), Page(false), Page(true, "c+<&")];
-        var response = await service.Ask("GET", "/buckets/b/keys?keys=stream");
+        var response = await service.Request("GET", "/buckets/b/keys?keys=stream");
         Assert.Equal((200, "application/json"), (response.Status, response.Header("Content-Type")));
         Assert.Equal(["{\"keys\":[\"a\",\"b\"]}", "{\"keys\":[]}", "{\"keys\":[\"c+<&\"]}"], RawHttp.Chunks(response));
-        Assert.Equal("{\"keys\":[\"a\",\"b\",\"c+<&\"]}", (await service.Ask("GET", "/buckets/b/keys?keys=true")).Body);
+        Assert.Equal("{\"keys\":[\"a\",\"b\",\"c+<&\"]}", (await service.Request("GET", "/buckets/b/keys?keys=true")).Body);
     }
 
     [Theory]
@@ -30,7 +30,7 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Failure];
-        Assert.Equal(503, (await service.Ask("GET", target)).Status);
+        Assert.Equal(503, (await service.Request("GET", target)).Status);
     }
 
     [Fact]
@@ -38,8 +38,8 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(false, "a"), Failure];
-        Assert.Equal(503, (await service.Ask("GET", "/buckets/b/keys?keys=true")).Status);
-        var chunks = RawHttp.Chunks(await service.Ask("GET", "/buckets/b/keys?keys=stream")).ToList();
+        Assert.Equal(503, (await service.Request("GET", "/buckets/b/keys?keys=true")).Status);
+        var chunks = RawHttp.Chunks(await service.Request("GET", "/buckets/b/keys?keys=stream")).ToList();
         Assert.Equal(["{\"keys\":[\"a\"]}", $"{{\"error\":\"{Failure.Sentence}\"}}"], chunks);
     }
 
@@ -48,10 +48,10 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(true, "a")];
-        var chunks = RawHttp.Chunks(await service.Ask("GET", "/riak/b?keys=stream")).ToList();
+        var chunks = RawHttp.Chunks(await service.Request("GET", "/riak/b?keys=stream")).ToList();
         Assert.StartsWith("{\"props\":{\"name\":\"b\"", chunks[0]);
         Assert.Equal("{\"keys\":[\"a\"]}", chunks[1]);
-        Assert.Equal("{}", (await service.Ask("GET", "/riak/b?props=false")).Body);
+        Assert.Equal("{}", (await service.Request("GET", "/riak/b?props=false")).Body);
     }
 
     // Clients take the first object for the properties, whatever is in it.
@@ -60,7 +60,7 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Page(false, "a"), Page(true, "b")];
-        var response = await service.Ask("GET", "/riak/b?keys=stream&props=false");
+        var response = await service.Request("GET", "/riak/b?keys=stream&props=false");
         Assert.Equal(["{}", "{\"keys\":[\"a\"]}", "{\"keys\":[\"b\"]}"], RawHttp.Chunks(response));
     }
 
@@ -85,7 +85,7 @@ public sealed class ListTests
     public async Task List_parameters_are_validated(string target, int status)
     {
         await using var service = await Service.Start();
-        Assert.Equal(status, (await service.Ask("GET", target)).Status);
+        Assert.Equal(status, (await service.Request("GET", target)).Status);
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class ListTests
     {
         await using var service = await Service.Start();
         service.Node.Pages = [Failure];
-        var head = await service.Ask("HEAD", "/buckets/b/keys?keys=true");
+        var head = await service.Request("HEAD", "/buckets/b/keys?keys=true");
         Assert.Equal((200, "application/json"), (head.Status, head.Header("Content-Type")));
     }
 

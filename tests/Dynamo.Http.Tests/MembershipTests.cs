@@ -68,8 +68,8 @@ public sealed class MembershipTests
         await using var service = await Service.Start();
         string[] headers = type.Length == 0 ? [] : [type];
         foreach (var (path, status) in ((string, int)[])[("plan", 200), ("clear", 200), ("commit", 409)])
-            Assert.Equal((path, status), (path, (await service.Ask("POST", "/admin/cluster/" + path, body, headers)).Status));
-        var more = await service.Ask("POST", "/admin/cluster/plan", "{\"node\":\"node4\"}", "Content-Type: application/json");
+            Assert.Equal((path, status), (path, (await service.Request("POST", "/admin/cluster/" + path, body, headers)).Status));
+        var more = await service.Request("POST", "/admin/cluster/plan", "{\"node\":\"node4\"}", "Content-Type: application/json");
         Assert.Equal((400, "The body must be empty or {}.\n"), (more.Status, more.Body));
     }
 
@@ -78,8 +78,8 @@ public sealed class MembershipTests
     {
         await using var service = await Service.Start();
         await Post(service, "leave", """{"node":"node3"}""");
-        Assert.Equal(202, (await service.Ask("POST", "/admin/cluster/commit")).Status);
-        var nothing = await service.Ask("POST", "/admin/cluster/commit");
+        Assert.Equal(202, (await service.Request("POST", "/admin/cluster/commit")).Status);
+        var nothing = await service.Request("POST", "/admin/cluster/commit");
         Assert.Equal((409, "Nothing is staged.\n"), (nothing.Status, nothing.Body));
     }
 
@@ -128,7 +128,7 @@ public sealed class MembershipTests
             plan.GetProperty("warnings").EnumerateArray(),
             static w => w.GetString()!.Contains("fewer than target_n_val, 3", StringComparison.Ordinal));
 
-        Assert.Equal("""{"staged":[]}""", (await service.Ask("POST", "/admin/cluster/clear")).Body);
+        Assert.Equal("""{"staged":[]}""", (await service.Request("POST", "/admin/cluster/clear")).Body);
         Assert.Equal("[]", (await service.Json("/admin/cluster/plan")).GetProperty("changes").GetRawText());
     }
 
@@ -171,10 +171,10 @@ public sealed class MembershipTests
     public async Task Wrong_content_types_oversized_bodies_and_unknown_methods_and_paths_are_rejected()
     {
         await using var service = await Service.Start();
-        Assert.Equal(415, (await service.Ask("POST", "/admin/cluster/leave", """{"node":"node3"}""", "Content-Type: text/plain")).Status);
-        Assert.Equal(415, (await service.Ask("POST", "/admin/cluster/leave", """{"node":"node3"}""")).Status);
+        Assert.Equal(415, (await service.Request("POST", "/admin/cluster/leave", """{"node":"node3"}""", "Content-Type: text/plain")).Status);
+        Assert.Equal(415, (await service.Request("POST", "/admin/cluster/leave", """{"node":"node3"}""")).Status);
         Assert.Equal(413, (await Post(service, "leave", new string(' ', 17_000))).Status);
-        var got = await service.Ask("GET", "/admin/cluster/leave");
+        var got = await service.Request("GET", "/admin/cluster/leave");
         Assert.Equal((405, "POST"), (got.Status, got.Header("Allow")));
         Assert.Equal(404, (await Post(service, "frob", "{}")).Status);
     }
@@ -183,10 +183,10 @@ public sealed class MembershipTests
     public async Task Changes_are_503_while_the_node_is_down_but_the_cluster_can_still_be_read()
     {
         await using var service = await Service.Start();
-        service.Node.MembershipTrouble = "node1 is down.";
+        service.Node.MembershipError = "node1 is down.";
         foreach (var what in (string[])["clear", "plan", "commit"])
         {
-            var response = await service.Ask("POST", $"/admin/cluster/{what}");
+            var response = await service.Request("POST", $"/admin/cluster/{what}");
             Assert.Equal((503, "node1 is down.\n"), (response.Status, response.Body));
         }
 
@@ -202,7 +202,7 @@ public sealed class MembershipTests
         await using var service = await Service.Start();
         CommitElsewhere(service.Node, "node4");
         var all = service.Node.History.Digest;
-        service.Node.Standings.AddRange(
+        service.Node.MemberStatuses.AddRange(
         [
             new Standing(new("node1"), 1, all, 0, 0, 0, 0, NValSet.Of(3)), new Standing(new("node2"), 1, all, all, 0, 0, 0, NValSet.Of(3)),
             new Standing(new("node3"), 1, all, all, all, 0, 0, NValSet.Of(3)), new Standing(new("node4"), 1, all, all, all, all, 0, NValSet.Of(3)),
@@ -213,8 +213,8 @@ public sealed class MembershipTests
             nodes.EnumerateArray().Select(static n => n.GetProperty("step").GetString()));
     }
 
-    private static Task<RawAnswer> Post(Service service, string what, string body) =>
-        service.Ask("POST", $"/admin/cluster/{what}", body, "Content-Type: application/json");
+    private static Task<RawResponse> Post(Service service, string what, string body) =>
+        service.Request("POST", $"/admin/cluster/{what}", body, "Content-Type: application/json");
 
     private static void CommitElsewhere(FakeNode node, string joiner)
     {

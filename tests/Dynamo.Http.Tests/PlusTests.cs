@@ -12,7 +12,7 @@ public sealed class PlusTests
     public async Task A_plus_in_a_bucket_or_key_is_decoded_according_to_the_cluster_setting(string plus, string written, string name)
     {
         await using var service = await Service.Start();
-        Assert.Equal(204, (await service.Ask("PUT", "/admin/settings", $"{{\"plus_in_keys\":\"{plus}\"}}")).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/admin/settings", $"{{\"plus_in_keys\":\"{plus}\"}}")).Status);
         Assert.Equal(plus.ToLowerInvariant(), (await service.Json("/admin/settings")).GetProperty("plus_in_keys").GetString());
         foreach (var path in (string[])[$"/buckets/{written}/keys/{written}", $"/riak/{written}/{written}", $"/types/default/buckets/{written}/keys/{written}"])
         {
@@ -21,9 +21,9 @@ public sealed class PlusTests
         }
 
         // Responses encode keys so that they decode the same under either setting.
-        var made = await service.Ask("POST", $"/buckets/{written}/keys", "v", "Content-Type: a/b");
+        var made = await service.Request("POST", $"/buckets/{written}/keys", "v", "Content-Type: a/b");
         Assert.DoesNotContain('+', made.Header("Location")!);
-        Assert.Equal("v", (await service.Ask("GET", made.Header("Location")!)).Body);
+        Assert.Equal("v", (await service.Request("GET", made.Header("Location")!)).Body);
     }
 
     [Fact]
@@ -49,9 +49,9 @@ public sealed class PlusTests
     public async Task Invalid_settings_are_rejected(string body)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask("PUT", "/admin/settings", body);
+        var response = await service.Request("PUT", "/admin/settings", body);
         Assert.Equal(400, response.Status);
         Assert.Contains("plus_in_keys", response.Body);
-        Assert.Equal(400, (await service.Ask("GET", "/buckets/%00cluster/props")).Status);
+        Assert.Equal(400, (await service.Request("GET", "/buckets/%00cluster/props")).Status);
     }
 }

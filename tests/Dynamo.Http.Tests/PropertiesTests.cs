@@ -27,7 +27,7 @@ public sealed class PropertiesTests
     public async Task Invalid_values_are_400_with_a_message_and_change_nothing(string props, string expectedError)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json);
+        var response = await service.Request("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json);
         Assert.Equal(400, response.Status);
         Assert.Contains(expectedError, response.Body);
         Assert.Equal(BucketProperties.Standard, service.Node.Properties("b"));
@@ -44,7 +44,7 @@ public sealed class PropertiesTests
     public async Task Anything_but_an_object_of_objects_is_400(string body)
     {
         await using var service = await Service.Start();
-        Assert.Equal(400, (await service.Ask("PUT", "/buckets/b/props", body, Json)).Status);
+        Assert.Equal(400, (await service.Request("PUT", "/buckets/b/props", body, Json)).Status);
     }
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class PropertiesTests
     public async Task Integers_may_be_written_as_strings_or_floating_point_numbers(string props)
     {
         await using var service = await Service.Start();
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/b/props", $"{{\"props\":{props}}}", Json)).Status);
         Assert.Equal(BucketProperties.Standard with { NVal = 5, W = QuorumSize.Of(2) }, service.Node.Properties("b"));
     }
 
@@ -64,7 +64,7 @@ public sealed class PropertiesTests
     public async Task Invalid_JSON_is_rejected_with_the_cause(string body, string expectedError)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask("PUT", "/buckets/b/props", body, Json);
+        var response = await service.Request("PUT", "/buckets/b/props", body, Json);
         Assert.Equal(400, response.Status);
         Assert.Contains(expectedError, response.Body);
     }
@@ -73,9 +73,9 @@ public sealed class PropertiesTests
     public async Task A_delete_uses_rw_unless_r_or_w_is_specified()
     {
         await using var service = await Service.Start();
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"rw\":\"all\"}}", Json)).Status);
-        Assert.Contains("\"rw\":\"all\"", (await service.Ask("GET", "/buckets/b/props")).Body);
-        await service.Ask("DELETE", "/buckets/b/keys/k?w=1");
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/b/props", "{\"props\":{\"rw\":\"all\"}}", Json)).Status);
+        Assert.Contains("\"rw\":\"all\"", (await service.Request("GET", "/buckets/b/props")).Body);
+        await service.Request("DELETE", "/buckets/b/keys/k?w=1");
         var delete = Assert.IsType<DeleteRequest>(service.Node.Requests[^1]);
         Assert.Equal((QuorumSize.All, QuorumSize.One), (delete.ReadOptions.R, delete.Options.W));
     }
@@ -88,7 +88,7 @@ public sealed class PropertiesTests
     public async Task Booleans_may_be_written_as_numbers_or_strings(string written, bool allowMult)
     {
         await using var service = await Service.Start();
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", $"{{\"props\":{{\"allow_mult\":{written}}}}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/b/props", $"{{\"props\":{{\"allow_mult\":{written}}}}}", Json)).Status);
         Assert.Equal(allowMult, service.Node.Properties("b").AllowMult);
     }
 
@@ -96,15 +96,15 @@ public sealed class PropertiesTests
     public async Task A_bucket_may_have_a_time_to_live()
     {
         await using var service = await Service.Start();
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"ttl\":\"20m\"}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/b/props", "{\"props\":{\"ttl\":\"20m\"}}", Json)).Status);
         Assert.Equal(TimeSpan.FromMinutes(20), service.Node.Properties("b").Ttl);
-        var shown = await service.Ask("GET", "/buckets/b/props");
+        var shown = await service.Request("GET", "/buckets/b/props");
         Assert.Contains("\"ttl\":1200", shown.Body);
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/c/props", shown.Body, Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/c/props", shown.Body, Json)).Status);
         Assert.Equal(service.Node.Properties("b"), service.Node.Properties("c"));
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"ttl\":0}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/b/props", "{\"props\":{\"ttl\":0}}", Json)).Status);
         Assert.Null(service.Node.Properties("b").Ttl);
-        Assert.Equal(400, (await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"ttl\":true}}", Json)).Status);
+        Assert.Equal(400, (await service.Request("PUT", "/buckets/b/props", "{\"props\":{\"ttl\":true}}", Json)).Status);
     }
 
     [Fact]
@@ -112,8 +112,8 @@ public sealed class PropertiesTests
     {
         await using var service = await Service.Start();
         const string first = """{"props":{"n_val":5,"r":1,"w":"all","pr":"quorum","pw":0,"dw":"one","young_vclock":20,"precommit":[]}}""";
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/b/props", first, Json)).Status);
-        Assert.Equal(204, (await service.Ask("PUT", "/riak/b", """{"props":{"notfound_ok":false,"allow_mult":false}}""", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/b/props", first, Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/riak/b", """{"props":{"notfound_ok":false,"allow_mult":false}}""", Json)).Status);
         var expected = new BucketProperties
         {
             NVal = 5,
@@ -127,16 +127,16 @@ public sealed class PropertiesTests
         };
         Assert.Equal(expected, service.Node.Properties("b"));
 
-        var shown = await service.Ask("GET", "/buckets/b/props");
+        var shown = await service.Request("GET", "/buckets/b/props");
         Assert.Equal(
             """{"props":{"name":"b","allow_mult":false,"basic_quorum":false,"chash_keyfun":{"mod":"riak_core_util","fun":"chash_std_keyfun"}"""
             + ""","dw":"one","last_write_wins":false,"linkfun":{"mod":"riak_kv_wm_link_walker","fun":"mapreduce_linkfun"},"n_val":5"""
             + ""","notfound_ok":false,"postcommit":[],"pr":"quorum","precommit":[],"pw":0,"r":1,"rw":"quorum","w":"all"}}""",
             shown.Body);
-        Assert.Equal(204, (await service.Ask("PUT", "/buckets/c/props", shown.Body, Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/buckets/c/props", shown.Body, Json)).Status);
         Assert.Equal(expected, service.Node.Properties("c"));
 
-        Assert.Equal(204, (await service.Ask("DELETE", "/buckets/b/props")).Status);
+        Assert.Equal(204, (await service.Request("DELETE", "/buckets/b/props")).Status);
         Assert.Equal(BucketProperties.Standard, service.Node.Properties("b"));
     }
 
@@ -166,7 +166,7 @@ public sealed class PropertiesTests
     public async Task Typos_and_syntax_errors_are_identified(string body, string expectedError)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask("PUT", "/buckets/b/props", body, Json);
+        var response = await service.Request("PUT", "/buckets/b/props", body, Json);
         Assert.Equal(400, response.Status);
         Assert.Contains(expectedError, response.Body);
         Assert.Equal(BucketProperties.Standard, service.Node.Properties("b"));
@@ -185,7 +185,7 @@ public sealed class PropertiesTests
         await using var service = await Service.Start();
         foreach (var path in (string[])["/buckets/b/props", "/riak/b", "/types/default/buckets/b/props"])
         {
-            var response = await service.Ask("PUT", path, $"{{\"props\":{{\"n_val\":2,{hooks}}}}}", Json);
+            var response = await service.Request("PUT", path, $"{{\"props\":{{\"n_val\":2,{hooks}}}}}", Json);
             Assert.Equal(status, response.Status);
             if (status == 400) Assert.Contains("Commit hooks are not supported", response.Body, StringComparison.Ordinal);
             Assert.Equal(status == 400 ? 3 : 2, service.Node.Properties("b").NVal);
@@ -200,7 +200,7 @@ public sealed class PropertiesTests
     public async Task Properties_are_json(string type, int status)
     {
         await using var service = await Service.Start();
-        Assert.Equal(status, (await service.Ask("PUT", "/buckets/b/props", """{"props":{}}""", $"Content-Type: {type}")).Status);
+        Assert.Equal(status, (await service.Request("PUT", "/buckets/b/props", """{"props":{}}""", $"Content-Type: {type}")).Status);
     }
 
     [Fact]
@@ -208,10 +208,10 @@ public sealed class PropertiesTests
     {
         await using var service = await Service.Start();
         service.Node.PropertiesError = "The disk is full.";
-        var rejected = await service.Ask("PUT", "/buckets/b/props", """{"props":{"n_val":2}}""", Json);
+        var rejected = await service.Request("PUT", "/buckets/b/props", """{"props":{"n_val":2}}""", Json);
         Assert.Equal((503, "The disk is full.\n"), (rejected.Status, rejected.Body));
-        Assert.Equal(503, (await service.Ask("DELETE", "/buckets/b/props")).Status);
-        Assert.Equal(413, (await service.Ask("PUT", "/buckets/b/props", new string(' ', 70_000), Json)).Status);
-        Assert.Equal(400, (await service.Ask("GET", $"/buckets/{new string('b', 256)}/props")).Status);
+        Assert.Equal(503, (await service.Request("DELETE", "/buckets/b/props")).Status);
+        Assert.Equal(413, (await service.Request("PUT", "/buckets/b/props", new string(' ', 70_000), Json)).Status);
+        Assert.Equal(400, (await service.Request("GET", $"/buckets/{new string('b', 256)}/props")).Status);
     }
 }

@@ -20,13 +20,13 @@ public sealed class ProxyTests
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
-        var tag = string.Format(written, (await service.Ask("GET", Target)).Header("ETag")!.Trim('"'));
-        Assert.Equal(304, (await service.Ask("GET", Target, "", $"If-None-Match: {tag}")).Status);
-        Assert.Equal(200, (await service.Ask("GET", Target, "", $"If-Match: {tag}")).Status);
+        var tag = string.Format(written, (await service.Request("GET", Target)).Header("ETag")!.Trim('"'));
+        Assert.Equal(304, (await service.Request("GET", Target, "", $"If-None-Match: {tag}")).Status);
+        Assert.Equal(200, (await service.Request("GET", Target, "", $"If-Match: {tag}")).Status);
         Assert.Equal(412, (await service.Put(Target, "two", $"If-None-Match: {tag}")).Status);
         Assert.Equal(204, (await service.Put(Target, "two", $"If-Match: {tag}")).Status);
-        Assert.Equal("two", (await service.Ask("GET", Target)).Body);
-        Assert.Equal(412, (await service.Ask("DELETE", Target, "", $"If-Match: {tag}")).Status);
+        Assert.Equal("two", (await service.Request("GET", Target)).Body);
+        Assert.Equal(412, (await service.Request("DELETE", Target, "", $"If-Match: {tag}")).Status);
     }
 
     [Theory]
@@ -37,8 +37,8 @@ public sealed class ProxyTests
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one");
-        var tag = string.Format(written, (await service.Ask("GET", Target)).Header("ETag")!.Trim('"'));
-        Assert.Equal(200, (await service.Ask("GET", Target, "", $"If-None-Match: {tag}")).Status);
+        var tag = string.Format(written, (await service.Request("GET", Target)).Header("ETag")!.Trim('"'));
+        Assert.Equal(200, (await service.Request("GET", Target, "", $"If-None-Match: {tag}")).Status);
         Assert.Equal(412, (await service.Put(Target, "two", $"If-Match: {tag}")).Status);
     }
 
@@ -55,12 +55,12 @@ public sealed class ProxyTests
         ];
         foreach (var (method, path, status) in requests)
         {
-            var response = await service.Ask(method, path, method == "PUT" ? "v" : "", "Content-Type: text/plain");
+            var response = await service.Request(method, path, method == "PUT" ? "v" : "", "Content-Type: text/plain");
             Assert.Equal((path, status, "no-cache"), (path, response.Status, response.Header("Cache-Control")));
         }
 
-        service.Node.Instead = static _ => throw new InvalidOperationException("A fault.");
-        Assert.Equal("no-cache", (await service.Ask("GET", Target)).Header("Cache-Control"));
+        service.Node.Intercept = static _ => throw new InvalidOperationException("A fault.");
+        Assert.Equal("no-cache", (await service.Request("GET", Target)).Header("Cache-Control"));
     }
 
     [Fact]
@@ -70,9 +70,9 @@ public sealed class ProxyTests
         await service.Put(Target, "one");
         var ends = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds() * 1000;
         var found = (Found)await service.Node.Execute(new GetRequest(Key.Of("b", "k"), GetOptions.None));
-        service.Node.Instead = _ => Task.FromResult<Outcome>(found with { Siblings = [found.Siblings[0] with { ExpiresAt = ends }] });
-        var shown = await service.Ask("GET", Target);
-        var again = await service.Ask("GET", Target, "", $"If-None-Match: {shown.Header("ETag")}");
+        service.Node.Intercept = _ => Task.FromResult<Outcome>(found with { Siblings = [found.Siblings[0] with { ExpiresAt = ends }] });
+        var shown = await service.Request("GET", Target);
+        var again = await service.Request("GET", Target, "", $"If-None-Match: {shown.Header("ETag")}");
         Assert.Equal(304, again.Status);
         foreach (var name in (string[])["ETag", "X-Riak-Vclock", "Vary", "Cache-Control"])
             Assert.Equal((name, shown.Header(name)), (name, again.Header(name)));
@@ -87,16 +87,16 @@ public sealed class ProxyTests
         await using var service = await Service.Start();
         await service.Put(Target, "one");
         await service.Put(Target, "two");
-        var list = (await service.Ask("GET", Target)).Header("ETag")!;
-        var multipart = (await service.Ask("GET", Target, "", AcceptMultipart)).Header("ETag")!;
+        var list = (await service.Request("GET", Target)).Header("ETag")!;
+        var multipart = (await service.Request("GET", Target, "", AcceptMultipart)).Header("ETag")!;
         Assert.NotEqual(list, multipart);
-        Assert.Equal(300, (await service.Ask("GET", Target, "", AcceptMultipart, $"If-None-Match: {list}")).Status);
-        Assert.Equal(300, (await service.Ask("GET", Target, "", $"If-None-Match: {multipart}")).Status);
-        Assert.Equal(list, (await service.Ask("GET", Target, "", $"If-None-Match: {list}, {multipart}")).Header("ETag"));
-        Assert.Equal(multipart, (await service.Ask("GET", Target, "", AcceptMultipart, $"If-None-Match: {list}, {multipart}")).Header("ETag"));
+        Assert.Equal(300, (await service.Request("GET", Target, "", AcceptMultipart, $"If-None-Match: {list}")).Status);
+        Assert.Equal(300, (await service.Request("GET", Target, "", $"If-None-Match: {multipart}")).Status);
+        Assert.Equal(list, (await service.Request("GET", Target, "", $"If-None-Match: {list}, {multipart}")).Header("ETag"));
+        Assert.Equal(multipart, (await service.Request("GET", Target, "", AcceptMultipart, $"If-None-Match: {list}, {multipart}")).Header("ETag"));
         foreach (var tag in (string[])[list, multipart])
         {
-            Assert.Equal(300, (await service.Ask("GET", Target, "", AcceptMultipart, $"If-Match: {tag}")).Status);
+            Assert.Equal(300, (await service.Request("GET", Target, "", AcceptMultipart, $"If-Match: {tag}")).Status);
             Assert.Equal(412, (await service.Put(Target, "three", $"If-None-Match: {tag}")).Status);
         }
 
@@ -114,11 +114,11 @@ public sealed class ProxyTests
     public async Task A_repeated_content_type_is_accepted_only_if_the_values_agree(string headers, string? stored)
     {
         await using var service = await Service.Start();
-        var put = await service.Ask("PUT", Target, "{}", headers);
+        var put = await service.Request("PUT", Target, "{}", headers);
         Assert.Equal(stored is null ? 400 : 204, put.Status);
         if (stored is null) Assert.Equal("The request has several values for Content-Type; only one is allowed.\n", put.Body);
-        else Assert.Equal(stored, (await service.Ask("GET", Target, "", $"Accept: {stored.Split(';')[0]}")).Header("Content-Type"));
-        Assert.Equal(stored is null ? 404 : 200, (await service.Ask("GET", Target)).Status);
+        else Assert.Equal(stored, (await service.Request("GET", Target, "", $"Accept: {stored.Split(';')[0]}")).Header("Content-Type"));
+        Assert.Equal(stored is null ? 404 : 200, (await service.Request("GET", Target)).Status);
     }
 
     [Fact]
@@ -126,23 +126,23 @@ public sealed class ProxyTests
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         const string login = "Authorization: Bearer secret", type = "Content-Type: text/plain";
-        Assert.Equal(204, (await service.Ask("PUT", Target, "one", login, login, type)).Status);
-        var shown = await service.Ask("GET", Target, "", "Authorization: Bearer secret, Bearer secret");
+        Assert.Equal(204, (await service.Request("PUT", Target, "one", login, login, type)).Status);
+        var shown = await service.Request("GET", Target, "", "Authorization: Bearer secret, Bearer secret");
         Assert.Equal(200, shown.Status);
-        Assert.Equal(400, (await service.Ask("GET", Target, "", login, "Authorization: Bearer other")).Status);
+        Assert.Equal(400, (await service.Request("GET", Target, "", login, "Authorization: Bearer other")).Status);
 
         var (date, seen) = (shown.Header("Last-Modified")!, shown.Header("X-Riak-Vclock")!);
         const string later = "Sat, 21 Nov 2026 07:40:10 GMT";
-        Assert.Equal(304, (await service.Ask("GET", Target, "", login, $"If-Modified-Since: {date}, {date}")).Status);
-        Assert.Equal(304, (await service.Ask("GET", Target, "", login, $"If-Modified-Since: {date}", $"If-Modified-Since: {date}")).Status);
-        Assert.Equal(400, (await service.Ask("GET", Target, "", login, $"If-Unmodified-Since: {date}, {later}")).Status);
-        Assert.Equal(400, (await service.Ask("PUT", Target, "x", login, type, $"X-Riak-Vclock: {seen}", "X-Riak-Vclock: AAAA")).Status);
-        Assert.Equal(400, (await service.Ask("PUT", Target, "x", login, type, "X-Dynamo-Ttl: 5", "X-Dynamo-Ttl: 6")).Status);
-        Assert.Equal(403, (await service.Ask("PUT", Target, "x", login, type, "Origin: http://localhost", "Origin: http://a")).Status);
-        Assert.Equal(204, (await service.Ask("PUT", Target, "one", login, type, $"X-Riak-Vclock: {seen}", "Origin: http://localhost, http://localhost")).Status);
-        seen = (await service.Ask("GET", Target, "", login)).Header("X-Riak-Vclock")!;
-        Assert.Equal(204, (await service.Ask("PUT", Target, "two", login, type, $"X-Riak-Vclock: {seen}, {seen}", "X-Dynamo-Ttl: 1h, 1h")).Status);
-        Assert.Equal("two", (await service.Ask("GET", Target, "", login)).Body);
+        Assert.Equal(304, (await service.Request("GET", Target, "", login, $"If-Modified-Since: {date}, {date}")).Status);
+        Assert.Equal(304, (await service.Request("GET", Target, "", login, $"If-Modified-Since: {date}", $"If-Modified-Since: {date}")).Status);
+        Assert.Equal(400, (await service.Request("GET", Target, "", login, $"If-Unmodified-Since: {date}, {later}")).Status);
+        Assert.Equal(400, (await service.Request("PUT", Target, "x", login, type, $"X-Riak-Vclock: {seen}", "X-Riak-Vclock: AAAA")).Status);
+        Assert.Equal(400, (await service.Request("PUT", Target, "x", login, type, "X-Dynamo-Ttl: 5", "X-Dynamo-Ttl: 6")).Status);
+        Assert.Equal(403, (await service.Request("PUT", Target, "x", login, type, "Origin: http://localhost", "Origin: http://a")).Status);
+        Assert.Equal(204, (await service.Request("PUT", Target, "one", login, type, $"X-Riak-Vclock: {seen}", "Origin: http://localhost, http://localhost")).Status);
+        seen = (await service.Request("GET", Target, "", login)).Header("X-Riak-Vclock")!;
+        Assert.Equal(204, (await service.Request("PUT", Target, "two", login, type, $"X-Riak-Vclock: {seen}, {seen}", "X-Dynamo-Ttl: 1h, 1h")).Status);
+        Assert.Equal("two", (await service.Request("GET", Target, "", login)).Body);
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class ProxyTests
     {
         await using var service = await Service.Start();
         await service.Put(Target, "one", "X-Riak-Meta-N: a", "X-Riak-Meta-N: a", "X-Riak-Meta-M: b, b");
-        var shown = await service.Ask("GET", Target, "", "Accept: image/png", "Accept: text/plain", "If-None-Match: \"x\"", "If-None-Match: \"y\"");
+        var shown = await service.Request("GET", Target, "", "Accept: image/png", "Accept: text/plain", "If-None-Match: \"x\"", "If-None-Match: \"y\"");
         Assert.Equal((200, "a, a", "b, b"), (shown.Status, shown.Header("X-Riak-Meta-N"), shown.Header("X-Riak-Meta-M")));
     }
 
@@ -161,7 +161,7 @@ public sealed class ProxyTests
         await using var service = await Service.Start();
         var value = new Value { ContentType = "application/json, application/json" };
         await service.Node.Execute(new PutRequest(Key.Of("b", "k"), default, value, PutOptions.None));
-        var shown = await service.Ask("GET", Target, "", "Accept: application/json");
+        var shown = await service.Request("GET", Target, "", "Accept: application/json");
         Assert.Equal((200, "application/json"), (shown.Status, shown.Header("Content-Type")));
     }
 }

@@ -4,7 +4,7 @@ using System.Text;
 namespace Dynamo.Http.Tests;
 
 /// <summary>A raw HTTP response, decoded as Latin-1 to preserve its bytes.</summary>
-internal sealed record RawAnswer(int Status, List<(string Name, string Value)> Headers, string Body, string Wire)
+internal sealed record RawResponse(int Status, List<(string Name, string Value)> Headers, string Body, string Wire)
 {
     /// <summary>A header's value; null when absent.</summary>
     public string? Header(string name) =>
@@ -15,10 +15,10 @@ internal sealed record RawAnswer(int Status, List<(string Name, string Value)> H
 internal static class RawHttp
 {
     /// <summary>A timeout that only a hung server reaches.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Sends a request, reads the response and closes the connection.</summary>
-    public static Task<RawAnswer> Ask(int port, string method, string target, string body = "", params string[] headers)
+    public static Task<RawResponse> Request(int port, string method, string target, string body = "", params string[] headers)
     {
         List<string> lines = [$"{method} {target} HTTP/1.1", "Host: localhost", "Connection: close", .. headers];
         if (body.Length > 0 || method is "PUT" or "POST") lines.Add($"Content-Length: {body.Length}");
@@ -26,9 +26,9 @@ internal static class RawHttp
     }
 
     /// <summary>Sends text as Latin-1 bytes, then reads one response.</summary>
-    public static async Task<RawAnswer> Send(int port, string request)
+    public static async Task<RawResponse> Send(int port, string request)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(Timeout);
         using var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", port, deadline.Token);
         var stream = client.GetStream();
@@ -46,9 +46,9 @@ internal static class RawHttp
     }
 
     /// <summary>Sends text as Latin-1 bytes, half-closes the connection and waits for the server to close it.</summary>
-    public static async Task Leave(int port, string request)
+    public static async Task SendAndDisconnect(int port, string request)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(Timeout);
         using var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", port, deadline.Token);
         var stream = client.GetStream();
@@ -82,7 +82,7 @@ internal static class RawHttp
     }
 
     /// <summary>Parses a response, skipping 100 Continue.</summary>
-    public static RawAnswer Parse(string wire)
+    public static RawResponse Parse(string wire)
     {
         var end = wire.IndexOf("\r\n\r\n", StringComparison.Ordinal);
         Assert.True(end > 0, $"Not an HTTP response: {wire}");
@@ -94,12 +94,12 @@ internal static class RawHttp
             var colon = line.IndexOf(':');
             return (line[..colon], line[(colon + 1)..].Trim());
         }).ToList();
-        var response = new RawAnswer(status, headers, wire[(end + 4)..], wire);
+        var response = new RawResponse(status, headers, wire[(end + 4)..], wire);
         return response.Header("Transfer-Encoding") == "chunked" ? response with { Body = string.Concat(Chunks(response)) } : response;
     }
 
     /// <summary>Returns the chunks of a chunked response.</summary>
-    public static IEnumerable<string> Chunks(RawAnswer response)
+    public static IEnumerable<string> Chunks(RawResponse response)
     {
         var rest = response.Wire[(response.Wire.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..];
         while (true)

@@ -32,7 +32,7 @@ public sealed class ReadTests
         await using var service = await Service.Start();
         foreach (var method in (string[])["GET", "PUT", "DELETE"])
         {
-            var response = await service.Ask(method, $"{Target}?{query}", "", "Content-Type: text/plain");
+            var response = await service.Request(method, $"{Target}?{query}", "", "Content-Type: text/plain");
             Assert.Equal((method, 400), (method, response.Status));
             Assert.Contains(expectedError, response.Body);
         }
@@ -44,9 +44,9 @@ public sealed class ReadTests
     public async Task Parameters_reach_the_node()
     {
         await using var service = await Service.Start();
-        await service.Ask("GET", $"{Target}?r=1&pr=quorum&notfound_ok=false&basic_quorum=true&timeout=1500&unknown=1");
+        await service.Request("GET", $"{Target}?r=1&pr=quorum&notfound_ok=false&basic_quorum=true&timeout=1500&unknown=1");
         await service.Put($"{Target}?w=all&dw=one&pw=0&timeout=0&returnbody=true&w=1", "v");
-        await service.Ask("DELETE", $"{Target}?rw=2&pw=default");
+        await service.Request("DELETE", $"{Target}?rw=2&pw=default");
         var get = (GetRequest)service.Node.Requests[0];
         Assert.Equal(
             new GetOptions
@@ -72,7 +72,7 @@ public sealed class ReadTests
     public async Task Parameters_accept_common_boolean_spellings_in_any_case(string query, bool? notFoundOk, bool? basicQuorum)
     {
         await using var service = await Service.Start();
-        await service.Ask("GET", $"{Target}?{query}");
+        await service.Request("GET", $"{Target}?{query}");
         var options = ((GetRequest)service.Node.Requests.Single()).Options;
         Assert.Equal(
             (notFoundOk, basicQuorum, QuorumSize.Quorum, QuorumSize.All), (options.NotFoundOk, options.BasicQuorum, options.R, options.PR));
@@ -83,8 +83,8 @@ public sealed class ReadTests
     {
         await using var service = await Service.Start();
         await service.Node.SetProperties("b", BucketProperties.Standard with { NVal = 5 });
-        Assert.Equal(404, (await service.Ask("GET", $"{Target}?r=5")).Status);
-        Assert.Equal(400, (await service.Ask("GET", $"{Target}?r=6")).Status);
+        Assert.Equal(404, (await service.Request("GET", $"{Target}?r=5")).Status);
+        Assert.Equal(400, (await service.Request("GET", $"{Target}?r=6")).Status);
     }
 
     public static TheoryData<Outcome, int, string> Failures() => new()
@@ -106,14 +106,14 @@ public sealed class ReadTests
     public async Task Each_outcome_maps_to_a_status_and_a_message(Outcome outcome, int status, string message)
     {
         await using var service = await Service.Start();
-        service.Node.Instead = _ => Task.FromResult(outcome);
+        service.Node.Intercept = _ => Task.FromResult(outcome);
         foreach (var method in (string[])["GET", "PUT", "POST", "DELETE"])
         {
-            var response = await service.Ask(method, Target, "", "Content-Type: a/b");
+            var response = await service.Request(method, Target, "", "Content-Type: a/b");
             Assert.Equal((status, message + "\n", "text/plain"), (response.Status, response.Body, response.Header("Content-Type")));
         }
 
-        var head = await service.Ask("HEAD", Target);
+        var head = await service.Request("HEAD", Target);
         Assert.Equal((status, ""), (head.Status, head.Body));
     }
 
@@ -140,9 +140,9 @@ public sealed class ReadTests
         service.Node.Seed("b", "k", Service.Text("two"));
         var siblings = service.Node.Stored("b", "k")!.Siblings;
         condition = condition.Replace("{etag}", Vtag.Of(siblings)).Replace("{one}", Vtag.Of(siblings[0].Dot));
-        var response = await service.Ask("GET", Target, "", condition);
+        var response = await service.Request("GET", Target, "", condition);
         Assert.Equal(status, response.Status);
-        Assert.Equal(status, (await service.Ask("HEAD", Target, "", condition)).Status);
+        Assert.Equal(status, (await service.Request("HEAD", Target, "", condition)).Status);
         if (status is 300 or 304) Assert.Equal($"\"{Vtag.Of(siblings)}\"", response.Header("ETag"));
     }
 
@@ -161,7 +161,7 @@ public sealed class ReadTests
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", new Value { ContentType = stored });
-        Assert.Equal(status, (await service.Ask("GET", Target, "", $"Accept: {accept}")).Status);
+        Assert.Equal(status, (await service.Request("GET", Target, "", $"Accept: {accept}")).Status);
     }
 
     [Theory]
@@ -178,9 +178,9 @@ public sealed class ReadTests
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("one"));
         service.Node.Seed("b", "k", Service.Text("two"));
-        var get = await service.Ask("GET", Target, "", $"Accept: {accept}");
+        var get = await service.Request("GET", Target, "", $"Accept: {accept}");
         Assert.StartsWith(type, get.Header("Content-Type"));
-        var head = await service.Ask("HEAD", Target, "", $"Accept: {accept}");
+        var head = await service.Request("HEAD", Target, "", $"Accept: {accept}");
         Assert.Equal((300, get.Header("Content-Length"), ""), (head.Status, head.Header("Content-Length"), head.Body));
     }
 
@@ -191,7 +191,7 @@ public sealed class ReadTests
         var nasty = "\r\n--boundary--\r\n\0\u00ff";
         service.Node.Seed("b", "k", new Value { ContentType = "a/b", Body = System.Text.Encoding.Latin1.GetBytes(nasty) });
         service.Node.Seed("b", "k", new Value { ContentType = "a/c", ContentEncoding = "gzip" });
-        var response = await service.Ask("GET", Target, "", "Accept: multipart/mixed");
+        var response = await service.Request("GET", Target, "", "Accept: multipart/mixed");
         var boundary = response.Header("Content-Type")![^27..];
         var (first, second) = (service.Node.Stored("b", "k")!.Siblings[0], service.Node.Stored("b", "k")!.Siblings[1]);
         Assert.Equal(
@@ -208,8 +208,8 @@ public sealed class ReadTests
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", new Value { ContentType = "text/html", Body = "<script>"u8.ToArray() });
-        Assert.Equal("sandbox", (await service.Ask("GET", Target, "", "Accept: text/html,*/*;q=0.8")).Header("Content-Security-Policy"));
-        Assert.Null((await service.Ask("GET", Target)).Header("Content-Security-Policy"));
+        Assert.Equal("sandbox", (await service.Request("GET", Target, "", "Accept: text/html,*/*;q=0.8")).Header("Content-Security-Policy"));
+        Assert.Null((await service.Request("GET", Target)).Header("Content-Security-Policy"));
     }
 
     [Fact]

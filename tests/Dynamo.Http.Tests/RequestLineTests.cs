@@ -58,7 +58,7 @@ public sealed class RequestLineTests
     // Sends bytes in pieces and reads until the server closes.
     private static async Task<string> SendInPieces(int port, string text, int size)
     {
-        using var deadline = new CancellationTokenSource(RawHttp.Patience);
+        using var deadline = new CancellationTokenSource(RawHttp.Timeout);
         using var client = new TcpClient { NoDelay = true };
         await client.ConnectAsync("127.0.0.1", port, deadline.Token);
         var stream = client.GetStream();

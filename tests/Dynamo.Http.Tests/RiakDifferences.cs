@@ -8,7 +8,7 @@ namespace Dynamo.Http.Tests;
 internal sealed record RiakDifference(string File, string Title, int Status, string Why)
 {
     /// <summary>Formats the difference for the test output.</summary>
-    public string Tell(Capture capture) => $"{File}: {capture.Title}: Riak {capture.Answer.Status}, here {Status}: {Why}.";
+    public string Describe(Capture capture) => $"{File}: {capture.Title}: Riak {capture.Response.Status}, here {Status}: {Why}.";
 }
 
 /// <summary>Every deliberate difference from the recorded responses of Riak 3.2.3.</summary>

@@ -39,7 +39,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
             var kept = _node.Stored(Typed("s"));
             Before(capture.Title);
             var response = await Ask(server.Port, capture);
-            Learn(capture.Answer, response);
+            Learn(capture.Response, response);
             problems.AddRange(Differences(capture, response));
             // Riak rejected this write, so undo it for the requests that follow.
             if (capture.Title == "PUT returnbody adding a sibling, multipart") _node.Restore(Typed("s"), kept!);
@@ -50,11 +50,11 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
         Assert.Empty(titles.Where(d => !captures.Exists(c => RiakDifferences.Of(c) == d)).Select(static d => d.Title));
     }
 
-    private IEnumerable<string> Differences(Capture capture, RawAnswer response)
+    private IEnumerable<string> Differences(Capture capture, RawResponse response)
     {
         var difference = RiakDifferences.Of(capture);
-        if (difference is not null) output.WriteLine(difference.Tell(capture));
-        var expected = difference?.Status ?? capture.Answer.Status;
+        if (difference is not null) output.WriteLine(difference.Describe(capture));
+        var expected = difference?.Status ?? capture.Response.Status;
         var found = response.Status == expected ? [] : new List<string> { $"status {response.Status}, not {expected}" };
         if (difference is null) found.AddRange(Comparison.Of(capture, response, Ours));
         if (found.Count > 0) yield return $"{capture.File}: {capture.Title}: {string.Join("; ", found)}\n{response.Wire}";
@@ -97,7 +97,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
     // Reproduces events that happened between two requests but were not captured.
     private void Before(string title)
     {
-        _node.Instead = title == "GET timeout=1"
+        _node.Intercept = title == "GET timeout=1"
             ? static _ => Task.FromResult<Outcome>(new TimedOut(QuorumKind.R, 2, 1))
             : null;
         const string resolved = "a85hYGBgzGDKBVI8R4M2cisxfPYCslkzmBJZ81gZEkpLnvBlAQA=";
@@ -124,7 +124,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
 
     private static Value Text(string text) => new() { ContentType = "text/plain", Body = Encoding.UTF8.GetBytes(text) };
 
-    private Task<RawAnswer> Ask(int port, Capture capture)
+    private Task<RawResponse> Ask(int port, Capture capture)
     {
         var chunked = capture.Headers.Exists(static h => h.Name == "Transfer-Encoding");
         var version = capture.Title.StartsWith("HTTP/1.0", StringComparison.Ordinal) ? "1.0" : "1.1";
@@ -142,7 +142,7 @@ public sealed class RiakReplayTests(ITestOutputHelper output)
         return text;
     }
 
-    private void Learn(RawAnswer theirs, RawAnswer ours)
+    private void Learn(RawResponse theirs, RawResponse ours)
     {
         foreach (var header in (string[])["X-Riak-Vclock", "ETag"])
             if (theirs.Header(header) is { } their && ours.Header(header) is { } our)

@@ -38,7 +38,7 @@ public sealed class RightsTests
         await using var window = new MinuteWindow(new FakeNode(), TimeProvider.System);
         var routes = new Routes(window);
         const BindingFlags all = BindingFlags.Instance | BindingFlags.Static | BindingFlags.NonPublic;
-        var uncovered = typeof(Routes).GetFields(all).Concat(typeof(NotHere).GetFields(all)).Where(static f => f.FieldType == typeof(Route)).ToList();
+        var uncovered = typeof(Routes).GetFields(all).Concat(typeof(UnsupportedRoutes).GetFields(all)).Where(static f => f.FieldType == typeof(Route)).ToList();
         Assert.True(uncovered.Count > 35, $"only {uncovered.Count} were found");
         foreach (var (path, open, read, write, administer) in Paths)
         {
@@ -46,7 +46,7 @@ public sealed class RightsTests
             uncovered.RemoveAll(f => ReferenceEquals(f.GetValue(f.IsStatic ? null : routes), route));
             var needed = new[] { open, read, write, administer }.SelectMany(static (methods, right) =>
                 methods.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(method => (method, (Right)right))).Order();
-            Assert.Equal(needed, route.Methods.Allow.Split(", ").Select(method => (method, route.Methods.Needs(method)!.Value)).Order());
+            Assert.Equal(needed, route.Methods.Allow.Split(", ").Select(method => (method, route.Methods.RequiredRight(method)!.Value)).Order());
         }
 
         Assert.Empty(uncovered.Select(static f => f.Name));
@@ -63,7 +63,7 @@ public sealed class RightsTests
                     for (var granted = Right.None; granted <= Right.Administer; granted++)
                     {
                         var before = service.Node.Requests.Count;
-                        var response = await service.Ask(method, path, method == "GET" ? "" : "{}", $"Authorization: Bearer {Tokens[(int)granted]}", "Accept: application/json");
+                        var response = await service.Request(method, path, method == "GET" ? "" : "{}", $"Authorization: Bearer {Tokens[(int)granted]}", "Accept: application/json");
                         var expected = needed == Right.None ? 0 : granted == Right.None ? 401 : granted < needed ? 403 : 0;
                         Assert.True(expected == 0 ? response.Status is not (401 or 403) : response.Status == expected, $"{method} {path} with token {Tokens[(int)granted]}: {response.Status}");
                         if (expected > 0) Assert.Equal(before, service.Node.Requests.Count);
@@ -79,8 +79,8 @@ public sealed class RightsTests
         AccessToken[] tokens = [new("a", Right.Write) { Token = "same" }, new("b", Right.Read) { Token = "same" }];
         await using var service = await Service.Start(new HttpOptions { BearerToken = "all", Tokens = tokens });
         Assert.Equal(204, (await service.Put("/buckets/b/keys/k", "v", "Authorization: Bearer same")).Status);
-        Assert.Equal(403, (await service.Ask("POST", "/admin/repair", "", "Authorization: Bearer same")).Status);
-        Assert.NotEqual(403, (await service.Ask("POST", "/admin/repair", "", "Authorization: Bearer all")).Status);
+        Assert.Equal(403, (await service.Request("POST", "/admin/repair", "", "Authorization: Bearer same")).Status);
+        Assert.NotEqual(403, (await service.Request("POST", "/admin/repair", "", "Authorization: Bearer all")).Status);
     }
 
     [Fact]

@@ -96,7 +96,7 @@ public sealed class SameOriginTests
             service, "POST", "/admin/repair", "db.example.org", "Authorization: Bearer secret\r\nOrigin: https://db.example.org")).Status);
     }
 
-    private static Task<RawAnswer> Send(Service service, string method, string target, string host, string headers) => RawHttp.Send(
+    private static Task<RawResponse> Send(Service service, string method, string target, string host, string headers) => RawHttp.Send(
         service.Port,
         $"{method} {target} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n{headers}\r\n"
         + (method is "GET" ? "\r\n" : "Content-Length: 0\r\n\r\n"));

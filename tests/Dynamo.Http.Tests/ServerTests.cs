@@ -21,7 +21,7 @@ public sealed class ServerTests
         await first.DisposeAsync();
         await first.DisposeAsync();
         await using var second = await Service.Start(new HttpOptions { Port = first.Port });
-        Assert.Equal(200, (await second.Ask("GET", "/ping")).Status);
+        Assert.Equal(200, (await second.Request("GET", "/ping")).Status);
     }
 
     [Theory]
@@ -82,7 +82,7 @@ public sealed class ServerTests
         {
             await using var service = await Service.Start();
             Assert.NotEqual(1, service.Port);
-            Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+            Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
         }
         finally
         {
@@ -114,7 +114,7 @@ public sealed class ServerTests
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "secret" });
         string[] headers = authorization is null ? [] : [$"Authorization: {authorization}"];
-        var response = await service.Ask("GET", target, "", headers);
+        var response = await service.Request("GET", target, "", headers);
         Assert.Equal(status, response.Status);
         if (status == 401) Assert.Equal("Bearer", response.Header("WWW-Authenticate"));
     }
@@ -124,12 +124,12 @@ public sealed class ServerTests
     {
         await using var service = await Service.Start(new HttpOptions { BearerToken = "pass:wört" });
         var login = Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes("me:pass:wört"));
-        Assert.Equal(200, (await service.Ask("GET", "/stats", "", $"Authorization: Basic {login}")).Status);
-        Assert.Equal(200, (await service.Ask("GET", "/stats", "", "Authorization: Bearer pass:w\u00c3\u00b6rt")).Status);
-        static IEnumerable<string> Offered(RawAnswer response) =>
+        Assert.Equal(200, (await service.Request("GET", "/stats", "", $"Authorization: Basic {login}")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/stats", "", "Authorization: Bearer pass:w\u00c3\u00b6rt")).Status);
+        static IEnumerable<string> Offered(RawResponse response) =>
             response.Headers.Where(static h => h.Name == "WWW-Authenticate").Select(static h => h.Value.Split(' ')[0]);
-        Assert.Equal(["Bearer", "Basic"], Offered(await service.Ask("GET", "/stats")));
-        Assert.Equal(["Bearer"], Offered(await service.Ask("GET", "/stats", "", "Accept-Language: en")));
+        Assert.Equal(["Bearer", "Basic"], Offered(await service.Request("GET", "/stats")));
+        Assert.Equal(["Bearer"], Offered(await service.Request("GET", "/stats", "", "Accept-Language: en")));
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class ServerTests
         foreach (var path in paths)
             foreach (var method in (string[])["GET", "PUT", "POST", "DELETE"])
             {
-                var response = await service.Ask(method, path, method == "GET" ? "" : "{}", "Content-Type: application/json");
+                var response = await service.Request(method, path, method == "GET" ? "" : "{}", "Content-Type: application/json");
                 Assert.True(response.Status == 401, $"{method} {path}: {response.Status}");
                 Assert.Equal("Bearer", response.Header("WWW-Authenticate"));
                 Assert.StartsWith("This node requires a bearer token in the Authorization header", response.Body);
@@ -160,23 +160,23 @@ public sealed class ServerTests
         await using var service = await Service.Start(new HttpOptions { MaxConcurrentRequests = 2 });
         var arrived = new SemaphoreSlim(0);
         var release = new TaskCompletionSource<Outcome>();
-        service.Node.Instead = _ =>
+        service.Node.Intercept = _ =>
         {
             arrived.Release();
             return release.Task;
         };
-        var first = service.Ask("GET", "/buckets/b/keys/k");
-        var second = service.Ask("GET", "/buckets/b/keys/k");
-        Assert.True(await arrived.WaitAsync(RawHttp.Patience) && await arrived.WaitAsync(RawHttp.Patience));
+        var first = service.Request("GET", "/buckets/b/keys/k");
+        var second = service.Request("GET", "/buckets/b/keys/k");
+        Assert.True(await arrived.WaitAsync(RawHttp.Timeout) && await arrived.WaitAsync(RawHttp.Timeout));
 
-        var third = await service.Ask("GET", "/buckets/b/keys/k");
+        var third = await service.Request("GET", "/buckets/b/keys/k");
         Assert.Equal((503, "The node is serving 2 requests, its limit.\n"), (third.Status, third.Body));
-        Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
 
         release.SetResult(NotFound.Nothing);
         Assert.Equal((404, 404), ((await first).Status, (await second).Status));
-        service.Node.Instead = null;
-        Assert.Equal(404, (await service.Ask("GET", "/buckets/b/keys/k")).Status);
+        service.Node.Intercept = null;
+        Assert.Equal(404, (await service.Request("GET", "/buckets/b/keys/k")).Status);
     }
 
     [Theory]
@@ -189,15 +189,15 @@ public sealed class ServerTests
         await using var service = await Service.Start(new HttpOptions());
         service.Node.Busy = new Overloaded("Too much.");
         // The body is announced but never sent, so a server that waited for it would not respond.
-        var response = await service.Ask(method, target, "", method == "DELETE" ? ["Content-Length: 100000"] : []);
+        var response = await service.Request(method, target, "", method == "DELETE" ? ["Content-Length: 100000"] : []);
         Assert.Equal((503, "Too much.\n", "1"), (response.Status, response.Body, response.Header("Retry-After")));
         Assert.Empty(service.Node.Requests);
         foreach (var path in (string[])["/ping", "/stats", "/metrics", "/admin/node", "/buckets/b/props"])
-            Assert.Equal(200, (await service.Ask("GET", path)).Status);
+            Assert.Equal(200, (await service.Request("GET", path)).Status);
 
         service.Node.Busy = null;
-        service.Node.Instead = static _ => Task.FromResult<Outcome>(new Overloaded("Too much by now."));
-        response = await service.Ask("GET", "/buckets/b/keys/k");
+        service.Node.Intercept = static _ => Task.FromResult<Outcome>(new Overloaded("Too much by now."));
+        response = await service.Request("GET", "/buckets/b/keys/k");
         Assert.Equal((503, "Too much by now.\n", "1"), (response.Status, response.Body, response.Header("Retry-After")));
     }
 
@@ -206,17 +206,17 @@ public sealed class ServerTests
     {
         var log = new ListLog();
         await using var service = await Service.Start(new HttpOptions { Log = log });
-        service.Node.Instead = static _ => throw new InvalidOperationException("planted");
-        var response = await service.Ask("GET", "/buckets/b/keys/k");
+        service.Node.Intercept = static _ => throw new InvalidOperationException("planted");
+        var response = await service.Request("GET", "/buckets/b/keys/k");
         Assert.Equal(500, response.Status);
         Assert.DoesNotContain("planted", response.Body);
         Assert.Contains("planted", Assert.Single(log.Faults).Message);
 
         service.Node.StatusFault = static () => new IOException("planted too");
         foreach (var target in (string[])["/stats", "/metrics", "/admin/node", "/admin/cluster"])
-            Assert.Equal(500, (await service.Ask("GET", target)).Status);
-        service.Node.Instead = null;
-        Assert.Equal(404, (await service.Ask("GET", "/buckets/b/keys/k")).Status);
+            Assert.Equal(500, (await service.Request("GET", target)).Status);
+        service.Node.Intercept = null;
+        Assert.Equal(404, (await service.Request("GET", "/buckets/b/keys/k")).Status);
     }
 
     [Fact]
@@ -225,13 +225,13 @@ public sealed class ServerTests
         var service = await Service.Start();
         var arrived = new TaskCompletionSource();
         var release = new TaskCompletionSource<Outcome>();
-        service.Node.Instead = _ =>
+        service.Node.Intercept = _ =>
         {
             arrived.SetResult();
             return release.Task;
         };
-        var pending = service.Ask("GET", "/buckets/b/keys/k");
-        await arrived.Task.WaitAsync(RawHttp.Patience);
+        var pending = service.Request("GET", "/buckets/b/keys/k");
+        await arrived.Task.WaitAsync(RawHttp.Timeout);
         var stopping = service.DisposeAsync();
         release.SetResult(NotFound.Nothing);
         Assert.Equal(404, (await pending).Status);
@@ -266,7 +266,7 @@ public sealed class ServerTests
     public async Task Unknown_paths_and_unsupported_methods_get_the_right_status(string method, string target, int status)
     {
         await using var service = await Service.Start();
-        var response = await service.Ask(method, target);
+        var response = await service.Request(method, target);
         Assert.Equal(status, response.Status);
         Assert.Equal(status == 405, response.Header("Allow") is not null);
     }

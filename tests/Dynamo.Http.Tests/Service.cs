@@ -25,15 +25,15 @@ internal sealed class Service : IAsyncDisposable
         return new Service(node, await DynamoHttp.StartAsync(node, options ?? new HttpOptions()));
     }
 
-    public Task<RawAnswer> Ask(string method, string target, string body = "", params string[] headers) =>
-        RawHttp.Ask(Port, method, target, body, headers);
+    public Task<RawResponse> Request(string method, string target, string body = "", params string[] headers) =>
+        RawHttp.Request(Port, method, target, body, headers);
 
-    public Task<RawAnswer> Put(string target, string body, params string[] headers) =>
-        RawHttp.Ask(Port, "PUT", target, body, ["Content-Type: text/plain", .. headers]);
+    public Task<RawResponse> Put(string target, string body, params string[] headers) =>
+        RawHttp.Request(Port, "PUT", target, body, ["Content-Type: text/plain", .. headers]);
 
     public async Task<JsonElement> Json(string target)
     {
-        var response = await Ask("GET", target);
+        var response = await Request("GET", target);
         Assert.Equal(200, response.Status);
         Assert.Equal("application/json", response.Header("Content-Type"));
         using var document = JsonDocument.Parse(response.Body);

@@ -11,30 +11,30 @@ public sealed class TypeTests
     public async Task A_type_is_created_activated_used_and_changed()
     {
         await using var service = await Service.Start();
-        Assert.Equal(204, (await service.Ask("POST", "/admin/types/create", "{\"type\":\"a b\",\"props\":{\"n_val\":2}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("POST", "/admin/types/create", "{\"type\":\"a b\",\"props\":{\"n_val\":2}}", Json)).Status);
         Assert.Equal((404, "Unknown bucket type: a b\n"), await Put(service, "/types/a%20b/buckets/b/keys/k"));
-        Assert.Equal((404, "Unknown bucket type: a b\n"), Of(await service.Ask("GET", "/types/a%20b/props")));
-        Assert.Equal(204, (await service.Ask("POST", "/admin/types/activate", "{\"type\":\"a b\"}", Json)).Status);
+        Assert.Equal((404, "Unknown bucket type: a b\n"), Of(await service.Request("GET", "/types/a%20b/props")));
+        Assert.Equal(204, (await service.Request("POST", "/admin/types/activate", "{\"type\":\"a b\"}", Json)).Status);
         Assert.Equal((204, ""), await Put(service, "/types/a%20b/buckets/b/keys/k"));
-        Assert.Equal((200, "v"), Of(await service.Ask("GET", "/types/a%20b/buckets/b/keys/k")));
-        Assert.Equal(404, (await service.Ask("GET", "/buckets/b/keys/k")).Status);
+        Assert.Equal((200, "v"), Of(await service.Request("GET", "/types/a%20b/buckets/b/keys/k")));
+        Assert.Equal(404, (await service.Request("GET", "/buckets/b/keys/k")).Status);
         Assert.Equal((204, ""), await Put(service, "/buckets/b/keys/plain"));
-        Assert.Equal((200, "{\"buckets\":[\"b\"]}"), Of(await service.Ask("GET", "/types/a%20b/buckets?buckets=true")));
-        Assert.Equal((200, "{\"keys\":[\"k\"]}"), Of(await service.Ask("GET", "/types/a%20b/buckets/b/keys?keys=true")));
-        Assert.Equal((200, "{\"keys\":[\"plain\"]}"), Of(await service.Ask("GET", "/types/default/buckets/b/keys?keys=true")));
-        Assert.Equal(204, (await service.Ask("POST", "/types/a%20b/buckets/b/counters/c", "5")).Status);
-        Assert.Equal((200, "5"), Of(await service.Ask("GET", "/types/a%20b/buckets/b/counters/c")));
-        Assert.StartsWith("/types/a%20b/buckets/b/keys/", (await service.Ask("POST", "/types/a%20b/buckets/b/keys", "v", "Content-Type: a/b")).Header("Location"));
+        Assert.Equal((200, "{\"buckets\":[\"b\"]}"), Of(await service.Request("GET", "/types/a%20b/buckets?buckets=true")));
+        Assert.Equal((200, "{\"keys\":[\"k\"]}"), Of(await service.Request("GET", "/types/a%20b/buckets/b/keys?keys=true")));
+        Assert.Equal((200, "{\"keys\":[\"plain\"]}"), Of(await service.Request("GET", "/types/default/buckets/b/keys?keys=true")));
+        Assert.Equal(204, (await service.Request("POST", "/types/a%20b/buckets/b/counters/c", "5")).Status);
+        Assert.Equal((200, "5"), Of(await service.Request("GET", "/types/a%20b/buckets/b/counters/c")));
+        Assert.StartsWith("/types/a%20b/buckets/b/keys/", (await service.Request("POST", "/types/a%20b/buckets/b/keys", "v", "Content-Type: a/b")).Header("Location"));
 
-        Assert.Equal(204, (await service.Ask("PUT", "/types/a%20b/props", "{\"props\":{\"allow_mult\":false}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/types/a%20b/props", "{\"props\":{\"allow_mult\":false}}", Json)).Status);
         var props = (await service.Json("/types/a%20b/buckets/b/props")).GetProperty("props");
         Assert.Equal(("b", true, 2, false), (props.GetProperty("name").GetString(), props.GetProperty("active").GetBoolean(),
             props.GetProperty("n_val").GetInt32(), props.GetProperty("allow_mult").GetBoolean()));
-        Assert.Equal(204, (await service.Ask("PUT", "/types/a%20b/buckets/b/props", "{\"props\":{\"r\":1}}", Json)).Status);
-        Assert.Equal(204, (await service.Ask("POST", "/admin/types/update", "{\"type\":\"a b\",\"props\":{\"n_val\":4}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("PUT", "/types/a%20b/buckets/b/props", "{\"props\":{\"r\":1}}", Json)).Status);
+        Assert.Equal(204, (await service.Request("POST", "/admin/types/update", "{\"type\":\"a b\",\"props\":{\"n_val\":4}}", Json)).Status);
         Assert.Equal(
             new BucketProperties { NVal = 4, R = QuorumSize.One, AllowMult = false }, service.Node.Properties(TypedBucket.Name("a b", "b")));
-        Assert.Equal(204, (await service.Ask("DELETE", "/types/a%20b/buckets/b/props")).Status);
+        Assert.Equal(204, (await service.Request("DELETE", "/types/a%20b/buckets/b/props")).Status);
         Assert.Equal(new BucketProperties { NVal = 4, AllowMult = false }, service.Node.Properties(TypedBucket.Name("a b", "b")));
         Assert.Equal(BucketProperties.Standard, service.Node.Properties("b"));
         var types = (await service.Json("/admin/types")).GetProperty("types").EnumerateArray().ToList();
@@ -57,7 +57,7 @@ public sealed class TypeTests
     {
         await using var service = await Service.Start();
         service.Node.Create("kv", BucketProperties.Standard);
-        var response = await service.Ask("POST", $"/admin/types/{verb}", body, Json);
+        var response = await service.Request("POST", $"/admin/types/{verb}", body, Json);
         Assert.Equal(status, response.Status);
         Assert.Contains(expectedError, response.Body, StringComparison.Ordinal);
         Assert.Single(service.Node.BucketTypes);
@@ -67,9 +67,9 @@ public sealed class TypeTests
     public async Task The_default_type_applies_to_unconfigured_buckets()
     {
         await using var service = await Service.Start();
-        await service.Ask("PUT", "/buckets/own/props", "{\"props\":{\"n_val\":2}}", Json);
+        await service.Request("PUT", "/buckets/own/props", "{\"props\":{\"n_val\":2}}", Json);
         var change = "{\"type\":\"default\",\"props\":{\"allow_mult\":false,\"r\":\"one\",\"w\":1}}";
-        Assert.Equal(204, (await service.Ask("POST", "/admin/types/update", change, Json)).Status);
+        Assert.Equal(204, (await service.Request("POST", "/admin/types/update", change, Json)).Status);
         foreach (var path in (string[])["/types/default/props", "/buckets/b/props"])
         {
             var props = (await service.Json(path)).GetProperty("props");
@@ -79,7 +79,7 @@ public sealed class TypeTests
         }
 
         Assert.True(service.Node.Properties("own").AllowMult);
-        Assert.Equal(204, (await service.Ask("DELETE", "/buckets/own/props")).Status);
+        Assert.Equal(204, (await service.Request("DELETE", "/buckets/own/props")).Status);
         Assert.False(service.Node.Properties("own").AllowMult);
         Assert.Equal("literal", (await service.Json("/admin/settings")).GetProperty("plus_in_keys").GetString());
         Assert.Single((await service.Json("/admin/types")).GetProperty("types").EnumerateArray());
@@ -89,7 +89,7 @@ public sealed class TypeTests
     public async Task A_preference_list_has_a_fallback_for_an_unreachable_owner()
     {
         await using var service = await Service.Start();
-        await service.Ask("PUT", "/buckets/b/props", "{\"props\":{\"n_val\":2}}", Json);
+        await service.Request("PUT", "/buckets/b/props", "{\"props\":{\"n_val\":2}}", Json);
         var seen = new HashSet<string>();
         for (var i = 0; i < 20; i++)
         {
@@ -116,12 +116,12 @@ public sealed class TypeTests
         await using var service = await Service.Start();
         service.Node.Create("kv", BucketProperties.Standard);
         service.Node.Seed(Key.Of("kv", "b", "k"), Service.Text("typed"));
-        Assert.Equal(status, (await service.Ask("GET", path)).Status);
+        Assert.Equal(status, (await service.Request("GET", path)).Status);
         Assert.Equal(status, (await Put(service, path)).Status);
-        Assert.Equal(200, (await service.Ask("GET", "/types/kv/buckets/b/keys/k")).Status);
+        Assert.Equal(200, (await service.Request("GET", "/types/kv/buckets/b/keys/k")).Status);
     }
 
     private static async Task<(int Status, string Body)> Put(Service service, string path) => Of(await service.Put(path, "v"));
 
-    private static (int Status, string Body) Of(RawAnswer response) => (response.Status, response.Body);
+    private static (int Status, string Body) Of(RawResponse response) => (response.Status, response.Body);
 }

@@ -25,8 +25,8 @@ public sealed class WriteTests
     public async Task A_truncated_body_stores_nothing(string rest)
     {
         await using var service = await Service.Start();
-        await RawHttp.Leave(service.Port, $"PUT {Target} HTTP/1.1\r\nHost: h\r\nContent-Type: text/plain\r\n{rest}");
-        Assert.Equal(200, (await service.Ask("GET", "/ping")).Status);
+        await RawHttp.SendAndDisconnect(service.Port, $"PUT {Target} HTTP/1.1\r\nHost: h\r\nContent-Type: text/plain\r\n{rest}");
+        Assert.Equal(200, (await service.Request("GET", "/ping")).Status);
         Assert.Empty(service.Node.Requests);
     }
 
@@ -93,10 +93,10 @@ public sealed class WriteTests
     public async Task Content_type_encoding_and_metadata_round_trip()
     {
         await using var service = await Service.Start();
-        await service.Ask(
+        await service.Request(
             "PUT", Target, "{}", "Content-Type: application/json; charset=UTF-8", "Content-Encoding: gzip",
             "X-Riak-Meta-Owner: me", "x-riak-meta-Two: a", "X-Riak-Meta-two: b", "X-Riak-Meta-Name: Zo\u00c3\u00ab");
-        var response = await service.Ask("GET", Target);
+        var response = await service.Request("GET", Target);
         Assert.Equal("application/json; charset=UTF-8", response.Header("Content-Type"));
         Assert.Equal("gzip", response.Header("Content-Encoding"));
         Assert.Equal("me", response.Header("X-Riak-Meta-Owner"));
@@ -114,7 +114,7 @@ public sealed class WriteTests
         await using var service = await Service.Start();
         List<string> headers = [$"{name}: {new string('x', length)}"];
         if (name != "Content-Type") headers.Add("Content-Type: a/b");
-        Assert.Equal(400, (await service.Ask("PUT", Target, "v", [.. headers])).Status);
+        Assert.Equal(400, (await service.Request("PUT", Target, "v", [.. headers])).Status);
     }
 
     // Other APIs can store strings with line breaks, which must not become new headers.
@@ -130,12 +130,12 @@ public sealed class WriteTests
         service.Node.Seed("b", "k", Service.Text("other"));
         foreach (var accept in (string[])["*/*", "multipart/mixed"])
         {
-            var response = await service.Ask("GET", Target, "", $"Accept: {accept}");
+            var response = await service.Request("GET", Target, "", $"Accept: {accept}");
             Assert.Equal(300, response.Status);
             Assert.DoesNotContain("\nX-Forged", response.Wire);
         }
 
-        var single = await service.Ask("GET", $"{Target}?vtag={Vtag.Of(service.Node.Stored("b", "k")!.Siblings[0].Dot)}");
+        var single = await service.Request("GET", $"{Target}?vtag={Vtag.Of(service.Node.Stored("b", "k")!.Siblings[0].Dot)}");
         Assert.Equal(200, single.Status);
         Assert.DoesNotContain("\nX-Forged", single.Wire);
     }
@@ -146,10 +146,10 @@ public sealed class WriteTests
         await using var service = await Service.Start();
         var put = await service.Put(Target, "one");
         var again = await service.Put(Target, "two", $"X-Riak-Vclock: {put.Header("X-Riak-Vclock")}");
-        Assert.Equal((204, "two"), (again.Status, (await service.Ask("GET", Target)).Body));
+        Assert.Equal((204, "two"), (again.Status, (await service.Request("GET", Target)).Body));
 
-        var deleted = await service.Ask("DELETE", Target);
-        var gone = await service.Ask("GET", Target);
+        var deleted = await service.Request("DELETE", Target);
+        var gone = await service.Request("GET", Target);
         Assert.Equal((204, 404, "true"), (deleted.Status, gone.Status, gone.Header("X-Riak-Deleted")));
         await service.Put(Target, "three", $"X-Riak-Vclock: {gone.Header("X-Riak-Vclock")}");
         Assert.Single(service.Node.Stored("b", "k")!.Siblings);
@@ -164,10 +164,10 @@ public sealed class WriteTests
     public async Task The_Location_header_points_to_the_generated_key(string target, string prefix)
     {
         await using var service = await Service.Start();
-        var made = await service.Ask("POST", target, "v", "Content-Type: text/plain");
+        var made = await service.Request("POST", target, "v", "Content-Type: text/plain");
         Assert.Equal(201, made.Status);
         Assert.StartsWith(prefix, made.Header("Location"));
-        Assert.Equal("v", (await service.Ask("GET", made.Header("Location")!)).Body);
+        Assert.Equal("v", (await service.Request("GET", made.Header("Location")!)).Body);
     }
 
     [Theory]
@@ -216,7 +216,7 @@ public sealed class WriteTests
     {
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("one"));
-        await service.Ask("DELETE", Target);
+        await service.Request("DELETE", Target);
         Assert.Equal(204, (await service.Put(Target, "new", "If-None-Match: *")).Status);
         Assert.Single(service.Node.Stored("b", "k")!.Siblings);
     }
@@ -227,16 +227,16 @@ public sealed class WriteTests
         await using var service = await Service.Start();
         service.Node.Seed("b", "k", Service.Text("one"));
         var etag = Vtag.Of(service.Node.Stored("b", "k")!.Siblings);
-        Assert.Equal(412, (await service.Ask("DELETE", Target, "", "If-Match: \"x\"")).Status);
-        Assert.Equal(204, (await service.Ask("DELETE", Target, "", $"If-Match: \"{etag}\"")).Status);
-        Assert.Equal(404, (await service.Ask("GET", Target)).Status);
+        Assert.Equal(412, (await service.Request("DELETE", Target, "", "If-Match: \"x\"")).Status);
+        Assert.Equal(204, (await service.Request("DELETE", Target, "", $"If-Match: \"{etag}\"")).Status);
+        Assert.Equal(404, (await service.Request("GET", Target)).Status);
     }
 
     [Fact]
     public async Task A_conditional_write_fails_if_its_read_fails()
     {
         await using var service = await Service.Start();
-        service.Node.Instead = static r => r is GetRequest ? Task.FromResult<Outcome>(new Unavailable(QuorumKind.R, 2, 1)) : null;
+        service.Node.Intercept = static r => r is GetRequest ? Task.FromResult<Outcome>(new Unavailable(QuorumKind.R, 2, 1)) : null;
         var response = await service.Put(Target, "v", "If-Match: *");
         Assert.Equal((503, "R-value unsatisfied: 1/2.\n"), (response.Status, response.Body));
         Assert.IsType<GetRequest>(Assert.Single(service.Node.Requests));
@@ -265,7 +265,7 @@ public sealed class WriteTests
         await using var service = await Service.Start();
         Assert.Equal(204, (await service.Put($"{Target}?{query}", "v")).Status);
         Assert.Equal(w, Assert.IsType<PutRequest>(Assert.Single(service.Node.Requests)).Options.W.ToString());
-        await service.Ask("POST", $"/buckets/b/counters/c?{query}", "1");
+        await service.Request("POST", $"/buckets/b/counters/c?{query}", "1");
         Assert.Equal(w, Assert.IsType<IncrementRequest>(service.Node.Requests.Last()).Options.W.ToString());
         Assert.Equal(400, (await service.Put($"{Target}?node_confirms=4", "v")).Status);
     }
@@ -276,11 +276,11 @@ public sealed class WriteTests
         await using var service = await Service.Start();
         Assert.Equal(409, (await service.Put(Target, "none yet", "X-Riak-If-Not-Modified: ")).Status);
         await service.Put(Target, "one");
-        var read = (await service.Ask("GET", Target)).Header("X-Riak-Vclock");
+        var read = (await service.Request("GET", Target)).Header("X-Riak-Vclock");
         Assert.Equal(204, (await service.Put(Target, "two", $"X-Riak-If-Not-Modified: {read}")).Status);
         var late = await service.Put(Target, "three", $"X-Riak-If-Not-Modified: {read}");
         Assert.Equal((409, "The current value does not match X-Riak-If-Not-Modified; nothing was stored.\n"), (late.Status, late.Body));
-        Assert.Equal("two", (await service.Ask("GET", Target)).Body);
+        Assert.Equal("two", (await service.Request("GET", Target)).Body);
     }
 
     [Theory]
@@ -291,7 +291,7 @@ public sealed class WriteTests
     public async Task Invalid_contexts_are_400(string header, string expectedError)
     {
         await using var service = await Service.Start();
-        foreach (var response in new[] { await service.Put(Target, "v", header), await service.Ask("DELETE", Target, "", header) })
+        foreach (var response in new[] { await service.Put(Target, "v", header), await service.Request("DELETE", Target, "", header) })
         {
             Assert.Equal(400, response.Status);
             Assert.Contains(expectedError, response.Body);

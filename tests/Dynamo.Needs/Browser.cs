@@ -57,7 +57,7 @@ public sealed class Browser : IAsyncLifetime, IAsyncDisposable
     }
 
     /// <summary>Opens a page that records script errors, blocked files and policy violations.</summary>
-    public async Task<Watched> Open(int width = 1280, int height = 900, ColorScheme scheme = ColorScheme.Light)
+    public async Task<WatchedPage> Open(int width = 1280, int height = 900, ColorScheme scheme = ColorScheme.Light)
     {
         var context = await _browser!.NewContextAsync(new BrowserNewContextOptions
         {
@@ -66,28 +66,28 @@ public sealed class Browser : IAsyncLifetime, IAsyncDisposable
             ReducedMotion = ReducedMotion.Reduce,
         });
         context.SetDefaultTimeout(TimeoutMs);
-        return new Watched(await context.NewPageAsync());
+        return new WatchedPage(await context.NewPageAsync());
     }
 }
 
 /// <summary>A page and the errors that the browser reported for it.</summary>
-public sealed class Watched : IAsyncDisposable
+public sealed class WatchedPage : IAsyncDisposable
 {
-    public Watched(IPage page)
+    public WatchedPage(IPage page)
     {
         Page = page;
-        page.PageError += (_, error) => Complaints.Add(error);
+        page.PageError += (_, error) => Errors.Add(error);
         page.Console += (_, message) =>
         {
             // The browser also logs HTTP error statuses, which some tests provoke deliberately.
             if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
-                Complaints.Add(message.Text);
+                Errors.Add(message.Text);
         };
     }
 
     public IPage Page { get; }
 
-    public List<string> Complaints { get; } = [];
+    public List<string> Errors { get; } = [];
 
     /// <summary>Finds an element by its id.</summary>
     public ILocator this[string id] => Page.Locator("#" + id);
@@ -96,7 +96,7 @@ public sealed class Watched : IAsyncDisposable
     public Task Go(string url, string view = "ring") => Page.GotoAsync($"{url}/#{view}");
 
     /// <summary>Saves a full-page screenshot if CONSOLE_SCREENSHOTS is set to a directory.</summary>
-    public async Task Shot(string name)
+    public async Task Screenshot(string name)
     {
         if (Environment.GetEnvironmentVariable("CONSOLE_SCREENSHOTS") is not { Length: > 0 } folder) return;
         await Page.ScreenshotAsync(new PageScreenshotOptions { Path = Path.Combine(folder, name + ".png"), FullPage = true });

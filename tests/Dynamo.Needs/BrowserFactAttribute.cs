@@ -7,7 +7,7 @@ namespace Dynamo.Needs;
 public sealed class BrowserFactAttribute : FactAttribute
 {
     /// <summary>A test that is skipped unless <see cref="Chromium.Find()"/> finds one.</summary>
-    public BrowserFactAttribute() => Skip = Missing.Browser;
+    public BrowserFactAttribute() => Skip = SkipReasons.Browser;
 }
 
 /// <summary>The theory counterpart of <see cref="BrowserFactAttribute"/>.</summary>
@@ -15,5 +15,5 @@ public sealed class BrowserFactAttribute : FactAttribute
 public sealed class BrowserTheoryAttribute : TheoryAttribute
 {
     /// <inheritdoc cref="BrowserFactAttribute()"/>
-    public BrowserTheoryAttribute() => Skip = Missing.Browser;
+    public BrowserTheoryAttribute() => Skip = SkipReasons.Browser;
 }

@@ -7,5 +7,5 @@ namespace Dynamo.Needs;
 public sealed class BrowserOnHostsFactAttribute : FactAttribute
 {
     /// <summary>Skips the test if either is unavailable.</summary>
-    public BrowserOnHostsFactAttribute() => Skip = Missing.Hosts ?? Missing.Browser;
+    public BrowserOnHostsFactAttribute() => Skip = SkipReasons.Hosts ?? SkipReasons.Browser;
 }

@@ -7,5 +7,5 @@ namespace Dynamo.Needs;
 public sealed class HostsFactAttribute : FactAttribute
 {
     /// <summary>Skips the test unless it runs as root on Linux with the <c>ip</c> command installed.</summary>
-    public HostsFactAttribute() => Skip = Missing.Hosts;
+    public HostsFactAttribute() => Skip = SkipReasons.Hosts;
 }

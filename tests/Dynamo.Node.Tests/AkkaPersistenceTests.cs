@@ -26,7 +26,7 @@ public sealed class AkkaPersistenceTests : IAsyncLifetime
         await load.Stop();
 
         await Start("sqlite");
-        await _nodes.WhenSaid(0, "store_engine_changed");
+        await _nodes.WhenLogged(0, "store_engine_changed");
         foreach (var key in load.Keys)
         {
             var (status, numbers, _) = await load.Read(_nodes.Url(0), key);

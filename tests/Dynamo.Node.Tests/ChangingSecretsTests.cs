@@ -39,7 +39,7 @@ public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifet
             _nodes.Start(node, $"dynamo.http.token-file={File("tokens", node)}", $"dynamo.cluster.key-file={File("keys", node)}");
         }
 
-        foreach (var node in All) await _nodes.WhenSaid(node, "listening on https:");
+        foreach (var node in All) await _nodes.WhenLogged(node, "listening on https:");
     }
 
     public async Task DisposeAsync()

@@ -19,19 +19,19 @@ public sealed class ExitCodeTests
 
         await using var nodes = new NodeProcesses(1);
         nodes.Start(0, "dynamo.storage.engine=granite");
-        Assert.Equal(documented["Invalid configuration"], await nodes.WhenEnded(0));
+        Assert.Equal(documented["Invalid configuration"], await nodes.WhenExited(0));
 
         using (var taken = new TcpListener(IPAddress.Loopback, new Uri(nodes.Url(0)).Port))
         {
             taken.Start();
             nodes.Start(0);
-            Assert.Equal(documented["Port in use"], await nodes.WhenEnded(0));
+            Assert.Equal(documented["Port in use"], await nodes.WhenExited(0));
         }
 
         Directory.Delete(nodes.Folder(0), recursive: true);
         await File.WriteAllTextAsync(nodes.Folder(0), "a file where the folder belongs");
         nodes.Start(0);
-        Assert.Equal(documented["Unusable data directory"], await nodes.WhenEnded(0));
+        Assert.Equal(documented["Unusable data directory"], await nodes.WhenExited(0));
 
         File.Delete(nodes.Folder(0));
         nodes.Start(0);

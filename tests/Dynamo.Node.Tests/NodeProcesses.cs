@@ -95,7 +95,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     public int RemotePort(int node) => _remotePorts[node];
 
     /// <summary>Waits for a process to exit on its own and returns its exit code.</summary>
-    public async Task<int> WhenEnded(int node)
+    public async Task<int> WhenExited(int node)
     {
         await UntilOrLog(() => Task.FromResult(_processes[node] is { HasExited: true }));
         await _processes[node]!.WaitForExitAsync();
@@ -142,7 +142,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     public Task WhenUp(int node) => UntilOrLog(async () => await Membership.Seen(Url(node)) is not null);
 
     /// <summary>Completes when a node has logged the given text.</summary>
-    public Task WhenSaid(int node, string text) => UntilOrLog(() => Task.FromResult(_log.Any(line =>
+    public Task WhenLogged(int node, string text) => UntilOrLog(() => Task.FromResult(_log.Any(line =>
         line.StartsWith($"{Name(node)}: ", StringComparison.Ordinal) && line.Contains(text, StringComparison.Ordinal))));
 
     /// <summary>Completes when no node that is alive keeps a hint for another that is alive.</summary>
@@ -159,7 +159,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     });
 
     /// <summary>Completes when no node that is alive keeps a hint for a node.</summary>
-    public Task WhenNobodyKeepsHintsFor(int owner) => UntilOrLog(async () =>
+    public Task WhenNoHintsRemainFor(int owner) => UntilOrLog(async () =>
     {
         foreach (var node in Alive)
         {

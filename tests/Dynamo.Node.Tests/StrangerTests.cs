@@ -7,7 +7,7 @@ namespace Dynamo.Node.Tests;
 /// <summary>
 /// Processes that do not belong to the cluster are rejected, and a gracefully stopped node stays a member.
 /// </summary>
-public sealed class StrangerTests(ITestOutputHelper output) : ChangingProcesses(output, new NodeProcesses(nodes: 3, more: 5), 3)
+public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTestBase(output, new NodeProcesses(nodes: 3, more: 5), 3)
 {
     [Fact]
     public async Task Foreign_nodes_are_rejected_with_a_reason_and_a_gracefully_stopped_node_stays_a_member()
@@ -15,7 +15,7 @@ public sealed class StrangerTests(ITestOutputHelper output) : ChangingProcesses(
         if (OperatingSystem.IsWindows()) return;
         await using var load = new HttpLoad("load", 50, Nodes.Urls([0, 1, 2]), "r=2&w=2");
         load.Start(workers: 2);
-        await Written(load);
+        await AwaitKeysWritten(load);
         Nodes.Start(3);
         await Nodes.WhenUp(3);
         var join = await Nodes.Membership.Change(Nodes.Url(0), ("join", Node(3)));
@@ -25,32 +25,32 @@ public sealed class StrangerTests(ITestOutputHelper output) : ChangingProcesses(
         // This process has its own directory and address, but the name of a running member.
         Nodes.Start(6, "dynamo.node.name=node4");
         await Nodes.WhenTheRingIs(0, 1, 2, 3);
-        await Kept(join, 0, 1, 2, 3);
+        await AssertRingMatchesPlan(join, 0, 1, 2, 3);
         foreach (var (node, reason) in ((int, string)[])[(4, "it belongs to another cluster"), (5, "it belongs to another cluster"), (6, "its name is taken")])
-            await Nodes.WhenSaid(node, $"does not listen to this node: {reason}");
+            await Nodes.WhenLogged(node, $"does not listen to this node: {reason}");
         // A second process on a running node's port must exit, or the two would receive each other's messages.
         Nodes.Start(7, $"dynamo.remote.port={Nodes.RemotePort(0)}");
-        Assert.Equal(3, await Nodes.WhenEnded(7));
-        await Nodes.WhenSaid(7, "is in use by another process.");
+        Assert.Equal(3, await Nodes.WhenExited(7));
+        await Nodes.WhenLogged(7, "is in use by another process.");
         foreach (var foreign in (int[])[4, 5, 6])
         {
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await load.Read(Nodes.Url(foreign), "key0001")).Status);
             await Nodes.Kill(foreign);
         }
 
-        Assert.Equal(["node1", "node2", "node3", "node4"], (await Seen(0)).Reachable);
-        Clean(load.Switch("one stopped gracefully", Nodes.Urls([0, 1, 3])));
+        Assert.Equal(["node1", "node2", "node3", "node4"], (await MembershipOf(0)).Reachable);
+        AssertClean(load.Switch("one stopped gracefully", Nodes.Urls([0, 1, 3])));
         Assert.Equal(0, await Nodes.Terminate(2));
         await Nodes.WhenSettled();
-        await Requests(load, 200);
+        await AwaitRequests(load, 200);
         foreach (var node in (int[])[0, 1, 3])
-            Assert.Equal(["node1", "node2", "node3", "node4"], (await Seen(node)).Members);
-        Assert.Empty(join.Broken(await Nodes.Membership.Owners(Nodes.Url(1))));
+            Assert.Equal(["node1", "node2", "node3", "node4"], (await MembershipOf(node)).Members);
+        Assert.Empty(join.Differences(await Nodes.Membership.Owners(Nodes.Url(1))));
         Nodes.Start(2);
         await Nodes.WhenSettled();
-        Clean(load.Switch("and back", Nodes.Urls([0, 1, 2, 3])));
-        await Requests(load, 200);
-        Clean(await load.Stop());
-        await StoresAreRight([0, 1, 2, 3], load);
+        AssertClean(load.Switch("and back", Nodes.Urls([0, 1, 2, 3])));
+        await AwaitRequests(load, 200);
+        AssertClean(await load.Stop());
+        await AssertReplicaPlacement([0, 1, 2, 3], load);
     }
 }

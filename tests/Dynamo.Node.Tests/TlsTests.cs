@@ -81,7 +81,7 @@ public sealed class TlsTests : IAsyncLifetime
     {
         _nodes.Start(0);
         var https = _nodes.Url(0).Replace("http:", "https:", StringComparison.Ordinal);
-        await _nodes.WhenSaid(0, $"listening on {https}");
+        await _nodes.WhenLogged(0, $"listening on {https}");
         using var trusting = new HttpClient(new SocketsHttpHandler { SslOptions = Trusting("ours") });
         Assert.Equal("OK", await trusting.GetStringAsync($"{https}/ping"));
         Assert.Contains(https, await trusting.GetStringAsync($"{https}/admin/cluster"), StringComparison.Ordinal);
@@ -111,8 +111,8 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task A_wrong_password_fails_the_start_with_an_error()
     {
         _nodes.Start(0, "dynamo.remote.tls.password=wrong");
-        Assert.Equal(2, await _nodes.WhenEnded(0));
-        await _nodes.WhenSaid(0, "dynamo.remote.tls.certificate is ");
+        Assert.Equal(2, await _nodes.WhenExited(0));
+        await _nodes.WhenLogged(0, "dynamo.remote.tls.certificate is ");
     }
 
     private string Folder(string name) => Path.Combine(_folder, name);

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace Dynamo.Node.Tests;
 
 /// <summary>Processes that take part in a transfer are killed in the middle of it. Section 4.9 of the paper.</summary>
-public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProcesses(
+public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChangeTestBase(
     output, new NodeProcesses(nodes: 3, more: 1, "dynamo.anti-entropy.keys-per-second=40", "dynamo.anti-entropy.window=4"), 3)
 {
     private const int Joiner = 3, Source = 1;
@@ -17,11 +17,11 @@ public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProces
         await Fill(idle);
         await using var load = new HttpLoad("load", 100, Nodes.Urls([0, 2]), "r=2&w=2");
         load.Start(workers: 4);
-        await Written(load);
+        await AwaitKeysWritten(load);
 
         Nodes.Start(Joiner);
         await Nodes.WhenUp(Joiner);
-        Clean(load.Switch("the joiner is killed twice"));
+        AssertClean(load.Switch("the joiner is killed twice"));
         var join = await Nodes.Membership.Change(Nodes.Url(0), ("join", Node(Joiner)));
         var held = 0L;
         for (var kill = 0; kill < 2; kill++)
@@ -29,8 +29,8 @@ public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProces
             await AwaitMidTransfer();
             Assert.InRange(held, 0, held = await Nodes.Membership.Keys(Nodes.Url(Joiner)));
             await Nodes.Kill(Joiner);
-            await Requests(load, 200);
-            Assert.True((await Seen(0)).IsChanging, "The transfer had ended before the joiner was killed.");
+            await AwaitRequests(load, 200);
+            Assert.True((await MembershipOf(0)).IsChanging, "The transfer had ended before the joiner was killed.");
             Nodes.Start(Joiner);
             await Nodes.WhenUp(Joiner);
             // It resumes with the data that it has already received.
@@ -38,17 +38,17 @@ public sealed class TransferKillTests(ITestOutputHelper output) : ChangingProces
         }
 
         await AwaitMidTransfer();
-        Clean(load.Switch("a source is killed"));
+        AssertClean(load.Switch("a source is killed"));
         await Nodes.Kill(Source);
-        await Requests(load, 500);
-        Assert.True((await Seen(0)).IsChanging, "The transfer had ended before its source was killed.");
+        await AwaitRequests(load, 500);
+        Assert.True((await MembershipOf(0)).IsChanging, "The transfer had ended before its source was killed.");
         Nodes.Start(Source);
         await Nodes.WhenTheRingIs(0, 1, 2, 3);
-        await Kept(join, 0, 1, 2, 3);
-        Clean(load.Switch("on four", Nodes.Urls([0, 1, 2, 3])));
-        await Requests(load, 500);
-        Clean(await load.Stop());
-        await StoresAreRight([0, 1, 2, 3], idle, load);
+        await AssertRingMatchesPlan(join, 0, 1, 2, 3);
+        AssertClean(load.Switch("on four", Nodes.Urls([0, 1, 2, 3])));
+        await AwaitRequests(load, 500);
+        AssertClean(await load.Stop());
+        await AssertReplicaPlacement([0, 1, 2, 3], idle, load);
     }
 
     // Waits until the joining node has finished some, but not all, of the transfers that it started with.

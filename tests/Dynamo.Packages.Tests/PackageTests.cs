@@ -6,8 +6,8 @@ using Dynamo.Testing;
 namespace Dynamo.Packages.Tests;
 
 /// <summary>The NuGet packages, as used without a checkout.</summary>
-[Collection(Outside.Collection)]
-public sealed class PackageTests(Outside outside)
+[Collection(PackageFixture.Collection)]
+public sealed class PackageTests(PackageFixture outside)
 {
     [Fact]
     public async Task The_installed_tool_starts_node_processes_and_the_shop_is_built_from_packages_and_runs()

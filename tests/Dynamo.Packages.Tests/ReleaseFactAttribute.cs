@@ -17,7 +17,7 @@ public sealed class ReleaseFactAttribute : FactAttribute
     {
         try
         {
-            string[] arguments = ["-C", Outside.Checkout, "cat-file", "-e", Commit + "^{commit}"];
+            string[] arguments = ["-C", PackageFixture.Checkout, "cat-file", "-e", Commit + "^{commit}"];
             using var git = Process.Start(new ProcessStartInfo("git", arguments) { RedirectStandardError = true })!;
             git.StandardError.ReadToEnd();
             git.WaitForExit();

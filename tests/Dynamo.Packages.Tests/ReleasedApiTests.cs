@@ -34,7 +34,7 @@ public class ReleasedApiTests
     private static string OutputOf(DotNetRun run) => string.Join('\n', run.Lines);
 
     private static string BuildOutput(string assembly) =>
-        Path.Combine(Outside.Checkout, "src", assembly, "bin", Outside.Configuration, "net10.0", assembly + ".dll");
+        Path.Combine(PackageFixture.Checkout, "src", assembly, "bin", PackageFixture.Configuration, "net10.0", assembly + ".dll");
 }
 
 /// <summary>A test that needs the released assemblies next to the checkout, and is skipped without them.</summary>
@@ -42,7 +42,7 @@ public class ReleasedApiTests
 public sealed class ReleasedAssembliesFactAttribute : FactAttribute
 {
     /// <summary>The directory with one subdirectory per release.</summary>
-    public static readonly string Folder = Path.Combine(Outside.Checkout, "..", "shared", "released");
+    public static readonly string Folder = Path.Combine(PackageFixture.Checkout, "..", "shared", "released");
 
     public ReleasedAssembliesFactAttribute() =>
         Skip = Directory.Exists(Folder) ? null : "Needs the assemblies of the releases in ../shared/released, beside the checkout: nothing was compared.";

@@ -7,8 +7,8 @@ namespace Dynamo.Packages.Tests;
 
 /// <summary>The shopping cart sample, built from packages, with one browser on each side of a network partition.</summary>
 /// <remarks>Set DYNAMO_SHOP to test another shop.dll, such as one built from project references.</remarks>
-[Collection(Outside.Collection)]
-public sealed class ShopTests(Outside outside)
+[Collection(PackageFixture.Collection)]
+public sealed class ShopTests(PackageFixture outside)
 {
     private const int Port = 5000, Nodes = 3;
     private readonly List<Process> _processes = [];
@@ -17,7 +17,7 @@ public sealed class ShopTests(Outside outside)
     public async Task Cart_additions_and_removals_on_both_sides_of_a_partition_are_merged()
     {
         var shop = Environment.GetEnvironmentVariable("DYNAMO_SHOP") is { Length: > 0 } named ? named : await outside.Shop;
-        using var bed = NamespaceBed.TryMake($"dynshop{Environment.ProcessId}-", Nodes, 1, out var reason) ?? throw new InvalidOperationException(reason);
+        using var bed = NamespaceTestbed.TryMake($"dynshop{Environment.ProcessId}-", Nodes, 1, out var reason) ?? throw new InvalidOperationException(reason);
         try
         {
             for (var node = 0; node < Nodes; node++) StartNode(bed, node);
@@ -50,11 +50,11 @@ public sealed class ShopTests(Outside outside)
             await Remove(ann, "eggs");
             await Remove(bob, "eggs");
             await Remove(ann, "honey");
-            await ann.Shot("shop-cut");
+            await ann.Screenshot("shop-cut");
             bed.Switch.HealAll();
 
             await Until(async () => await CountReachable(http, bed, 0) == Nodes, "the nodes reach each other again");
-            foreach (var page in (Watched[])[ann, bob])
+            foreach (var page in (WatchedPage[])[ann, bob])
             {
                 await Until(async () =>
                 {
@@ -65,10 +65,10 @@ public sealed class ShopTests(Outside outside)
                         && !cart.Contains("eggs", StringComparison.Ordinal)
                         && cart.Contains("2 × milk", StringComparison.Ordinal);
                 }, "the cart has every added item and no removed one");
-                Assert.Empty(page.Complaints);
+                Assert.Empty(page.Errors);
             }
 
-            await ann.Shot("shop-healed");
+            await ann.Screenshot("shop-healed");
         }
         finally
         {
@@ -87,32 +87,32 @@ public sealed class ShopTests(Outside outside)
         }
     }
 
-    private static async Task Enter(Watched shopper, NamespaceBed bed, int side)
+    private static async Task Enter(WatchedPage shopper, NamespaceTestbed bed, int side)
     {
         await shopper.Page.GotoAsync($"http://{bed.Host(side)}:{Port}/");
         await shopper["name"].FillAsync("the Smiths");
         await shopper.Page.GetByRole(AriaRole.Button, new() { Name = "Shop" }).ClickAsync();
     }
 
-    private static async Task Add(Watched shopper, string item, string shown)
+    private static async Task Add(WatchedPage shopper, string item, string shown)
     {
         await shopper.Page.GetByRole(AriaRole.Button, new() { Name = $"Add {item}", Exact = true }).ClickAsync();
         await Assertions.Expect(shopper["cart"]).ToContainTextAsync(shown);
     }
 
-    private static async Task Remove(Watched shopper, string item)
+    private static async Task Remove(WatchedPage shopper, string item)
     {
         await shopper.Page.GetByRole(AriaRole.Button, new() { Name = $"Remove {item}", Exact = true }).ClickAsync();
         await Assertions.Expect(shopper["cart"]).Not.ToContainTextAsync(item);
     }
 
-    private static void Cut(NamespaceBed bed, int a, int b)
+    private static void Cut(NamespaceTestbed bed, int a, int b)
     {
-        bed.Switch.Set(a, b, Line.Cut);
-        bed.Switch.Set(b, a, Line.Cut);
+        bed.Switch.Set(a, b, PacketConditions.Cut);
+        bed.Switch.Set(b, a, PacketConditions.Cut);
     }
 
-    private static async Task<int> CountReachable(HttpClient http, NamespaceBed bed, int node)
+    private static async Task<int> CountReachable(HttpClient http, NamespaceTestbed bed, int node)
     {
         try
         {
@@ -125,7 +125,7 @@ public sealed class ShopTests(Outside outside)
         }
     }
 
-    private static async Task<bool> IsUp(HttpClient http, NamespaceBed bed, int side)
+    private static async Task<bool> IsUp(HttpClient http, NamespaceTestbed bed, int side)
     {
         try
         {
@@ -141,21 +141,21 @@ public sealed class ShopTests(Outside outside)
         }
     }
 
-    private void StartNode(NamespaceBed bed, int node)
+    private void StartNode(NamespaceTestbed bed, int node)
     {
-        var members = string.Join(',', Enumerable.Range(0, Nodes).Select(i => $"\"{Bed.NameOf(i)}@{bed.Host(i)}:{bed.RemotePort(i)}\""));
+        var members = string.Join(',', Enumerable.Range(0, Nodes).Select(i => $"\"{Testbed.NameOf(i)}@{bed.Host(i)}:{bed.RemotePort(i)}\""));
         Start(bed, node, outside.NodeProgram,
-            "-D", $"dynamo.node.name={Bed.NameOf(node)}", "-D", $"dynamo.http.host={bed.Host(node)}", "-D", $"dynamo.http.port={bed.HttpPort(node)}",
+            "-D", $"dynamo.node.name={Testbed.NameOf(node)}", "-D", $"dynamo.http.host={bed.Host(node)}", "-D", $"dynamo.http.port={bed.HttpPort(node)}",
             "-D", "dynamo.storage.engine=memory", "-D", "dynamo.cluster.partitions=16",
             "-D", $"dynamo.cluster.members=[{members}]");
     }
 
     // Each instance has only its local node as a contact, and discovers the others from the ring.
-    private void StartShop(NamespaceBed bed, int side, string program) => Start(
+    private void StartShop(NamespaceTestbed bed, int side, string program) => Start(
         bed, side, program,
         "--contact", $"{bed.Host(side)}:{bed.RemotePort(side)}", "--urls", $"http://{bed.Host(side)}:{Port}");
 
-    private void Start(NamespaceBed bed, int host, string program, params string[] arguments)
+    private void Start(NamespaceTestbed bed, int host, string program, params string[] arguments)
     {
         var command = bed.Command(host, ["dotnet", program, .. arguments]);
         _processes.Add(Process.Start(new ProcessStartInfo(command[0], command[1..]))!);

@@ -5,8 +5,8 @@ using Dynamo.Testing;
 namespace Dynamo.Packages.Tests;
 
 /// <summary>The release tarball, unpacked as on a server.</summary>
-[Collection(Outside.Collection)]
-public sealed class TarballTests(Outside outside) : IAsyncLifetime
+[Collection(PackageFixture.Collection)]
+public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
 {
     private string _installed = "";
 

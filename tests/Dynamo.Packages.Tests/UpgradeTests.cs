@@ -10,8 +10,8 @@ using Dynamo.Testing;
 namespace Dynamo.Packages.Tests;
 
 /// <summary>A rolling upgrade from the first release to this version while clients write.</summary>
-[Collection(Outside.Collection)]
-public sealed class UpgradeTests(Outside outside) : IDisposable
+[Collection(PackageFixture.Collection)]
+public sealed class UpgradeTests(PackageFixture outside) : IDisposable
 {
     private const int Nodes = 3;
     private readonly Process?[] _nodes = new Process?[Nodes];

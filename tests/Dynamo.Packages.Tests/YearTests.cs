@@ -8,8 +8,8 @@ namespace Dynamo.Packages.Tests;
 /// A cluster's life cycle: install, add a node, rotate every secret, back up, lose everything, and recover into a
 /// cluster of another size.
 /// </summary>
-[Collection(Outside.Collection)]
-public sealed class YearTests(Outside outside) : IAsyncLifetime
+[Collection(PackageFixture.Collection)]
+public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private readonly int _port = FreePorts.NextRow(3), _newPort = FreePorts.NextRow(3);

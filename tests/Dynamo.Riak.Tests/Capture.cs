@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Dynamo.Riak.Tests;
 
 /// <summary>A request frame sent to a real Riak, and its response frames.</summary>
-internal sealed partial record Capture(string Title, byte[] Ask, IReadOnlyList<byte[]> Answers, bool IsClosed)
+internal sealed partial record Capture(string Title, byte[] Request, IReadOnlyList<byte[]> Responses, bool IsClosed)
 {
     /// <summary>Reads all captures of a file.</summary>
     public static IEnumerable<Capture> Read(string file)

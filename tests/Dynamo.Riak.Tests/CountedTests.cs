@@ -58,11 +58,11 @@ public sealed class CountedTests
     {
         using var wire = new Wire(node.RiakPort);
         var content = new RpbContent { Value = Name };
-        await wire.Send(Wire.Frame(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = content }));
+        await wire.Send(Wire.Frame(MessageCodes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = content }));
         await wire.Read();
-        await wire.Send(Wire.Frame(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }));
+        await wire.Send(Wire.Frame(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }));
         await wire.Read();
-        await wire.Send(Wire.Frame(Codes.Delete, new RpbDelReq { Bucket = Bucket, Key = Name }));
+        await wire.Send(Wire.Frame(MessageCodes.Delete, new RpbDelReq { Bucket = Bucket, Key = Name }));
         await wire.Read();
     }
 

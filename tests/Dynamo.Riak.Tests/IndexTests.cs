@@ -30,7 +30,7 @@ public sealed class IndexTests : IAsyncLifetime
     {
         ByteString[] terms = [ByteString.Empty, Text(" \n"), Text("Doe"), Text("Smith, John"), Text("é"), ByteString.CopyFrom(0xFF, 0)];
         await Put("k", [.. terms.Select(static term => ("Name_Bin", term))]);
-        var read = await _wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Text("k") }, RpbGetResp.Parser);
+        var read = await _wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Text("k") }, RpbGetResp.Parser);
         var pairs = read.Content[0].Indexes;
         Assert.All(pairs, static pair => Assert.Equal("name_bin", pair.Key.ToStringUtf8()));
         Assert.Equal(terms.Select(Hex).Order(), pairs.Select(static pair => Hex(pair.Value)).Order());
@@ -38,8 +38,8 @@ public sealed class IndexTests : IAsyncLifetime
         Assert.Empty(await Find("name_bin", Text("Smith")));
 
         // Writing the fetched content back must not change it.
-        await _wire.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Text("k"), Vclock = read.Vclock, Content = read.Content[0] }, RpbPutResp.Parser);
-        Assert.Equal(read.Content[0].Indexes, (await _wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Text("k") }, RpbGetResp.Parser)).Content[0].Indexes);
+        await _wire.Request(MessageCodes.Put, new RpbPutReq { Bucket = Bucket, Key = Text("k"), Vclock = read.Vclock, Content = read.Content[0] }, RpbPutResp.Parser);
+        Assert.Equal(read.Content[0].Indexes, (await _wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Text("k") }, RpbGetResp.Parser)).Content[0].Indexes);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class IndexTests : IAsyncLifetime
         request.Type = Text("other");
         Assert.Empty((await Query(_wire, request)).Results);
         request.Type = Text("none");
-        Assert.Equal("No bucket-type named 'none'", await _wire.Refused(Codes.Index, request));
+        Assert.Equal("No bucket-type named 'none'", await _wire.ExpectError(MessageCodes.Index, request));
     }
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
@@ -107,7 +107,7 @@ public sealed class IndexTests : IAsyncLifetime
     private async Task Put(string key, params (string Field, ByteString Term)[] indexes)
     {
         var content = new RpbContent { Value = Text("v"), Indexes = { indexes.Select(static index => new RpbPair { Key = Text(index.Field), Value = index.Term }) } };
-        await _wire.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Text(key), Content = content }, RpbPutResp.Parser);
+        await _wire.Request(MessageCodes.Put, new RpbPutReq { Bucket = Bucket, Key = Text(key), Content = content }, RpbPutResp.Parser);
     }
 
     private async Task<List<string>> Find(string field, ByteString term) =>
@@ -116,7 +116,7 @@ public sealed class IndexTests : IAsyncLifetime
     // Merges all messages of a stream into one.
     private static async Task<RpbIndexResp> Query(Wire wire, RpbIndexReq request)
     {
-        var all = await wire.Ask(Codes.Index, request, RpbIndexResp.Parser);
+        var all = await wire.Request(MessageCodes.Index, request, RpbIndexResp.Parser);
         while (request.Stream && !all.Done) all.MergeFrom((await wire.Read())!.Value.Message);
         return all;
     }

@@ -35,30 +35,30 @@ public sealed class PatienceTests : IAsyncLifetime
     {
         using var other = new Wire(_riak.Port);
         using var wire = new Wire(_riak.Port);
-        var get = Wire.Frame(Codes.Get, Get);
+        var get = Wire.Frame(MessageCodes.Get, Get);
         for (var isWhole = true; ; isWhole = false)
         {
             await wire.Send(get.AsMemory(0, sent));
             await Until(() => _time.Waiting > 0);
-            await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
+            await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
             if (!isWhole) break;
             _time.Step(TimeSpan.FromSeconds(59));
             await wire.Send(get.AsMemory(sent));
-            Assert.Equal(Codes.Get + 1, (await wire.Read())!.Value.Code);
+            Assert.Equal(MessageCodes.Get + 1, (await wire.Read())!.Value.Code);
         }
 
         await PassMinutes();
         Assert.Null(await ReadOrNull(wire));
-        await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
     }
 
     [Fact]
     public async Task A_client_may_be_idle_between_messages()
     {
         using var wire = new Wire(_riak.Port);
-        await wire.Ask(Codes.Ping, null, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Ping, null, RpbGetResp.Parser);
         _time.Step(TimeSpan.FromDays(1));
-        await wire.Ask(Codes.Ping, null, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Ping, null, RpbGetResp.Parser);
     }
 
     [Fact]
@@ -67,10 +67,10 @@ public sealed class PatienceTests : IAsyncLifetime
         await using var closed = await DynamoRiak.StartAsync(_cluster["node1"].Port, new HttpOptions { Time = _time, BearerToken = "secret" });
         using var idle = new Wire(closed.Port);
         using var authenticated = new Wire(closed.Port);
-        await authenticated.Ask(Codes.Authenticate, new RpbAuthReq { User = ByteString.CopyFromUtf8("u"), Password = ByteString.CopyFromUtf8("secret") }, RpbGetResp.Parser);
+        await authenticated.Request(MessageCodes.Authenticate, new RpbAuthReq { User = ByteString.CopyFromUtf8("u"), Password = ByteString.CopyFromUtf8("secret") }, RpbGetResp.Parser);
         await PassMinutes();
         Assert.Null(await ReadOrNull(idle));
-        await authenticated.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await authenticated.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
     }
 
     [Fact]
@@ -79,17 +79,17 @@ public sealed class PatienceTests : IAsyncLifetime
         var isNearLimit = false;
         await using var small = await DynamoRiak.StartAsync(_cluster["node1"].Port, new HttpOptions { Connections = new ConnectionLimiter(() => Volatile.Read(ref isNearLimit)) });
         using var active = new Wire(small.Port);
-        await active.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await active.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
         using var idle = new Wire(small.Port);
         using var next = new Wire(small.Port);
-        await next.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await next.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
         Volatile.Write(ref isNearLimit, true);
         using var last = new Wire(small.Port);
-        await last.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await last.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
         Assert.Null(await ReadOrNull(idle));
         using var rejected = new Wire(small.Port);
-        Assert.Equal("This node has too many open connections.", await rejected.Refused(Codes.Get, Get));
-        await active.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        Assert.Equal("This node has too many open connections.", await rejected.ExpectError(MessageCodes.Get, Get));
+        await active.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
     }
 
     [Fact]
@@ -97,17 +97,17 @@ public sealed class PatienceTests : IAsyncLifetime
     {
         using var other = new Wire(_riak.Port);
         var value = new RpbContent { Value = ByteString.CopyFrom(new byte[1 << 20]) };
-        await other.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = value }, RpbPutResp.Parser);
+        await other.Request(MessageCodes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = value }, RpbPutResp.Parser);
         using var wire = new Wire(_riak.Port);
         const int requests = 100;
-        for (var i = 0; i < requests; i++) await wire.Send(Wire.Frame(Codes.Get, Get));
+        for (var i = 0; i < requests; i++) await wire.Send(Wire.Frame(MessageCodes.Get, Get));
         await Until(() => _time.Waiting > 0);
-        await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
         await PassMinutes();
         var read = 0;
         while (await ReadOrNull(wire) is not null) read++;
         Assert.InRange(read, 0, requests - 1);
-        await other.Ask(Codes.Get, Get, RpbGetResp.Parser);
+        await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
     }
 
     // The timer seen earlier may not be the one under test, which can start slightly later, so step repeatedly.

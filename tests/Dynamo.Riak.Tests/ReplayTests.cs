@@ -90,17 +90,17 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
         var (compared, wire) = (0, new Wire(_cluster["node1"].RiakPort));
         foreach (var capture in Capture.Read(file))
         {
-            if (capture.Ask.Length < 5) continue;
+            if (capture.Request.Length < 5) continue;
             compared++;
-            await wire.Send(Ask(capture.Ask));
-            var theirs = capture.Answers.Select(static response => (response[4], response[5..])).ToList();
+            await wire.Send(Ask(capture.Request));
+            var theirs = capture.Responses.Select(static response => (response[4], response[5..])).ToList();
             var ours = await Read(wire, capture, Math.Max(1, theirs.Count));
             if (ours.Count == 0) (wire, _) = (new Wire(_cluster["node1"].RiakPort), wire);
             var (their, our) = (Format(theirs, isOurs: false), Format(ours, isOurs: true));
             // An internal error in Riak, whose stack trace was truncated in the recording.
             if (theirs.Count == 0 && our.StartsWith("0 ", StringComparison.Ordinal)) continue;
             var known = Differences.FirstOrDefault(d => d.File == file && d.Title == capture.Title);
-            if (Unsupported(capture.Ask[4]) is { } missing) known = (file, capture.Title, "0 ", missing);
+            if (Unsupported(capture.Request[4]) is { } missing) known = (file, capture.Title, "0 ", missing);
             if (their != our && known.Title is not null) output.WriteLine($"{file}: {capture.Title}: Riak {their}, here {our}: {known.Why}.");
             if (their != our && (known.Title is null || !our.Contains(known.Ours, StringComparison.Ordinal)))
                 mismatches.AppendLine($"## {capture.Title}\n  Riak: {their}\n  here: {our}");
@@ -114,7 +114,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
     // Returns the reason if the request type is not supported.
     private static string? Unsupported(byte code) => code switch
     {
-        Codes.MapReduce => "there is no MapReduce",
+        MessageCodes.MapReduce => "there is no MapReduce",
         _ => null,
     };
 
@@ -131,18 +131,18 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
     {
         switch (frame[4])
         {
-            case Codes.Put when Parse(RpbPutReq.Parser) is { HasVclock: true } put:
+            case MessageCodes.Put when Parse(RpbPutReq.Parser) is { HasVclock: true } put:
                 put.Vclock = Ours(put.Vclock);
-                return Wire.Frame(Codes.Put, put);
-            case Codes.Get when Parse(RpbGetReq.Parser) is { HasIfModified: true } get:
+                return Wire.Frame(MessageCodes.Put, put);
+            case MessageCodes.Get when Parse(RpbGetReq.Parser) is { HasIfModified: true } get:
                 get.IfModified = Ours(get.IfModified);
-                return Wire.Frame(Codes.Get, get);
-            case Codes.Delete when Parse(RpbDelReq.Parser) is { HasVclock: true } delete:
+                return Wire.Frame(MessageCodes.Get, get);
+            case MessageCodes.Delete when Parse(RpbDelReq.Parser) is { HasVclock: true } delete:
                 delete.Vclock = Ours(delete.Vclock);
-                return Wire.Frame(Codes.Delete, delete);
-            case Codes.UpdateData when Parse(DtUpdateReq.Parser) is { HasContext: true } update:
+                return Wire.Frame(MessageCodes.Delete, delete);
+            case MessageCodes.UpdateData when Parse(DtUpdateReq.Parser) is { HasContext: true } update:
                 update.Context = Ours(update.Context);
-                return Wire.Frame(Codes.UpdateData, update);
+                return Wire.Frame(MessageCodes.UpdateData, update);
             default:
                 return frame;
         }
@@ -165,53 +165,53 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
 
     private async Task<List<(byte Code, byte[] Message)>> Read(Wire wire, Capture capture, int count)
     {
-        var streams = capture.Ask[4] == Codes.ListKeys || (capture.Ask[4] == Codes.ListBuckets && capture.Answers.Count > 1)
-            || (capture.Ask[4] == Codes.Index && RpbIndexReq.Parser.ParseFrom(capture.Ask.AsSpan(5)).Stream);
+        var streams = capture.Request[4] == MessageCodes.ListKeys || (capture.Request[4] == MessageCodes.ListBuckets && capture.Responses.Count > 1)
+            || (capture.Request[4] == MessageCodes.Index && RpbIndexReq.Parser.ParseFrom(capture.Request.AsSpan(5)).Stream);
         List<(byte, byte[])> responses = [];
         while (streams || responses.Count < count)
         {
             if (await wire.Read() is not { } response) break;
             responses.Add(response);
-            if (response.Code == Codes.Error || (streams && IsLast(response))) break;
+            if (response.Code == MessageCodes.Error || (streams && IsLast(response))) break;
         }
 
-        if (responses is [var (code, message)] && capture.Answers is [var theirs])
+        if (responses is [var (code, message)] && capture.Responses is [var theirs])
             foreach (var (their, our) in Vclocks(theirs[4], theirs[5..]).Zip(Vclocks(code, message))) _ours[their.ToBase64()] = our;
         return responses;
     }
 
     private static bool IsLast((byte Code, byte[] Message) response) => response.Code switch
     {
-        Codes.ListKeys + 1 => RpbListKeysResp.Parser.ParseFrom(response.Message).Done,
-        Codes.Index + 1 => RpbIndexResp.Parser.ParseFrom(response.Message).Done,
+        MessageCodes.ListKeys + 1 => RpbListKeysResp.Parser.ParseFrom(response.Message).Done,
+        MessageCodes.Index + 1 => RpbIndexResp.Parser.ParseFrom(response.Message).Done,
         _ => RpbListBucketsResp.Parser.ParseFrom(response.Message).Done,
     };
 
     private static IEnumerable<ByteString> Vclocks(byte code, byte[] message) =>
-        code == Codes.Get + 1 ? [RpbGetResp.Parser.ParseFrom(message).Vclock]
-        : code == Codes.Put + 1 ? [RpbPutResp.Parser.ParseFrom(message).Vclock]
-        : code == Codes.FetchData + 1 ? [DtFetchResp.Parser.ParseFrom(message).Context]
-        : code == Codes.UpdateData + 1 ? [DtUpdateResp.Parser.ParseFrom(message).Context]
+        code == MessageCodes.Get + 1 ? [RpbGetResp.Parser.ParseFrom(message).Vclock]
+        : code == MessageCodes.Put + 1 ? [RpbPutResp.Parser.ParseFrom(message).Vclock]
+        : code == MessageCodes.FetchData + 1 ? [DtFetchResp.Parser.ParseFrom(message).Context]
+        : code == MessageCodes.UpdateData + 1 ? [DtUpdateResp.Parser.ParseFrom(message).Context]
         : [];
 
     // Formats a response for comparison. For values that vary between runs, only their presence is shown.
     private static string Format(List<(byte Code, byte[] Message)> responses, bool isOurs)
     {
         if (responses.Count == 0) return "the end";
-        if (responses[0].Code is Codes.ListKeys + 1 or Codes.ListBuckets + 1) return Names(responses);
-        if (responses[0].Code == Codes.Index + 1) return Matches(responses);
+        if (responses[0].Code is MessageCodes.ListKeys + 1 or MessageCodes.ListBuckets + 1) return Names(responses);
+        if (responses[0].Code == MessageCodes.Index + 1) return Matches(responses);
         return string.Join(" / ", responses.Select(response => $"{response.Code} " + response.Code switch
         {
-            Codes.Error => Error(response.Message),
-            Codes.Get + 1 => Format(RpbGetResp.Parser.ParseFrom(response.Message)),
-            Codes.Put + 1 => Format(RpbPutResp.Parser.ParseFrom(response.Message)),
-            Codes.FetchData + 1 => Format(DtFetchResp.Parser.ParseFrom(response.Message)),
+            MessageCodes.Error => Error(response.Message),
+            MessageCodes.Get + 1 => Format(RpbGetResp.Parser.ParseFrom(response.Message)),
+            MessageCodes.Put + 1 => Format(RpbPutResp.Parser.ParseFrom(response.Message)),
+            MessageCodes.FetchData + 1 => Format(DtFetchResp.Parser.ParseFrom(response.Message)),
             // Node names and partition numbers differ between clusters.
-            Codes.Preflist + 1 => string.Join(
+            MessageCodes.Preflist + 1 => string.Join(
                 ',', RpbGetBucketKeyPreflistResp.Parser.ParseFrom(response.Message).Preflist.Select(static item => item.Primary)),
-            Codes.UpdateData + 1 => Format(DtUpdateResp.Parser.ParseFrom(response.Message)),
-            Codes.GetBucket + 1 => WithoutUnknownFields(RpbGetBucketResp.Parser, response.Message),
-            Codes.GetServerInfo + 1 => isOurs ? RpbGetServerInfoResp.Parser.ParseFrom(response.Message).ServerVersion.ToStringUtf8() : "a Riak",
+            MessageCodes.UpdateData + 1 => Format(DtUpdateResp.Parser.ParseFrom(response.Message)),
+            MessageCodes.GetBucket + 1 => WithoutUnknownFields(RpbGetBucketResp.Parser, response.Message),
+            MessageCodes.GetServerInfo + 1 => isOurs ? RpbGetServerInfoResp.Parser.ParseFrom(response.Message).ServerVersion.ToStringUtf8() : "a Riak",
             _ => Convert.ToHexString(response.Message),
         }));
     }
@@ -226,7 +226,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     private static string Names(List<(byte Code, byte[] Message)> responses) => string.Join(
-        ',', responses.SelectMany(static a => a.Code == Codes.ListKeys + 1
+        ',', responses.SelectMany(static a => a.Code == MessageCodes.ListKeys + 1
                 ? RpbListKeysResp.Parser.ParseFrom(a.Message).Keys : RpbListBucketsResp.Parser.ParseFrom(a.Message).Buckets)
             .Select(static name => name.ToStringUtf8()).Where(static name => name is not ("cnt0" or "plain")).Order(StringComparer.Ordinal));
 

@@ -43,14 +43,14 @@ public sealed class RequireTlsTests : IDisposable
         using var wire = new Wire(cluster["node1"].RiakPort);
 
         const string expected = "Security is enabled, please STARTTLS first";
-        Assert.Equal(expected, await wire.Refused(Codes.Authenticate, Login));
-        Assert.Equal(expected, await wire.Refused(Codes.Put, Put));
-        for (byte code = 0; code < Codes.StartTls; code++) Assert.Equal(expected, await wire.Refused(code));
+        Assert.Equal(expected, await wire.ExpectError(MessageCodes.Authenticate, Login));
+        Assert.Equal(expected, await wire.ExpectError(MessageCodes.Put, Put));
+        for (byte code = 0; code < MessageCodes.StartTls; code++) Assert.Equal(expected, await wire.ExpectError(code));
 
         await wire.StartTls(_certificate);
-        if (token is not null) Assert.Contains("authenticate", await wire.Refused(Codes.Get, Get));
-        await wire.Ask(Codes.Authenticate, Login, RpbGetResp.Parser);
-        Assert.Empty((await wire.Ask(Codes.Get, Get, RpbGetResp.Parser)).Content);
+        if (token is not null) Assert.Contains("authenticate", await wire.ExpectError(MessageCodes.Get, Get));
+        await wire.Request(MessageCodes.Authenticate, Login, RpbGetResp.Parser);
+        Assert.Empty((await wire.Request(MessageCodes.Get, Get, RpbGetResp.Parser)).Content);
         Assert.DoesNotContain(_log, static entry => entry.Name == EventNames.Exposed);
     }
 
@@ -60,8 +60,8 @@ public sealed class RequireTlsTests : IDisposable
         await using var cluster = await Start("secret", requiresTls: false);
         using var wire = new Wire(cluster["node1"].RiakPort);
 
-        await wire.Ask(Codes.Authenticate, Login, RpbGetResp.Parser);
-        await wire.Ask(Codes.Put, Put, RpbPutResp.Parser);
+        await wire.Request(MessageCodes.Authenticate, Login, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Put, Put, RpbPutResp.Parser);
 
         var warning = Assert.Single(_log, static entry => entry.Name == EventNames.Exposed);
         Assert.Contains("dynamo.riak.require-tls", warning.Sentence);

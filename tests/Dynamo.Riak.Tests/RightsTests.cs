@@ -16,23 +16,23 @@ public sealed class RightsTests
 
     private static readonly Dictionary<Right, string[]> Needed = new()
     {
-        [Right.None] = [nameof(Codes.Ping), nameof(Codes.Authenticate), nameof(Codes.StartTls)],
+        [Right.None] = [nameof(MessageCodes.Ping), nameof(MessageCodes.Authenticate), nameof(MessageCodes.StartTls)],
         [Right.Read] =
         [
-            nameof(Codes.GetClientId), nameof(Codes.SetClientId), nameof(Codes.GetServerInfo), nameof(Codes.Get), nameof(Codes.ListBuckets),
-            nameof(Codes.ListKeys), nameof(Codes.GetBucket), nameof(Codes.GetBucketType), nameof(Codes.Preflist), nameof(Codes.GetCounter),
-            nameof(Codes.FetchData), nameof(Codes.MapReduce), nameof(Codes.Index), nameof(Codes.Search),
+            nameof(MessageCodes.GetClientId), nameof(MessageCodes.SetClientId), nameof(MessageCodes.GetServerInfo), nameof(MessageCodes.Get), nameof(MessageCodes.ListBuckets),
+            nameof(MessageCodes.ListKeys), nameof(MessageCodes.GetBucket), nameof(MessageCodes.GetBucketType), nameof(MessageCodes.Preflist), nameof(MessageCodes.GetCounter),
+            nameof(MessageCodes.FetchData), nameof(MessageCodes.MapReduce), nameof(MessageCodes.Index), nameof(MessageCodes.Search),
         ],
-        [Right.Write] = [nameof(Codes.Put), nameof(Codes.Delete), nameof(Codes.UpdateCounter), nameof(Codes.UpdateData)],
-        [Right.Administer] = [nameof(Codes.SetBucket), nameof(Codes.ResetBucket), nameof(Codes.SetBucketType)],
+        [Right.Write] = [nameof(MessageCodes.Put), nameof(MessageCodes.Delete), nameof(MessageCodes.UpdateCounter), nameof(MessageCodes.UpdateData)],
+        [Right.Administer] = [nameof(MessageCodes.SetBucket), nameof(MessageCodes.ResetBucket), nameof(MessageCodes.SetBucketType)],
     };
 
     [Fact]
     public async Task Every_supported_message_requires_the_permission_in_the_table()
     {
-        var codes = typeof(Codes).GetFields(BindingFlags.Public | BindingFlags.Static)
+        var codes = typeof(MessageCodes).GetFields(BindingFlags.Public | BindingFlags.Static)
             .ToDictionary(static f => f.Name, static f => (byte)f.GetRawConstantValue()!);
-        Assert.True(codes.Remove(nameof(Codes.Error)));
+        Assert.True(codes.Remove(nameof(MessageCodes.Error)));
         Assert.Equal(codes.Keys.Order(), Needed.Values.SelectMany(static names => names).Order());
         AccessToken[] tokens = [new("reader", Right.Read) { Token = "Read" }, new("shop", Right.Write) { Token = "Write" }, new("ops", Right.Administer) { Token = "Administer" }];
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 8 });
@@ -44,17 +44,17 @@ public sealed class RightsTests
                 {
                     // The message is empty, so an authorized client gets either a validation error or a result.
                     using var wire = new Wire(riak.Port);
-                    await wire.Ask(Codes.Authenticate, Login(token.Token), RpbGetResp.Parser);
+                    await wire.Request(MessageCodes.Authenticate, Login(token.Token), RpbGetResp.Parser);
                     await wire.Send(Wire.Frame(codes[name]));
                     var (code, bytes) = (await wire.Read())!.Value;
-                    var reported = code == Codes.Error ? RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8() : "";
+                    var reported = code == MessageCodes.Error ? RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8() : "";
                     var denied = $"Permission denied: The token \"{token.Name}\" may {token.May.ToString().ToLowerInvariant()}; this needs one that may {needed.ToString().ToLowerInvariant()}.";
                     Assert.True((reported == denied) == (token.May < needed), $"{name} of {token.Name}: {reported}");
                 }
 
             using var other = new Wire(riak.Port);
-            await other.Ask(Codes.Authenticate, Login(token.Token), RpbGetResp.Parser);
-            Assert.Equal("Unknown message code: 99", await other.Refused(99));
+            await other.Request(MessageCodes.Authenticate, Login(token.Token), RpbGetResp.Parser);
+            Assert.Equal("Unknown message code: 99", await other.ExpectError(99));
         }
     }
 
@@ -67,25 +67,25 @@ public sealed class RightsTests
         await using var riak = await DynamoRiak.StartAsync(
             cluster["node1"].Port, new HttpOptions { Time = time, Log = new HttpLog(log.Add), Tokens = [new("shop", Right.Write) { File = file }] });
         using var wire = new Wire(riak.Port);
-        await wire.Ask(Codes.Authenticate, Login("old"), RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Authenticate, Login("old"), RpbGetResp.Parser);
         await WriteTokenFile("old\nnew\n");
         using var next = new Wire(riak.Port);
-        await next.Ask(Codes.Authenticate, Login("new"), RpbGetResp.Parser);
-        foreach (var good in (Wire[])[wire, next]) await good.Ask(Codes.Put, Put, RpbPutResp.Parser);
+        await next.Request(MessageCodes.Authenticate, Login("new"), RpbGetResp.Parser);
+        foreach (var good in (Wire[])[wire, next]) await good.Request(MessageCodes.Put, Put, RpbPutResp.Parser);
 
         foreach (var half in (string[])["", "two words", "\n\n"])
         {
             await WriteTokenFile(half);
-            foreach (var good in (Wire[])[wire, next]) await good.Ask(Codes.Get, Get, RpbGetResp.Parser);
+            foreach (var good in (Wire[])[wire, next]) await good.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
         }
 
         await WriteTokenFile("new");
-        await next.Ask(Codes.Get, Get, RpbGetResp.Parser);
-        Assert.Contains("no longer valid", await wire.Refused(Codes.Get, Get), StringComparison.Ordinal);
+        await next.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
+        Assert.Contains("no longer valid", await wire.ExpectError(MessageCodes.Get, Get), StringComparison.Ordinal);
         // The node closes the connection, so that the client reconnects with its new token.
         Assert.Null(await wire.Read());
         using var late = new Wire(riak.Port);
-        Assert.Equal("Authentication failed", await late.Refused(Codes.Authenticate, Login("old")));
+        Assert.Equal("Authentication failed", await late.ExpectError(MessageCodes.Authenticate, Login("old")));
         File.Delete(file);
         Assert.Equal(["secret_taken", "secret_refused", "secret_refused", "secret_refused", "secret_taken"], log.Select(static reported => reported.Name));
         Assert.Equal($"The Protocol Buffers port loaded 2 tokens from {file}.", log[0].Sentence);

@@ -25,14 +25,14 @@ public sealed class SessionTests
             Headers = { { "X-Riak-Meta-Colour", "red" }, { "X-Riak-Index-age_int", "7" }, { "Link", "</buckets/b/keys/other%20one>; riaktag=\"next\"" } },
         };
         (await http.SendAsync(put)).EnsureSuccessStatusCode();
-        var read = await wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
+        var read = await wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
         var content = Assert.Single(read.Content);
         Assert.Equal(("image/png", "Colour", "red"), (content.ContentType.ToStringUtf8(), content.Usermeta[0].Key.ToStringUtf8(), content.Usermeta[0].Value.ToStringUtf8()));
         Assert.Equal(("age_int", "7"), (content.Indexes[0].Key.ToStringUtf8(), content.Indexes[0].Value.ToStringUtf8()));
         Assert.Equal(("other one", "next"), (content.Links[0].Key.ToStringUtf8(), content.Links[0].Tag.ToStringUtf8()));
 
         content.Charset = ByteString.CopyFromUtf8("utf-8");
-        await wire.Ask(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Vclock = read.Vclock, Content = content }, RpbPutResp.Parser);
+        await wire.Request(MessageCodes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Vclock = read.Vclock, Content = content }, RpbPutResp.Parser);
         using var response = await http.GetAsync(new Uri("/buckets/b/keys/k", UriKind.Relative));
         Assert.Equal("image/png; charset=utf-8", response.Content.Headers.ContentType!.ToString());
         Assert.Equal("red", Assert.Single(response.Headers.GetValues("X-Riak-Meta-Colour")));
@@ -47,10 +47,10 @@ public sealed class SessionTests
         var (max, tooMany) = ((uint)BucketProperties.Standard.NVal, "{n_val_violation,3}");
         var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = Name }, NodeConfirms = max + 1 };
         var count = new RpbCounterUpdateReq { Bucket = Bucket, Key = Bucket, Amount = 1, NodeConfirms = max + 1 };
-        Assert.Equal((tooMany, tooMany), (await wire.Refused(Codes.Put, put), await wire.Refused(Codes.UpdateCounter, count)));
+        Assert.Equal((tooMany, tooMany), (await wire.ExpectError(MessageCodes.Put, put), await wire.ExpectError(MessageCodes.UpdateCounter, count)));
         (put.NodeConfirms, count.NodeConfirms) = (max, max);
-        await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
-        await wire.Ask(Codes.UpdateCounter, count, RpbCounterResp.Parser);
+        await wire.Request(MessageCodes.Put, put, RpbPutResp.Parser);
+        await wire.Request(MessageCodes.UpdateCounter, count, RpbCounterResp.Parser);
         var update = new DtUpdateReq
         {
             Bucket = Bucket,
@@ -60,9 +60,9 @@ public sealed class SessionTests
             Op = new DtOp { SetOp = new SetOp { Adds = { Name } } },
         };
         await cluster.CreateBucketType("sets", new BucketProperties { DataType = DataKind.Set });
-        Assert.Equal(tooMany, await wire.Refused(Codes.UpdateData, update));
+        Assert.Equal(tooMany, await wire.ExpectError(MessageCodes.UpdateData, update));
         update.NodeConfirms = max;
-        await wire.Ask(Codes.UpdateData, update, DtUpdateResp.Parser);
+        await wire.Request(MessageCodes.UpdateData, update, DtUpdateResp.Parser);
     }
 
     [Fact]
@@ -72,9 +72,9 @@ public sealed class SessionTests
         using var wire = new Wire(cluster["node1"].RiakPort);
         var name = ByteString.CopyFrom(0xFF, 0x41, 0x80);
         var put = new RpbPutReq { Bucket = name, Key = Name, Content = new RpbContent { Value = Name } };
-        await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
-        Assert.Single((await wire.Ask(Codes.Get, new RpbGetReq { Bucket = name, Key = Name }, RpbGetResp.Parser)).Content);
-        var list = await wire.Ask(Codes.ListBuckets, new RpbListBucketsReq(), RpbListBucketsResp.Parser);
+        await wire.Request(MessageCodes.Put, put, RpbPutResp.Parser);
+        Assert.Single((await wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = name, Key = Name }, RpbGetResp.Parser)).Content);
+        var list = await wire.Request(MessageCodes.ListBuckets, new RpbListBucketsReq(), RpbListBucketsResp.Parser);
         Assert.Equal(name, Assert.Single(list.Buckets));
         using var http = new HttpClient { BaseAddress = new Uri(cluster["node1"].Url) };
         var shown = await http.GetStringAsync(new Uri("/buckets?buckets=true", UriKind.Relative));
@@ -90,13 +90,13 @@ public sealed class SessionTests
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
         var props = new RpbBucketProps { R = one, W = 1, Pr = one };
-        await wire.Ask(Codes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }, RpbGetResp.Parser);
         foreach (var node in cluster.Nodes)
         {
             using var other = new Wire(node.RiakPort);
             var limit = DateTime.UtcNow.AddSeconds(30);
             RpbBucketProps shown;
-            do shown = (await other.Ask(Codes.GetBucket, new RpbGetBucketReq { Bucket = Bucket }, RpbGetBucketResp.Parser)).Props;
+            do shown = (await other.Request(MessageCodes.GetBucket, new RpbGetBucketReq { Bucket = Bucket }, RpbGetBucketResp.Parser)).Props;
             while (shown.W != 1 && DateTime.UtcNow < limit);
             Assert.Equal((one, 1u, one, 0u), (shown.R, shown.W, shown.Pr, shown.Pw));
         }
@@ -107,12 +107,12 @@ public sealed class SessionTests
     {
         await using var cluster = await Start("secret");
         using var wire = new Wire(cluster["node1"].RiakPort);
-        await wire.Ask(Codes.Ping, null, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Ping, null, RpbGetResp.Parser);
         var get = new RpbGetReq { Bucket = Bucket, Key = Name };
-        Assert.Contains("token", await wire.Refused(Codes.Get, get), StringComparison.Ordinal);
-        Assert.Equal("Authentication failed", await wire.Refused(Codes.Authenticate, Login("wrong")));
-        await wire.Ask(Codes.Authenticate, Login("secret"), RpbGetResp.Parser);
-        Assert.Empty((await wire.Ask(Codes.Get, get, RpbGetResp.Parser)).Content);
+        Assert.Contains("token", await wire.ExpectError(MessageCodes.Get, get), StringComparison.Ordinal);
+        Assert.Equal("Authentication failed", await wire.ExpectError(MessageCodes.Authenticate, Login("wrong")));
+        await wire.Request(MessageCodes.Authenticate, Login("secret"), RpbGetResp.Parser);
+        Assert.Empty((await wire.Request(MessageCodes.Get, get, RpbGetResp.Parser)).Content);
     }
 
     [Fact]
@@ -121,12 +121,12 @@ public sealed class SessionTests
         await using var cluster = await Start(settings: NodeSettings.Standard with { MaxValueBytes = 1000 });
         using var wire = new Wire(cluster["node1"].RiakPort);
         var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = ByteString.CopyFrom(new byte[1001]) } };
-        Assert.Contains("exceeds the limit of 1000 bytes", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
+        Assert.Contains("exceeds the limit of 1000 bytes", await wire.ExpectError(MessageCodes.Put, put), StringComparison.Ordinal);
         put.Content.Value = ByteString.CopyFrom(new byte[3_000_000]);
-        Assert.Contains("the limit is", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
+        Assert.Contains("the limit is", await wire.ExpectError(MessageCodes.Put, put), StringComparison.Ordinal);
         put.Content.Value = ByteString.CopyFrom(new byte[1000]);
-        await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
-        Assert.Equal(1000, (await wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser)).Content[0].Value.Length);
+        await wire.Request(MessageCodes.Put, put, RpbPutResp.Parser);
+        Assert.Equal(1000, (await wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser)).Content[0].Value.Length);
     }
 
     [Fact]
@@ -135,11 +135,11 @@ public sealed class SessionTests
         await using var cluster = await Start();
         using var wire = new Wire(cluster["node1"].RiakPort);
         var some = new RpbGetReq { Bucket = Bucket, Key = Name };
-        Assert.Equal("The message has no content.", await wire.Refused(Codes.Put, some));
-        Assert.Equal("The message has no props.", await wire.Refused(Codes.SetBucket, new RpbGetBucketReq { Bucket = Bucket }));
-        Assert.Equal("The message has no props.", await wire.Refused(Codes.SetBucketType, new RpbGetBucketReq { Bucket = Bucket }));
-        Assert.Equal("The message has no op.", await wire.Refused(Codes.UpdateData, some));
-        Assert.Equal("Key cannot be zero-length", await wire.Refused(Codes.Get, new RpbGetBucketReq { Bucket = Bucket }));
+        Assert.Equal("The message has no content.", await wire.ExpectError(MessageCodes.Put, some));
+        Assert.Equal("The message has no props.", await wire.ExpectError(MessageCodes.SetBucket, new RpbGetBucketReq { Bucket = Bucket }));
+        Assert.Equal("The message has no props.", await wire.ExpectError(MessageCodes.SetBucketType, new RpbGetBucketReq { Bucket = Bucket }));
+        Assert.Equal("The message has no op.", await wire.ExpectError(MessageCodes.UpdateData, some));
+        Assert.Equal("Key cannot be zero-length", await wire.ExpectError(MessageCodes.Get, new RpbGetBucketReq { Bucket = Bucket }));
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class SessionTests
     {
         await using var cluster = await Start();
         using var other = new Wire(cluster["node1"].RiakPort);
-        var whole = Wire.Frame(Codes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = ByteString.CopyFrom(new byte[1000]) } });
+        var whole = Wire.Frame(MessageCodes.Put, new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = ByteString.CopyFrom(new byte[1000]) } });
         foreach (var length in (int[])[0, 1, 4, 5, 6, 500, whole.Length - 1])
         {
             using var wire = new Wire(cluster["node1"].RiakPort);
@@ -157,7 +157,7 @@ public sealed class SessionTests
         var endless = new byte[5];
         BinaryPrimitives.WriteUInt32BigEndian(endless, uint.MaxValue);
         using (var wire = new Wire(cluster["node1"].RiakPort)) await wire.Send(endless);
-        Assert.Empty((await other.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser)).Content);
+        Assert.Empty((await other.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser)).Content);
     }
 
     [Fact]
@@ -180,12 +180,12 @@ public sealed class SessionTests
         File.Delete(file);
         using var wire = new Wire(cluster["node1"].RiakPort);
         var get = new RpbGetReq { Bucket = Bucket, Key = Name };
-        Assert.Equal("Security is enabled, please STARTTLS first", await wire.Refused(Codes.Get, get));
+        Assert.Equal("Security is enabled, please STARTTLS first", await wire.ExpectError(MessageCodes.Get, get));
         await wire.StartTls(certificate);
-        await wire.Ask(Codes.Authenticate, Login("secret"), RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Authenticate, Login("secret"), RpbGetResp.Parser);
         var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = ByteString.CopyFrom(new byte[500_000]) } };
-        await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
-        Assert.Equal(500_000, (await wire.Ask(Codes.Get, get, RpbGetResp.Parser)).Content[0].Value.Length);
+        await wire.Request(MessageCodes.Put, put, RpbPutResp.Parser);
+        Assert.Equal(500_000, (await wire.Request(MessageCodes.Get, get, RpbGetResp.Parser)).Content[0].Value.Length);
     }
 
     [Theory]
@@ -212,8 +212,8 @@ public sealed class SessionTests
         {
             using var wire = new Wire(cluster["node1"].RiakPort);
             await wire.StartTls(certificate);
-            if (isRight || token is null) await wire.Ask(Codes.Authenticate, Login(isRight ? "secret" : ""), RpbGetResp.Parser);
-            else Assert.Equal("Authentication failed", await wire.Refused(Codes.Authenticate, Login("")));
+            if (isRight || token is null) await wire.Request(MessageCodes.Authenticate, Login(isRight ? "secret" : ""), RpbGetResp.Parser);
+            else Assert.Equal("Authentication failed", await wire.ExpectError(MessageCodes.Authenticate, Login("")));
         }
     }
 
@@ -233,16 +233,16 @@ public sealed class SessionTests
         var type = ByteString.CopyFromUtf8("kv");
         foreach (var props in rejected)
         {
-            Assert.StartsWith("Commit hooks are not supported", await wire.Refused(Codes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }), StringComparison.Ordinal);
-            Assert.StartsWith("Commit hooks are not supported", await wire.Refused(Codes.SetBucketType, new RpbSetBucketTypeReq { Type = type, Props = props }), StringComparison.Ordinal);
+            Assert.StartsWith("Commit hooks are not supported", await wire.ExpectError(MessageCodes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = props }), StringComparison.Ordinal);
+            Assert.StartsWith("Commit hooks are not supported", await wire.ExpectError(MessageCodes.SetBucketType, new RpbSetBucketTypeReq { Type = type, Props = props }), StringComparison.Ordinal);
         }
 
         var get = new RpbGetBucketReq { Bucket = Bucket };
-        var shown = (await wire.Ask(Codes.GetBucket, get, RpbGetBucketResp.Parser)).Props;
+        var shown = (await wire.Request(MessageCodes.GetBucket, get, RpbGetBucketResp.Parser)).Props;
         Assert.Equal(3u, shown.NVal);
         shown.NVal = 2;
-        await wire.Ask(Codes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = shown }, RpbGetResp.Parser);
-        Assert.Equal(2u, (await wire.Ask(Codes.GetBucket, get, RpbGetBucketResp.Parser)).Props.NVal);
+        await wire.Request(MessageCodes.SetBucket, new RpbSetBucketReq { Bucket = Bucket, Props = shown }, RpbGetResp.Parser);
+        Assert.Equal(2u, (await wire.Request(MessageCodes.GetBucket, get, RpbGetBucketResp.Parser)).Props.NVal);
     }
 
     [Theory]
@@ -256,12 +256,12 @@ public sealed class SessionTests
         var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = Name, ContentType = ByteString.CopyFromUtf8(written) } };
         if (stored is null)
         {
-            Assert.Contains("several content types", await wire.Refused(Codes.Put, put), StringComparison.Ordinal);
+            Assert.Contains("several content types", await wire.ExpectError(MessageCodes.Put, put), StringComparison.Ordinal);
             return;
         }
 
-        await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
-        var read = await wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Put, put, RpbPutResp.Parser);
+        var read = await wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
         Assert.Equal(stored, read.Content[0].ContentType.ToStringUtf8());
     }
 
@@ -272,8 +272,8 @@ public sealed class SessionTests
         using var wire = new Wire(cluster["node1"].RiakPort);
         var note = new RpbPair { Key = ByteString.CopyFromUtf8("note"), Value = ByteString.CopyFromUtf8("a\r\nb: 5") };
         var put = new RpbPutReq { Bucket = Bucket, Key = Name, Content = new RpbContent { Value = Name, Usermeta = { note } } };
-        await wire.Ask(Codes.Put, put, RpbPutResp.Parser);
-        var read = await wire.Ask(Codes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
+        await wire.Request(MessageCodes.Put, put, RpbPutResp.Parser);
+        var read = await wire.Request(MessageCodes.Get, new RpbGetReq { Bucket = Bucket, Key = Name }, RpbGetResp.Parser);
         Assert.Equal(note, Assert.Single(read.Content[0].Usermeta));
         using var http = new HttpClient { BaseAddress = new Uri(cluster["node1"].Url) };
         using var response = await http.GetAsync(new Uri("/buckets/b/keys/k", UriKind.Relative));
@@ -291,15 +291,15 @@ public sealed class SessionTests
         using var wire = new Wire(cluster["node1"].RiakPort);
         var set = new SetOp { Adds = { Words(adds) }, Removes = { Words(removes) } };
         var request = new DtUpdateReq { Bucket = Bucket, Key = Name, Op = new DtOp { SetOp = set }, ReturnBody = true, IncludeContext = true };
-        var shown = await wire.Ask(Codes.UpdateData, request, DtUpdateResp.Parser);
+        var shown = await wire.Request(MessageCodes.UpdateData, request, DtUpdateResp.Parser);
         Assert.Equal(Words(left), shown.SetValue);
         request.Context = shown.Context;
-        Assert.Equal(Words(withContext), (await wire.Ask(Codes.UpdateData, request, DtUpdateResp.Parser)).SetValue);
+        Assert.Equal(Words(withContext), (await wire.Request(MessageCodes.UpdateData, request, DtUpdateResp.Parser)).SetValue);
 
         var field = new MapField { Name = Name, Type = MapField.Types.MapFieldType.Set };
         var map = new MapOp { Updates = { new MapUpdate { Field = field, SetOp = set } } };
         request = new DtUpdateReq { Bucket = Bucket, Key = Name, Op = new DtOp { MapOp = map }, ReturnBody = true };
-        Assert.Equal(Words(left), Assert.Single((await wire.Ask(Codes.UpdateData, request, DtUpdateResp.Parser)).MapValue).SetValue);
+        Assert.Equal(Words(left), Assert.Single((await wire.Request(MessageCodes.UpdateData, request, DtUpdateResp.Parser)).MapValue).SetValue);
     }
 
     private static IEnumerable<ByteString> Words(string words) =>

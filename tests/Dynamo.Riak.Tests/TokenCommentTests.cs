@@ -111,8 +111,8 @@ public sealed class TokenCommentTests : IAsyncLifetime
             using var response = await client.SendAsync(request);
             using var wire = new Wire(_riak!.Port);
             var login = new RpbAuthReq { User = ByteString.Empty, Password = ByteString.CopyFromUtf8(token) };
-            await wire.Send(Wire.Frame(Codes.Authenticate, login));
-            var isAccepted = (await wire.Read())!.Value.Code != Codes.Error;
+            await wire.Send(Wire.Frame(MessageCodes.Authenticate, login));
+            var isAccepted = (await wire.Read())!.Value.Code != MessageCodes.Error;
             Assert.Equal(isAccepted ? HttpStatusCode.OK : HttpStatusCode.Unauthorized, response.StatusCode);
             if (isAccepted) accepted.Add(token);
         }

@@ -43,22 +43,22 @@ internal sealed class Wire : IDisposable
     }
 
     /// <summary>Sends a request and parses the response. Throws if the response is an error.</summary>
-    public async Task<T> Ask<T>(byte code, IMessage? message, MessageParser<T> parser)
+    public async Task<T> Request<T>(byte code, IMessage? message, MessageParser<T> parser)
         where T : IMessage<T>
     {
         await Send(Frame(code, message));
         var (response, bytes) = await Read() ?? throw new IOException("The connection has ended.");
-        return response == Codes.Error ? throw new InvalidOperationException(RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8()) : parser.ParseFrom(bytes);
+        return response == MessageCodes.Error ? throw new InvalidOperationException(RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8()) : parser.ParseFrom(bytes);
     }
 
     /// <summary>Sends a request that must fail, and returns the error message.</summary>
-    public async Task<string> Refused(byte code, IMessage? message = null) =>
-        (await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(code, message, RpbErrorResp.Parser))).Message;
+    public async Task<string> ExpectError(byte code, IMessage? message = null) =>
+        (await Assert.ThrowsAsync<InvalidOperationException>(() => Request(code, message, RpbErrorResp.Parser))).Message;
 
     public async Task StartTls(X509Certificate2 expected)
     {
-        await Send(Frame(Codes.StartTls));
-        Assert.Equal(Codes.StartTls, (await Read())!.Value.Code);
+        await Send(Frame(MessageCodes.StartTls));
+        Assert.Equal(MessageCodes.StartTls, (await Read())!.Value.Code);
         var tls = new SslStream(_stream, leaveInnerStreamOpen: false, (_, shown, _, _) => shown?.GetCertHashString() == expected.Thumbprint);
         await tls.AuthenticateAsClientAsync("localhost");
         _stream = tls;

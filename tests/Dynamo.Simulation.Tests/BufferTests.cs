@@ -140,7 +140,7 @@ public class BufferTests
 
     private void Seal(ulong at)
     {
-        _disk.Begin([new StoreChange.PutLease(Partition, new GenerationLease(5, at, IsSealed: true))]);
+        _disk.Initialize([new StoreChange.PutLease(Partition, new GenerationLease(5, at, IsSealed: true))]);
         _replica = Begin();
         _replica.OnView(new ClusterView(
             Self, Cluster.RingOf(Cluster.Founding(3, 16)), static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty));

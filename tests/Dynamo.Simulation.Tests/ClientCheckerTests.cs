@@ -3,7 +3,7 @@ namespace Dynamo.Simulation.Tests;
 /// <summary>Tests the black-box checkers on histories that contain only what a client can observe.</summary>
 public class ClientCheckerTests
 {
-    private readonly ToldHistory _history = new();
+    private readonly ClientHistoryBuilder _history = new();
 
     [Theory]
     [InlineData(typeof(ReplacedValuesStayAway), "hand-over-puts", "stall", 2)]
@@ -155,7 +155,7 @@ public class ClientCheckerTests
         _history.Delete();
         _history.End();
         Assert.True(_history.Check<AcknowledgedValuesStay>().IsClean);
-        var history = new ToldHistory();
+        var history = new ClientHistoryBuilder();
         history.Delete();
         history.Put();
         history.End();
@@ -165,13 +165,13 @@ public class ClientCheckerTests
     [Fact]
     public void With_last_write_wins_the_earlier_acknowledged_value_must_not_survive()
     {
-        var history = new ToldHistory(lastWriteWins: true);
+        var history = new ClientHistoryBuilder(lastWriteWins: true);
         var first = history.Put();
         var second = history.Put();
         history.End(first);
         Assert.Equal(1, history.Check<LatestWriteWins>().Resurrected);
         Assert.Equal(1, history.Check<AcknowledgedValuesStay>().Lost);
-        history = new ToldHistory(lastWriteWins: true);
+        history = new ClientHistoryBuilder(lastWriteWins: true);
         (first, second) = (history.Put(), history.Put());
         history.End(second);
         Assert.True(history.Check<LatestWriteWins>().IsClean);
@@ -181,7 +181,7 @@ public class ClientCheckerTests
     [Fact]
     public void With_last_write_wins_either_value_may_survive_if_clock_skew_could_reorder_them()
     {
-        var history = new ToldHistory(lastWriteWins: true);
+        var history = new ClientHistoryBuilder(lastWriteWins: true);
         var first = history.Put();
         history.Put();
         first.FastestClock += 1_000;

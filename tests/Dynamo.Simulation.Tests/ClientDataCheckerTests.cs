@@ -52,10 +52,10 @@ public class ClientDataCheckerTests
     public void An_element_must_be_found_when_the_read_includes_an_owner_that_stored_it(int replicas, int findings)
     {
         Put(City);
-        _data.Asked.Add(new ElementAsked(City, replicas, ++_now, ++_now, NotFound.Nothing));
+        _data.ElementQueries.Add(new ElementQuery(City, replicas, ++_now, ++_now, NotFound.Nothing));
         Assert.Equal(findings, Findings());
-        _data.Asked.Clear();
-        _data.Asked.Add(new ElementAsked(City, replicas, Began: 0, Ended: _now, NotFound.Nothing));
+        _data.ElementQueries.Clear();
+        _data.ElementQueries.Add(new ElementQuery(City, replicas, Began: 0, Ended: _now, NotFound.Nothing));
         Assert.Equal(0, Findings());
 
         int Findings()
@@ -68,9 +68,9 @@ public class ClientDataCheckerTests
 
     private void Put(DataPath path) => Add(new DataStep(path, IsRemove: false, "Oslo"), given: null);
 
-    private void Remove(DataPath path, DataSeen given) => Add(new DataStep(path, IsRemove: true), given);
+    private void Remove(DataPath path, ObservedData given) => Add(new DataStep(path, IsRemove: true), given);
 
-    private void Add(DataStep step, DataSeen? given) => _data.Operations.Add(new DataOperation
+    private void Add(DataStep step, ObservedData? given) => _data.Operations.Add(new DataOperation
     {
         Id = _data.Operations.Count + 1,
         Client = "c1",
@@ -78,17 +78,17 @@ public class ClientDataCheckerTests
         Ended = ++_now,
         Steps = [step],
         Given = given,
-        Needed = 2,
+        RequiredCopies = 2,
         Owners = 2,
         Outcome = new Stored(default, []),
     });
 
-    private DataSeen Seen(params DataPath[] places) =>
+    private ObservedData Seen(params DataPath[] places) =>
         new(_now, _now, default, places.ToDictionary(static path => path, static _ => "Oslo"), static _ => VersionVector.Empty);
 
     private (int Lost, int Resurrected) Check(params DataPath[] left)
     {
-        _data.AtTheEnd = Seen(left);
+        _data.FinalValue = Seen(left);
         var verdict = new Verdict();
         new RemovedPlacesStayAway().Check(_history, verdict);
         Assert.Equal(verdict.Lost + verdict.Resurrected, verdict.Findings.Count);

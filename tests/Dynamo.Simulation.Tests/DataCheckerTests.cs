@@ -78,10 +78,10 @@ public class DataCheckerTests
         Add(began, ended, new DataStep(City, IsRemove: false, "Oslo"), given: null);
 
     // Removes the whole map that contains the register.
-    private void Remove(long began, long ended, DataSeen? given) =>
+    private void Remove(long began, long ended, ObservedData? given) =>
         Add(began, ended, new DataStep(Map.Field(DataKind.Map, "home"u8), IsRemove: true), given);
 
-    private void Add(long began, long ended, DataStep step, DataSeen? given) => _data.Operations.Add(new DataOperation
+    private void Add(long began, long ended, DataStep step, ObservedData? given) => _data.Operations.Add(new DataOperation
     {
         Id = _data.Operations.Count + 1,
         Client = "c1",
@@ -89,22 +89,22 @@ public class DataCheckerTests
         Ended = ended,
         Steps = [step],
         Given = given,
-        Needed = 2,
+        RequiredCopies = 2,
         Outcome = new Stored(default, []),
     });
 
-    private static DataSeen Seen(long at, ulong version)
+    private static ObservedData Seen(long at, ulong version)
     {
         var places = new Dictionary<DataPath, string>();
-        if (version == 0) return new DataSeen(at, at, default, places, static _ => VersionVector.Empty);
+        if (version == 0) return new ObservedData(at, at, default, places, static _ => VersionVector.Empty);
         places.Add(City, "Oslo");
         var versions = VersionVector.Of(DotRange.Of(new Dot(Replica, version)));
-        return new DataSeen(at, at, default, places, path => path == City ? versions : VersionVector.Empty);
+        return new ObservedData(at, at, default, places, path => path == City ? versions : VersionVector.Empty);
     }
 
     private (int Lost, int Resurrected) Check(ulong version)
     {
-        _data.AtTheEnd = Seen(at: 9, version);
+        _data.FinalValue = Seen(at: 9, version);
         var left = new Sibling(new Dot(Replica, Math.Max(1, version)), 1, version == 0
             ? null : new Value { Body = "Oslo"u8.ToArray() });
         _history.Of(_data.Key.At(City)).AtTheEnd.Add(

@@ -103,11 +103,11 @@ public sealed partial class LinkTests
         var (from, late) = Assert.Single(_interceptor.Captured);
         Delete(_local);
         Assert.True(_local.Run(300 * Second, () => Rows(_local) + Rows(_remote) == 0));
-        foreach (var node in _local.Nodes) _local.HearAbroad(1, from, node.Name, Bytes(late));
+        foreach (var node in _local.Nodes) _local.ReceiveFromRemoteCluster(1, from, node.Name, Bytes(late));
         _local.Run(60 * Second);
         Assert.Equal(0, Rows(_local) + Rows(_remote));
         // The fence is what rejects the message: with the current fence it is accepted.
-        foreach (var node in _local.Nodes) _local.HearAbroad(1, from, node.Name, Bytes(((ForwardMerge)late) with { Fence = node.Machine!.Fence }));
+        foreach (var node in _local.Nodes) _local.ReceiveFromRemoteCluster(1, from, node.Name, Bytes(((ForwardMerge)late) with { Fence = node.Machine!.Fence }));
         _local.Run(Second);
         Assert.Equal(["milk"], Texts(Get(_local)));
     }
@@ -432,7 +432,7 @@ public sealed partial class LinkTests
 
         public List<(NodeId From, Message Message)> Captured { get; } = [];
 
-        public override Message? OnCross(NodeId from, Message message)
+        public override Message? OnRemoteSend(NodeId from, Message message)
         {
             if (Captures(message)) Captured.Add((from, message));
             return Drops(message) ? null : message;

@@ -39,7 +39,7 @@ public class SimulatedDiskTests
         Assert.Equal(2, ended.Count);
         Assert.All(ended, static end => Assert.False(end.Result.Ok));
         Assert.Equal(1UL, _disk.Read(Partition, Alice).Stored!.Floor);
-        Assert.False(_disk.HasWaiting);
+        Assert.False(_disk.HasQueuedWrites);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public class SimulatedDiskTests
     {
         Write(1);
         Sync();
-        _disk.Lies = true;
+        _disk.FakesSyncs = true;
         Write(2);
         Sync();
         var random = Enumerable.Range(1, 100).Select(static seed => (ulong)seed).First(static seed => new Prng(seed).Below(2) == 0);

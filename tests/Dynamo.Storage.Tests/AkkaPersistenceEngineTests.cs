@@ -42,7 +42,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
         gate.AwaitArrival();
         Assert.DoesNotContain(rest, static write => write.IsCompleted);
         gate.Release(JournalOutcome.Stored);
-        Assert.All(await Task.WhenAll(rest).WaitAsync(Patience), static result => Assert.True(result.Ok));
+        Assert.All(await Task.WhenAll(rest).WaitAsync(WaitTimeout), static result => Assert.True(result.Ok));
         Assert.Equal(before + 2, Events());
     }
 
@@ -81,8 +81,8 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
             // The snapshot has read the key and waits for it to become durable.
             PersistenceFixture.WaitUntil(() => engine.Backlog == 1);
             gate.Release(JournalOutcome.Failed);
-            Assert.False((await write.WaitAsync(Patience)).Ok);
-            await Assert.ThrowsAsync<JournalException>(() => snapshot.WaitAsync(Patience));
+            Assert.False((await write.WaitAsync(WaitTimeout)).Ok);
+            await Assert.ThrowsAsync<JournalException>(() => snapshot.WaitAsync(WaitTimeout));
         }
 
         using var reopened = _store.Open();
@@ -165,7 +165,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
 
             Assert.False(first.Write(Put(KeyOf(1), Stored(2, "stale"))).Ok);
             Assert.False(first.Write(Put(KeyOf(1), Stored(2, "stale"))).Ok);
-            Assert.Contains("Another process", await first.Lost.WaitAsync(Patience));
+            Assert.Contains("Another process", await first.Lost.WaitAsync(WaitTimeout));
             second.Store(Put(KeyOf(3), Stored(1, "second")));
         }
 

@@ -79,7 +79,7 @@ public sealed class BackupFolderTests : IDisposable
     {
         using var job = new BackupJob(_data.Path, "akka");
         if (job.Begin(target, BackupJob.StandardRate, Mark) is { Length: > 0 } error) return error;
-        await job.WhenOver.WaitAsync(Patience);
+        await job.WhenOver.WaitAsync(WaitTimeout);
         return job.Progress!.Error;
     }
 }

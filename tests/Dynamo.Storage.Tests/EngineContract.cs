@@ -41,7 +41,7 @@ public abstract class EngineContract : IDisposable
     {
         var written = Engine.Start(Put(KeyOf(1), Stored(1, "x", floor: 7)));
         Assert.Equal("x", TextOf(Engine.Read(P0, KeyOf(1))));
-        Assert.True((await written.WaitAsync(Patience)).Ok);
+        Assert.True((await written.WaitAsync(WaitTimeout)).Ok);
         var read = Engine.Read(P0, KeyOf(1));
         Assert.Equal(StoreReadStatus.Found, read.Status);
         Assert.False(read.Queued);
@@ -279,7 +279,7 @@ public abstract class EngineContract : IDisposable
             else done.SetResult();
         });
         Next(0);
-        await done.Task.WaitAsync(Patience);
+        await done.Task.WaitAsync(WaitTimeout);
         Assert.Equal(21, Engine.Counts().Records);
     }
 
@@ -326,13 +326,13 @@ public abstract class EngineContract : IDisposable
         {
             last = Engine.Start([.. Enumerable.Range(0, Keys).Select(k => Put(KeyOf(k), Stored((ulong)i, $"{i}")))]);
             if (i % 10 != 0) continue;
-            Assert.True((await last.WaitAsync(Patience)).Ok);
+            Assert.True((await last.WaitAsync(WaitTimeout)).Ok);
             Volatile.Write(ref acknowledged, i);
         }
 
-        await last!.WaitAsync(Patience);
+        await last!.WaitAsync(WaitTimeout);
         await stop.CancelAsync();
-        Assert.All(await Task.WhenAll(readers).WaitAsync(Patience), reads => Assert.True(reads > 0));
+        Assert.All(await Task.WhenAll(readers).WaitAsync(WaitTimeout), reads => Assert.True(reads > 0));
     }
 
     private static List<Key> Pages(Func<Key?, IEnumerable<Key>> page, int limit)

@@ -6,13 +6,13 @@ namespace Dynamo.Storage.Tests;
 internal static class Engines
 {
     // Long enough for any machine, so only a failing test reaches it.
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Writes and waits for the result.</summary>
     public static WriteResult Write(this IStorageEngine engine, params StoreChange[] changes)
     {
         var result = engine.Start(changes);
-        Assert.True(result.Wait(Patience), "The write did not complete.");
+        Assert.True(result.Wait(WaitTimeout), "The write did not complete.");
         return result.Result;
     }
 
@@ -86,7 +86,7 @@ internal sealed class TempFolder : IDisposable
 }
 
 /// <summary>Blocks the writer thread before each transaction until the test releases it.</summary>
-internal sealed class Turnstile
+internal sealed class TransactionGate
 {
     private readonly object _lock = new();
     private int _outstanding;
@@ -115,7 +115,7 @@ internal sealed class Turnstile
         throw new SqliteFailure(SQLitePCL.raw.SQLITE_FULL, "planted");
 
     /// <summary>Makes the transaction fail at commit, after all its statements have run.</summary>
-    public static void NoCommit(SQLitePCL.sqlite3 connection)
+    public static void FailCommit(SQLitePCL.sqlite3 connection)
     {
         var shouldFail = true;
         SQLitePCL.raw.sqlite3_commit_hook(connection, _ =>
@@ -173,6 +173,6 @@ internal sealed class Turnstile
 
     private void Await(Func<bool> condition)
     {
-        while (!condition()) Assert.True(Monitor.Wait(_lock, Engines.Patience), "The writer thread hangs.");
+        while (!condition()) Assert.True(Monitor.Wait(_lock, Engines.WaitTimeout), "The writer thread hangs.");
     }
 }

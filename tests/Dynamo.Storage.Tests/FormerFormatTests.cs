@@ -36,7 +36,7 @@ public abstract class FormerFormatTests : IDisposable
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
             Check(engine);
-            Assert.True(SpinWait.SpinUntil(() => engine.Measures().KeysToMigrate == 0, Patience));
+            Assert.True(SpinWait.SpinUntil(() => engine.Measures().KeysToMigrate == 0, WaitTimeout));
             Check(engine);
             CheckIndex(engine, RowOf);
         }
@@ -63,11 +63,11 @@ public abstract class FormerFormatTests : IDisposable
                 RetryInterval = TimeSpan.FromDays(1),
                 BeforeTransaction = connection =>
                 {
-                    if (++steps > 2) Turnstile.FullDisk(connection);
+                    if (++steps > 2) TransactionGate.FullDisk(connection);
                 },
             }))
             {
-                Assert.True(SpinWait.SpinUntil(() => steps > 2 || engine.Measures().KeysToMigrate == 0, Patience));
+                Assert.True(SpinWait.SpinUntil(() => steps > 2 || engine.Measures().KeysToMigrate == 0, WaitTimeout));
                 Check(engine);
             }
 
@@ -91,7 +91,7 @@ public abstract class FormerFormatTests : IDisposable
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
             for (var i = 0; i < Rows; i += 2) engine.Store(Put(KeyOf(i), NewRow(i)), Remove(KeyOf(i + 1)));
-            Assert.True(SpinWait.SpinUntil(() => engine.Measures().KeysToMigrate == 0, Patience));
+            Assert.True(SpinWait.SpinUntil(() => engine.Measures().KeysToMigrate == 0, WaitTimeout));
             Assert.Equal(new StoreCounts(Rows / 2, 0, 1), engine.Counts());
             for (var i = 0; i < Rows; i += 2) Assert.Equal(NewRow(i), engine.Read(P0, KeyOf(i)).Stored);
             CheckIndex(engine, static i => i % 2 == 0 ? NewRow(i) : null);
@@ -189,7 +189,7 @@ public abstract class FormerFormatTests : IDisposable
         {
             var (key, stored) = (KeyOf(i), RowOf(i));
             var body = RecordCodec.ToBytes(stored.Record);
-            long? largeId = _format > 1 && body.Length > LargeBodies.LongestBeside ? 1000 + i : null;
+            long? largeId = _format > 1 && body.Length > LargeBodies.MaxInlineBytes ? 1000 + i : null;
             if (largeId is { } id)
             {
                 new LargeBodies(store).Put(id, body);

@@ -47,7 +47,7 @@ public sealed class GatheredBackupTests : IDisposable
 
     private BackupManifest Gather(byte[] database)
     {
-        using var backup = new GatheredBackup(_all.Path, Ann);
+        using var backup = new StagedNodeBackup(_all.Path, Ann);
         backup.Write(0, database);
         var manifest = backup.Finish(database.Length, Mark, "akka");
         backup.Commit();

@@ -23,7 +23,7 @@ internal sealed class ModelStore
     }
 
     /// <summary>Completes the oldest in-flight write.</summary>
-    public void Answered(IReadOnlyList<StoreChange> write, bool ok)
+    public void Complete(IReadOnlyList<StoreChange> write, bool ok)
     {
         Assert.Same(Pending[0], write);
         Pending.RemoveAt(0);

@@ -18,7 +18,7 @@ internal sealed class PersistenceFixture : IDisposable
         {
             Storage = _folder.Options with
             {
-                DistrustAfterFailure = TimeSpan.Zero,
+                BarrierFailureWindow = TimeSpan.Zero,
                 RetryInterval = TimeSpan.FromDays(1),
             },
             Owner = "node1",
@@ -61,7 +61,7 @@ internal sealed class PersistenceFixture : IDisposable
         return command.ExecuteScalar() as long? ?? 0;
     }
 
-    public static void WaitUntil(Func<bool> condition) => Assert.True(SpinWait.SpinUntil(condition, Engines.Patience));
+    public static void WaitUntil(Func<bool> condition) => Assert.True(SpinWait.SpinUntil(condition, Engines.WaitTimeout));
 
     public void Dispose()
     {
@@ -127,7 +127,7 @@ internal sealed class JournalGate : IDisposable
         };
     }
 
-    public void AwaitArrival() => Assert.True(_arrivals.Wait(Engines.Patience), "No write reached the journal.");
+    public void AwaitArrival() => Assert.True(_arrivals.Wait(Engines.WaitTimeout), "No write reached the journal.");
 
     public void Release(JournalOutcome outcome) => _outcomes.Add(outcome);
 

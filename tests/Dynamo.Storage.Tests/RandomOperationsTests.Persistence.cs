@@ -64,10 +64,10 @@ public sealed partial class RandomOperationsTests
             gate.Release(outcome);
         }
 
-        foreach (var result in await Task.WhenAll(results).WaitAsync(Engines.Patience))
+        foreach (var result in await Task.WhenAll(results).WaitAsync(Engines.WaitTimeout))
         {
             Assert.Equal(outcome == JournalOutcome.Stored, result.Ok);
-            model.Answered(model.Pending[0], result.Ok);
+            model.Complete(model.Pending[0], result.Ok);
         }
 
         void Start(IReadOnlyList<StoreChange> write)

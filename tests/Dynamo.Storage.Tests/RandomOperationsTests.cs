@@ -52,7 +52,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             {
                 var write = RandomWrite(random, model);
                 model.Pending.Add(write);
-                engine.Enqueue(write, result => model.Answered(write, result.Ok));
+                engine.Enqueue(write, result => model.Complete(write, result.Ok));
                 Compare(engine, model, random, $"seed {seed}, step {step}");
             }
         }
@@ -64,10 +64,10 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
     private void RunSqlite(Prng random, ulong seed)
     {
         using var folder = new TempFolder();
-        var gate = new Turnstile();
+        var gate = new TransactionGate();
         var options = folder.Options with
         {
-            BeforeTransaction = gate.Pass, MaxBatch = 3, DistrustAfterFailure = TimeSpan.Zero,
+            BeforeTransaction = gate.Pass, MaxBatch = 3, BarrierFailureWindow = TimeSpan.Zero,
             RetryInterval = TimeSpan.FromDays(1),
             // No record in memory, a few of them, or all.
             RowCacheBytes = (seed % 3) switch { 0 => 0, 1 => 3_000, _ => 1 << 20 },
@@ -124,7 +124,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
                     if (!result.Ok) Count("barrier failed");
                 }
 
-                model.Answered(write, result.Ok);
+                model.Complete(write, result.Ok);
             });
 
             // An idle writer takes queued writes immediately, so waiting for it makes the batches deterministic.
@@ -139,7 +139,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             if (before.TakeWhile(w => w.Count == 0).Count() is var barriers && barriers == before.Count) fault = 9;
             // The engine, too, counts a failure before it completes the barriers.
             if (fault < 2) failures++;
-            gate.Step(fault switch { 0 => Turnstile.FullDisk, 1 => Turnstile.NoCommit, _ => null });
+            gate.Step(fault switch { 0 => TransactionGate.FullDisk, 1 => TransactionGate.FailCommit, _ => null });
             var completed = before.Take(before.Count - model.Pending.Count).ToList();
             Count("step");
             if (completed.Count > 1) Count("step with several writes");
@@ -203,7 +203,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         string Text(ulong number, string what)
         {
             var length = random.Below(6) switch { 0 => 400 + random.Below(200), 1 => 9_000, _ => 0 };
-            if (length > LargeBodies.LongestBeside) Count(what);
+            if (length > LargeBodies.MaxInlineBytes) Count(what);
             return $"{number}".PadLeft(length, '.');
         }
     }

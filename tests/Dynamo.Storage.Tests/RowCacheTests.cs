@@ -101,7 +101,7 @@ public sealed class RowCacheTests
     public void Under_random_operations_a_row_is_either_current_or_absent(int size, int seed, int fewestHits)
     {
         var (cache, random, model) = (new RowCache(size), new Random(seed), new Dictionary<RecordRow, PackedRow>());
-        var (hits, reads, longest) = (0, 0, (int)Math.Clamp(cache.LongestBody, 8, 300));
+        var (hits, reads, longest) = (0, 0, (int)Math.Clamp(cache.MaxBodyBytes, 8, 300));
         for (var step = 0; step < 60_000; step++)
         {
             var where = new RecordRow(new PartitionId(random.Next(3)), KeyOf(random.Next(random.Next(1, 400))));

@@ -8,7 +8,7 @@ namespace Dynamo.Storage.Tests;
 public sealed class SqliteBufferTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Turnstile _gate = new();
+    private readonly TransactionGate _gate = new();
     private readonly List<string> _results = [];
     private readonly SqliteOptions _options;
     private SqliteEngine _engine;
@@ -62,7 +62,7 @@ public sealed class SqliteBufferTests : IDisposable
     public void A_disk_failure_closes_the_buffer_and_is_counted()
     {
         Enqueue("a", Put(KeyOf(1), Stored(1, "a")));
-        _gate.Step(Turnstile.FullDisk);
+        _gate.Step(TransactionGate.FullDisk);
         Assert.Equal((StoreBuffer.Full, 1L), (_engine.Buffer, _engine.FailedTransactions));
         Assert.Equal(StoreReadStatus.Missing, _engine.Read(P0, KeyOf(1)).Status);
         Enqueue("b", Put(KeyOf(1), Stored(1, "b")));

@@ -42,13 +42,13 @@ public sealed class SqliteFailureTests : IDisposable
             RetryInterval = TimeSpan.FromMilliseconds(1),
             BeforeCheckpoint = connection =>
             {
-                if (Volatile.Read(ref isFull)) Turnstile.FullDisk(connection);
+                if (Volatile.Read(ref isFull)) TransactionGate.FullDisk(connection);
             },
         });
         for (var i = 0; i < 60; i++) engine.Store(Put(KeyOf(i), StoredBytes(1, new byte[9000])));
-        Assert.True(SpinWait.SpinUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", Patience));
+        Assert.True(SpinWait.SpinUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", WaitTimeout));
         Volatile.Write(ref isFull, false);
-        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, Patience));
+        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, WaitTimeout));
     }
 
     [Fact]
@@ -66,8 +66,8 @@ public sealed class SqliteFailureTests : IDisposable
         Assert.Equal($"{_folder.Database} is read-only.", engine.Error);
         Assert.Equal(StoreReadStatus.Found, engine.Read(P0, KeyOf(0)).Status);
         _pragma = "PRAGMA query_only = OFF";
-        Assert.True(healed.Wait(Patience));
-        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, Patience));
+        Assert.True(healed.Wait(WaitTimeout));
+        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, WaitTimeout));
         Assert.Equal(new StoreCounts(1, 0, 1), engine.Counts());
     }
 

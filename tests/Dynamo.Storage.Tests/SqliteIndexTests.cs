@@ -38,7 +38,7 @@ public sealed class SqliteIndexTests : IDisposable
             isRepaired = engine.MendIndex(P0, KeyOf(1));
             completed.Set();
         });
-        Assert.True(completed.Wait(Patience));
+        Assert.True(completed.Wait(WaitTimeout));
         Assert.True(isRepaired);
         Assert.Equal(["red"], TermsIn(engine));
     }
@@ -96,7 +96,7 @@ public sealed class SqliteIndexTests : IDisposable
         Fill();
         Sql("UPDATE field SET name = CAST('odour_bin' AS BLOB)");
         using var engine = SqliteEngine.Open(_folder.Options);
-        Assert.True(SpinWait.SpinUntil(() => engine.KeysToIndex == 0, Patience));
+        Assert.True(SpinWait.SpinUntil(() => engine.KeysToIndex == 0, WaitTimeout));
         Assert.Equal(["blue", "green", "red"], TermsIn(engine));
     }
 

@@ -20,8 +20,8 @@ public sealed class SqliteLongValuesTests : IDisposable
             engine.Store(Put(HintOf(Ann, KeyOf(1), 1, new string('x', 100_000))));
         }
 
-        Assert.InRange(QueryNumber("SELECT MAX(LENGTH(body)) FROM record"), 100, LargeBodies.LongestBeside);
-        Assert.InRange(QueryNumber("SELECT MAX(LENGTH(body)) FROM hint"), 10, LargeBodies.LongestBeside);
+        Assert.InRange(QueryNumber("SELECT MAX(LENGTH(body)) FROM record"), 100, LargeBodies.MaxInlineBytes);
+        Assert.InRange(QueryNumber("SELECT MAX(LENGTH(body)) FROM hint"), 10, LargeBodies.MaxInlineBytes);
         using var again = SqliteEngine.Open(_folder.Options);
         for (var i = 0; i < 40; i++) Assert.Equal(i * i * 100, again.Read(P0, KeyOf(i)).Stored!.Record.BodyBytes);
         Assert.Equal(HintOf(Ann, KeyOf(1), 1, new string('x', 100_000)), again.ReadHint(Ann, KeyOf(1)));

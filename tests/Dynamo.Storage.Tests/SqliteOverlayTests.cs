@@ -8,7 +8,7 @@ namespace Dynamo.Storage.Tests;
 public sealed class SqliteOverlayTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Turnstile _gate = new();
+    private readonly TransactionGate _gate = new();
     private readonly List<string> _results = [];
     private readonly SqliteEngine _engine;
 
@@ -139,7 +139,7 @@ public sealed class SqliteOverlayTests : IDisposable
         Assert.Equal(1, _engine.HintCount(Bob));
 
         var full = $"The disk that holds {_folder.Database} is full.";
-        _gate.Step(Turnstile.FullDisk);
+        _gate.Step(TransactionGate.FullDisk);
         Assert.Equal(1, _engine.FailedTransactions);
         Assert.Equal("base", TextOf(_engine.Read(P0, KeyOf(1))));
         Assert.Equal(StoreReadStatus.Missing, _engine.Read(P0, KeyOf(2)).Status);
@@ -169,7 +169,7 @@ public sealed class SqliteOverlayTests : IDisposable
         Enqueue("two", Put(KeyOf(2), Stored(1)));
         Enqueue("barrier one");
         Enqueue("barrier two");
-        _gate.Step(Turnstile.FullDisk);
+        _gate.Step(TransactionGate.FullDisk);
         Drain();
         // Shortly after a failure, a caller may have read the lost record and only now enqueue its barrier.
         Enqueue("barrier three");
@@ -185,7 +185,7 @@ public sealed class SqliteOverlayTests : IDisposable
     public void Writes_over_the_queue_limit_are_rejected_in_order_and_have_no_effect()
     {
         using var folder = new TempFolder();
-        var gate = new Turnstile();
+        var gate = new TransactionGate();
         using var engine = SqliteEngine.Open(
             folder.Options with { BeforeTransaction = gate.Pass, MaxQueued = 2, MaxQueuedBytes = 1000 });
         void Try(string name, StoreChange change) =>

@@ -54,7 +54,7 @@ public sealed class SqliteSizesTests : IDisposable
     public async Task A_failed_write_does_not_change_the_sizes()
     {
         using var engine = SqliteEngine.Open(_folder.Options with { BeforeTransaction = static _ => throw new IOException("no") });
-        Assert.False((await engine.Start(Put(KeyOf(1), Stored(1))).WaitAsync(Patience)).Ok);
+        Assert.False((await engine.Start(Put(KeyOf(1), Stored(1))).WaitAsync(WaitTimeout)).Ok);
         Assert.Empty(engine.Sizes());
     }
 

@@ -22,14 +22,14 @@ public sealed class HttpMembership : IDisposable
     }
 
     /// <summary>Stages changes, commits the resulting plan and returns it.</summary>
-    public async Task<PlanPromise> Change(string url, params (string Kind, string Body)[] changes)
+    public async Task<PlanPrediction> Change(string url, params (string Kind, string Body)[] changes)
     {
         await StageAll(url, changes);
         var before = await Owners(url);
         var plan = await Post($"{url}/admin/cluster/plan", "");
         var mark = plan.GetProperty("based_on").GetString();
         await Post($"{url}/admin/cluster/commit", $$"""{"based_on":"{{mark}}"}""");
-        return new PlanPromise(before, plan);
+        return new PlanPrediction(before, plan);
     }
 
     /// <summary>Stages and plans changes, then clears them without committing.</summary>

@@ -27,7 +27,7 @@ public sealed class StoppedStores : IDisposable
     /// <param name="load">The load that wrote the keys.</param>
     /// <param name="owners">The owner of each partition.</param>
     /// <param name="compared">The number of correct copies found.</param>
-    public IReadOnlyList<string> Wrong(HttpLoad load, string[] owners, out int compared)
+    public IReadOnlyList<string> FindMisplacedCopies(HttpLoad load, string[] owners, out int compared)
     {
         compared = 0;
         var problems = new List<string>();

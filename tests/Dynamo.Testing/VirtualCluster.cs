@@ -49,7 +49,7 @@ public sealed partial class VirtualCluster
     /// <summary>Per-node overrides of the format level, applied at the node's next start.</summary>
     public Dictionary<NodeId, int> FormatLevels { get; } = [];
 
-    /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Next"/>.</summary>
+    /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Scheduler"/>.</summary>
     internal Func<NodeId, IReadOnlyList<MailboxInput>, int> Mail { get; set; } = static (_, _) => 0;
 
     /// <summary>All events reported by the nodes, oldest first.</summary>
@@ -206,7 +206,7 @@ public sealed partial class VirtualCluster
     {
         var node = _nodes[self];
         var settings = FormatLevels.TryGetValue(self, out var level) ? _settings with { FormatLevel = level } : _settings;
-        node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup) { Next = mail => Mail(self, mail) };
+        node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup) { Scheduler = mail => Mail(self, mail) };
         Step(self, (machine, effects) => machine.Start(Now, effects));
     }
 
@@ -325,7 +325,7 @@ public sealed partial class VirtualCluster
     private void Schedule(NodeId self, VirtualNode node, DynamoNode machine)
     {
         // Inputs left in the queue are retried after a pause.
-        var isLeft = machine.Waiting.Count > 0 && Mail(self, machine.Waiting) < 0;
+        var isLeft = machine.QueuedInputs.Count > 0 && Mail(self, machine.QueuedInputs) < 0;
         var deadline = (isLeft ? Instant.Min(machine.NextDue, Now + MailPause) : machine.Deadline) + -Clocks.GetValueOrDefault(self);
         if (deadline == Instant.Never || (deadline >= node.WakeAt && node.WakeAt > Now)) return;
         node.WakeAt = deadline > Now ? deadline : Now + TimeSpan.FromMicroseconds(1);

@@ -6,15 +6,15 @@ using Dynamo.Telemetry;
 namespace Dynamo.Actors;
 
 /// <summary>Creates the cluster link configured in <c>dynamo.link</c>, and stops once it has been created.</summary>
-/// <remarks>It fetches the other cluster's identity as a client; <see cref="SetLink"/> decides the rest.</remarks>
+/// <remarks>It fetches the other cluster's identity as a client; <see cref="ConfiguredLink"/> decides the rest.</remarks>
 internal sealed class LinkMaker : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1), WarnAfter = TimeSpan.FromSeconds(10);
     private readonly NodeWiring _wiring;
     private readonly LinkSetting _setting;
-    private readonly SetLink _change;
-    private readonly List<Place> _endpoints;
-    private readonly Ways _connections;
+    private readonly ConfiguredLink _change;
+    private readonly List<EndpointState> _endpoints;
+    private readonly NodeConnections _connections;
     private readonly Instant _startedAt;
     private RingSnapshot? _remoteRing;
     private string _lastWarning = "";
@@ -22,9 +22,9 @@ internal sealed class LinkMaker : UntypedActor, IWithTimers
     public LinkMaker(NodeWiring wiring, LinkSetting setting)
     {
         (_wiring, _setting, _startedAt) = (wiring, setting, wiring.Clock.Now);
-        _change = new SetLink(setting.Name, setting.Id, setting.Address);
-        _endpoints = AbroadActor.PlacesOf(setting.Address);
-        _connections = AbroadActor.WaysOf(Context);
+        _change = new ConfiguredLink(setting.Name, setting.Id, setting.Address);
+        _endpoints = RemoteClusterActor.ParseEndpoints(setting.Address);
+        _connections = RemoteClusterActor.CreateConnections(Context);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -40,21 +40,21 @@ internal sealed class LinkMaker : UntypedActor, IWithTimers
         {
             case Check:
                 var (self, remote) = (Self, _remoteRing is { Founding: var founding, FormatLevel: var level } ? (founding, level) : ((Founding, int)?)null);
-                _wiring.RingActor.Tell(new AskMembership((ring, effects) => self.Tell(new AttemptResult(_change.GoOn(ring, remote, now, effects)))));
+                _wiring.RingActor.Tell(new AskMembership((ring, effects) => self.Tell(new AttemptResult(_change.TryCreate(ring, remote, now, effects)))));
                 break;
             case AttemptResult { Obstacle: null }:
                 Context.Stop(Self);
                 break;
             case AttemptResult { Obstacle: { } obstacle }:
                 _connections.Expire(now);
-                foreach (var place in _endpoints) _connections.Ask(place, new RingRequest(null), now);
+                foreach (var place in _endpoints) _connections.RequestRing(place, new RingRequest(null), now);
                 WarnNotLinked(obstacle, now);
                 break;
-            case Dialled dialled:
+            case DialResult dialled:
                 _connections.OnDialled(dialled, new RingRequest(null), now);
                 break;
             case RingSnapshot snapshot:
-                if (Sender is ClientLine { Place: { } asked }) asked.AskedSince = null;
+                if (Sender is ClientConnection { Endpoint: { } asked }) asked.AwaitingResponseSince = null;
                 _remoteRing = snapshot;
                 break;
         }
@@ -66,7 +66,7 @@ internal sealed class LinkMaker : UntypedActor, IWithTimers
         if (obstacle.Length == 0 || obstacle == _lastWarning || now < _startedAt + WarnAfter) return;
         _lastWarning = obstacle;
         var errors = _remoteRing is not null ? "" : string.Concat(
-            _endpoints.Where(static place => place.Trouble.Length > 0).Select(static place => $" {place.Contact}: {place.Trouble}."));
+            _endpoints.Where(static place => place.LastError.Length > 0).Select(static place => $" {place.Contact}: {place.LastError}."));
         _wiring.Log(
             EventLevel.Warning, EventNames.LinkNotMade, "dynamo.link",
             $"The link with {_setting.Name} that dynamo.link asks for is not made yet. {obstacle}{errors}", ("linked", _setting.Name));

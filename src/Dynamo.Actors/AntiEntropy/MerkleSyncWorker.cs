@@ -14,7 +14,7 @@ internal sealed class MerkleSyncWorker : MachineActor
     private readonly SyncWorker _worker;
 
     public MerkleSyncWorker(NodeWiring wiring)
-        : this(wiring, wiring.Machines.Sync(wiring.Backup, () => wiring.Keys.Contexts))
+        : this(wiring, wiring.Machines.CreateSyncWorker(wiring.Backup, () => wiring.Keys.Contexts))
     {
     }
 
@@ -31,7 +31,7 @@ internal sealed class MerkleSyncWorker : MachineActor
                 return true;
             case CheckLink:
                 var linked = _worker.Link;
-                Wiring.Telemetry.Linked = (linked is { Problem.Length: > 0 } && Wiring.AbroadTrouble is { Length: > 0 } trouble
+                Wiring.Telemetry.Linked = (linked is { Problem.Length: > 0 } && Wiring.RemoteClusterError is { Length: > 0 } trouble
                     ? linked with { Problem = $"{linked.Problem} {trouble}" } : linked, linked?.BehindAt(now) ?? default);
                 return true;
             case QueryLinkBarrier query:

@@ -19,7 +19,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private const long MaxReassemblyBytes = 256L << 20;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
     private readonly NodeWiring _wiring;
-    private readonly Refusals _rejections;
+    private readonly RejectionLog _rejections;
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly Dictionary<IActorRef, Batch> _batches = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
@@ -33,7 +33,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
         _wiring = wiring;
-        _rejections = new Refusals(wiring, "dynamo.client");
+        _rejections = new RejectionLog(wiring, "dynamo.client");
         _listings = new RemoteListings(wiring, self, Enqueue);
     }
 
@@ -69,7 +69,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             case RingRequest request when _wiring.View is { } view:
                 Sender.Tell(Snapshot(view, request.Known));
                 break;
-            case AbroadFrame frame:
+            case RemoteClusterFrame frame:
                 _wiring.Abroad.Forward(frame);
                 break;
             case ExpireChunks:
@@ -231,15 +231,15 @@ internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Actio
                 var request = new ListRequest(step.Bucket) { WaitsForReader = true };
                 wiring.Coordinator.Tell(wiring.Ask(request, reading.Pages));
                 break;
-            case ListingStep.GoOn when reading is not null:
+            case ListingStep.Continue when reading is not null:
                 reading.BeginRequest(client, correlation);
                 if (reading.FinalOutcome is { } ended) End(reading, ended);
-                else wiring.Coordinator.Tell(new ReadOn(reading.Pages!));
+                else wiring.Coordinator.Tell(new ReadNextPage(reading.Pages!));
                 break;
-            case ListingStep.GoOn:
+            case ListingStep.Continue:
                 respond(client, correlation, Unknown);
                 break;
-            case ListingStep.Leave:
+            case ListingStep.Cancel:
                 if (reading is not null) Leave(step.Listing, reading);
                 respond(client, correlation, new Listing(step.Bucket, [], Last: true));
                 break;
@@ -273,7 +273,7 @@ internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Actio
     private void Leave(ulong number, Reading reading)
     {
         _open.Remove(number);
-        if (reading.FinalOutcome is null) wiring.Coordinator.Tell(new LeaveListing(reading.Pages!));
+        if (reading.FinalOutcome is null) wiring.Coordinator.Tell(new CancelNodeListing(reading.Pages!));
     }
 
     /// <summary>An open listing and its client.</summary>

@@ -70,9 +70,9 @@ internal sealed class CommandActor(NodeWiring wiring) : UntypedActor
         pending.Sender.Tell(new DynamoReply(pending.Command, outcome), _self);
     }
 
-    private sealed record PendingCommand(CommandActor Owner, IActorRef Sender, DynamoCommand Command) : IAnswer
+    private sealed record PendingCommand(CommandActor Owner, IActorRef Sender, DynamoCommand Command) : IOutcomeReceiver
     {
-        public void Give(Outcome outcome)
+        public void Complete(Outcome outcome)
         {
             Owner.Reply(this, outcome);
             Owner._self.Tell(new Completed(this), ActorRefs.NoSender);

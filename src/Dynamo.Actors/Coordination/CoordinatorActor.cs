@@ -10,10 +10,10 @@ namespace Dynamo.Actors;
 internal sealed class CoordinatorActor : MachineActor
 {
     private readonly Coordinator _coordinator;
-    private readonly Dictionary<RequestId, IAnswer> _answers = [];
+    private readonly Dictionary<RequestId, IOutcomeReceiver> _answers = [];
 
     public CoordinatorActor(NodeWiring wiring)
-        : this(wiring, wiring.Machines.Coordinator(wiring.Keys.Contexts))
+        : this(wiring, wiring.Machines.CreateCoordinator(wiring.Keys.Contexts))
     {
     }
 
@@ -36,10 +36,10 @@ internal sealed class CoordinatorActor : MachineActor
             case ClusterKeys keys:
                 _coordinator.Take(keys.Contexts);
                 return true;
-            case ReadOn read:
+            case ReadNextPage read:
                 _coordinator.ReadOn(read.Listing.Request, now, Effects);
                 return true;
-            case LeaveListing left:
+            case CancelNodeListing left:
                 _answers.Remove(left.Listing.Request);
                 _coordinator.Leave(left.Listing.Request, now, Effects);
                 return true;
@@ -59,7 +59,7 @@ internal sealed class CoordinatorActor : MachineActor
     {
         if (!_answers.TryGetValue(request, out var answer)) return;
         if (outcome is not Listing { Last: false }) _answers.Remove(request);
-        answer.Give(outcome);
+        answer.Complete(outcome);
     }
 
     protected override void PostStop()
@@ -69,7 +69,7 @@ internal sealed class CoordinatorActor : MachineActor
         foreach (var effect in last.List)
             if (effect is Effect.Reply reply) OnReply(reply.Request, reply.Outcome);
         // Requests that never reached the state machine.
-        foreach (var answer in _answers.Values) answer.Give(new NotReady($"{Wiring.Self} is stopping."));
+        foreach (var answer in _answers.Values) answer.Complete(new NotReady($"{Wiring.Self} is stopping."));
         base.PostStop();
     }
 

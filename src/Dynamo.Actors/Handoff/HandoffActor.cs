@@ -17,7 +17,7 @@ internal sealed class HandoffActor(NodeWiring wiring) : UntypedActor
     {
         switch (message)
         {
-            case HintWaits hint:
+            case HintPending hint:
                 MailboxOf(hint.Owner).Tell(hint);
                 break;
             case FromNode reply:
@@ -43,4 +43,4 @@ internal sealed class HandoffActor(NodeWiring wiring) : UntypedActor
 /// Hints are written and removed in the same group commit as records, so the actor needs no persistence of its own.
 /// For 100,000 durable hints, a persistent actor per owner on Akka.Persistence.Sqlite took 121 s and the store 7 s.
 /// </remarks>
-internal sealed class HintedHandoffMailbox(NodeWiring wiring, NodeId owner) : MachineActor(wiring, wiring.Machines.HintMailbox(owner));
+internal sealed class HintedHandoffMailbox(NodeWiring wiring, NodeId owner) : MachineActor(wiring, wiring.Machines.CreateHandoffSender(owner));

@@ -38,9 +38,9 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     private readonly FenceGate _gate;
     private readonly AddressBook _addresses;
     private readonly Effects _effects = new();
-    private readonly Refusals _rejections;
+    private readonly RejectionLog _rejections;
     private readonly LinkTraffic _traffic;
-    private readonly Reception _handshakes;
+    private readonly HandshakeTracker _handshakes;
     private readonly TimeSpan _reportEvery, _silenceTimeout;
     private readonly string _address;
     private byte[] _header;
@@ -55,13 +55,13 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         _flush = () => self.Tell(LinkFlush.Instance, ActorRefs.NoSender);
         _wiring = wiring;
         _system = (ExtendedActorSystem)Context.System;
-        _rejections = new Refusals(wiring, "dynamo.link");
+        _rejections = new RejectionLog(wiring, "dynamo.link");
         _traffic = wiring.Telemetry.Link;
         _addresses = new AddressBook(wiring, _system);
-        _handshakes = new Reception(wiring);
-        _gate = wiring.Machines.Gate();
+        _handshakes = new HandshakeTracker(wiring);
+        _gate = wiring.Machines.CreateFenceGate();
         _address = _system.Provider.DefaultAddress.ToString();
-        _header = LinkHead.Make(wiring, _address);
+        _header = PeerFrameHeader.Make(wiring, _address);
         _reportEvery = wiring.Settings.PingEvery / 4;
         var silence = wiring.Settings.PingEvery * wiring.Settings.SuspectAfter;
         _silenceTimeout = silence;
@@ -73,7 +73,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(Answered));
-        Timers.StartPeriodicTimer(nameof(LinkGreeting), LinkGreeting.Instance, TimeSpan.Zero, HelloEvery);
+        Timers.StartPeriodicTimer(nameof(HelloTick), HelloTick.Instance, TimeSpan.Zero, HelloEvery);
         PublishPeers();
         if (_wiring.View is { } view) Self.Tell(view);
     }
@@ -103,7 +103,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
                 _gate.OnMessage(m.From, m.Message, _wiring.Clock.Now, _effects);
                 ApplyEffects();
                 break;
-            case FromAbroad remote:
+            case FromRemoteCluster remote:
                 foreach (var received in remote.Messages)
                     if (_wiring.Machines.Admit(remote.Link, remote.From, received) is { IsNone: false } sender && _gate.Admits(sender, received, _effects)) _wiring.Deliver(sender, received);
                 ApplyEffects();
@@ -121,7 +121,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
                 OnRefusal(rejection.Bytes.Span);
                 break;
             case ClusterKeys:
-                _header = LinkHead.Make(_wiring, _address);
+                _header = PeerFrameHeader.Make(_wiring, _address);
                 break;
             case Answered answered:
                 OnDialResult(answered);
@@ -129,9 +129,9 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
             case Announce announce:
                 _announced = announce;
                 break;
-            case LinkGreeting:
+            case HelloTick:
                 _assembler.Expire(_wiring.Clock.Now);
-                if (_handshakes.MayGreet())
+                if (_handshakes.ShouldSendHello())
                     foreach (var peer in _peers.Values) SendHello(peer, wantsReply: _handshakes.IsQuiet);
                 if (_handshakes.Check())
                     foreach (var peer in _peers.Values) Disconnect(peer);
@@ -143,7 +143,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
 
     private void Enqueue(Effect.Send send)
     {
-        if (!_handshakes.IsQuiet && Abroad.IsOne(send.To)) _wiring.Abroad.Tell(send with { Message = _gate.Stamp(send.To, send.Message) });
+        if (!_handshakes.IsQuiet && RemoteCluster.IsRemoteNode(send.To)) _wiring.Abroad.Tell(send with { Message = _gate.Stamp(send.To, send.Message) });
         if (_handshakes.IsQuiet || Find(send.To) is not { } peer) return;
         if (peer.Waiting.Count == 0) _dirty.Add(peer);
         var at = peer.Waiting.Entries.Length;
@@ -261,9 +261,9 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         }
 
         if (!peer.IsMember) return;
-        _handshakes.OnGreeting(peer.Node, hello.HearsYou);
-        foreach (var (node, address) in hello.Whereabouts)
-            if (_peers.TryGetValue(node, out var other) && !other.HasSpoken && _addresses.IsUnlisted(node)) MoveTo(other, address);
+        _handshakes.OnHello(peer.Node, hello.HearsYou);
+        foreach (var (node, address) in hello.LearnedAddresses)
+            if (_peers.TryGetValue(node, out var other) && !other.HasIdentified && _addresses.IsUnlisted(node)) MoveTo(other, address);
         if (peer.Echo.OnGreeting(hello.HearsYou, _wiring.Clock.Now)) Reconnect(peer);
         if (hello.WantsReply) SendHello(peer, wantsReply: false);
         if (peer.HttpUrl != hello.HttpUrl)
@@ -303,7 +303,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         List<Message>? forCoordinator = null;
         foreach (var message in messages)
         {
-            if (!FenceGate.MaySpeak(message, peer.IsMember, peer.IsContact) || !_gate.Admits(from, message, _effects)) continue;
+            if (!FenceGate.IsSenderAllowed(message, peer.IsMember, peer.IsContact) || !_gate.Admits(from, message, _effects)) continue;
             // The coordinator has the busiest mailbox, so its messages are batched. The gate's are handled inline.
             var destination = message.RoomOf(out _);
             if (destination is MessageRoom.Gate or MessageRoom.FailureDetector) _gate.OnMessage(from, message, _wiring.Clock.Now, _effects);
@@ -362,7 +362,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
 
     // Only first-hand addresses are passed on.
     private List<KeyValuePair<NodeId, string>> LearnedAddresses() => [.. _peers.Values
-        .Where(p => p.HasSpoken && _addresses.IsUnlisted(p.Node)).Select(static p => KeyValuePair.Create(p.Node, p.Address))];
+        .Where(p => p.HasIdentified && _addresses.IsUnlisted(p.Node)).Select(static p => KeyValuePair.Create(p.Node, p.Address))];
 
     private void OnNewProcess(Peer peer, ReadOnlySpan<byte> address)
     {
@@ -397,7 +397,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
             else if (by is null) _rejections.NoteAddress(peer.Node, dialled, answered.Fault);
             else if (by == _address) _rejections.NoteAddress(peer.Node, dialled, "this node itself answers there");
             else if (answered.By!.System != answered.Called.System) _rejections.NoteAddress(peer.Node, dialled, $"the actor system {by} answers there");
-            else if (_peers.Values.FirstOrDefault(p => p != peer && p.HasSpoken && p.Address == by) is { } other)
+            else if (_peers.Values.FirstOrDefault(p => p != peer && p.HasIdentified && p.Address == by) is { } other)
                 _rejections.NoteAddress(peer.Node, dialled, $"{other.Node} answers there");
             else
             {
@@ -415,8 +415,8 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     }
 
     private void PublishPeers() => _wiring.Peers = _peers.Values
-        .Select(p => KeyValuePair.Create(p.Node, new PeerFacts(p.Address, p.HttpUrl)))
-        .Append(KeyValuePair.Create(_wiring.Self, new PeerFacts(_address, _wiring.HttpUrl)))
+        .Select(p => KeyValuePair.Create(p.Node, new PeerUrls(p.Address, p.HttpUrl)))
+        .Append(KeyValuePair.Create(_wiring.Self, new PeerUrls(_address, _wiring.HttpUrl)))
         .ToImmutableSortedDictionary();
 
     // ---- sender validation ----
@@ -427,14 +427,14 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     // Accepts only the current process of a member or former member. Rejections are logged on both nodes.
     private Peer? ValidateSender(ref WireReader reader, bool isHello = false)
     {
-        var header = LinkHead.Read(ref reader);
+        var header = PeerFrameHeader.Read(ref reader);
         if (reader.Failed)
         {
             _rejections.Note("a frame", "somebody", reader.Error!);
             return null;
         }
 
-        if (!_wiring.Keys.Takes(header.Cluster))
+        if (!_wiring.Keys.Accepts(header.Cluster))
         {
             if (isHello && Find(header.Node)?.Holder.Incarnation == header.Incarnation)
                 _wiring.Islands.Tell(new HelloRejected(header.Node));
@@ -477,11 +477,11 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
         Enqueue(new Effect.Send(peer.Node, new Ping(0)));
     }
 
-    private Peer? Reject(in LinkHead header, bool isHello, string reason)
+    private Peer? Reject(in PeerFrameHeader header, bool isHello, string reason)
     {
         var address = Encoding.UTF8.GetString(header.Address);
         // A node that is waiting to be joined is harmless, so it is not listed as rejected.
-        if (isHello && reason != NotAMember) _handshakes.OnStranger(
+        if (isHello && reason != NotAMember) _handshakes.OnPeerRejected(
             header.Node, address, reason.EndsWith(address, StringComparison.Ordinal) ? "another process has its name and that address" : reason);
         if (isHello && address != _address)
             _addresses.LinkAt(address).Tell(new LinkRefusal(WithHeader(writer =>
@@ -496,15 +496,15 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     private void OnRefusal(ReadOnlySpan<byte> bytes)
     {
         var reader = new WireReader(bytes);
-        var header = LinkHead.Read(ref reader);
+        var header = PeerFrameHeader.Read(ref reader);
         var reason = reader.Text(MaxReasonBytes);
         var clusterId = reader.Remaining > 0 ? reader.Text(MaxReasonBytes) : "";
         if (reader.Failed) return;
         var by = $"{header.Node} at {Encoding.UTF8.GetString(header.Address)}";
         // The rejection is for another process that claims this node's name and address. This relies on the wording of
         // the "name is taken" reason, which must end with the address in every release.
-        if (reason.EndsWith(_address, StringComparison.Ordinal)) _rejections.NoteNamesake(by);
-        else _rejections.NoteOwn(by, Find(header.Node) is { IsMember: true }
-            ? _handshakes.OnRefusal(header.Node, reason, header.Cluster, clusterId) : reason);
+        if (reason.EndsWith(_address, StringComparison.Ordinal)) _rejections.NoteDuplicateName(by);
+        else _rejections.NoteRejectedByPeer(by, Find(header.Node) is { IsMember: true }
+            ? _handshakes.OnRejection(header.Node, reason, header.Cluster, clusterId) : reason);
     }
 }

@@ -14,11 +14,11 @@ namespace Dynamo.Actors;
 /// Every frame carries it, because either side may reconnect at any time. It guards against misconfiguration and is
 /// not authentication, which is left to TLS and the network.
 /// </remarks>
-internal readonly ref struct LinkHead
+internal readonly ref struct PeerFrameHeader
 {
     private const int MaxAddressBytes = 400;
 
-    private LinkHead(ulong cluster, ulong identity, ulong incarnation, NodeId node, ReadOnlySpan<byte> address)
+    private PeerFrameHeader(ulong cluster, ulong identity, ulong incarnation, NodeId node, ReadOnlySpan<byte> address)
     {
         Cluster = cluster;
         Identity = identity;
@@ -42,7 +42,7 @@ internal readonly ref struct LinkHead
     public static byte[] Make(NodeWiring wiring, string address)
     {
         var writer = new WireWriter();
-        writer.Fixed64(wiring.Keys.Shown);
+        writer.Fixed64(wiring.Keys.PrimaryHash);
         writer.Fixed64(wiring.Identity.Identity);
         writer.Fixed64(wiring.Identity.Incarnation);
         writer.Text(wiring.Self.Name);
@@ -51,14 +51,14 @@ internal readonly ref struct LinkHead
     }
 
     /// <summary>Reads a header; the reader fails if it is invalid.</summary>
-    public static LinkHead Read(ref WireReader from)
+    public static PeerFrameHeader Read(ref WireReader from)
     {
         var cluster = from.Fixed64();
         var identity = from.Fixed64();
         var incarnation = from.Fixed64();
         var node = from.Node();
         if (node.IsNone || incarnation == 0) from.Fail("The head names no sender.");
-        return new LinkHead(cluster, identity, incarnation, node, from.Bytes(MaxAddressBytes));
+        return new PeerFrameHeader(cluster, identity, incarnation, node, from.Bytes(MaxAddressBytes));
     }
 }
 
@@ -68,10 +68,10 @@ internal readonly ref struct LinkHead
 /// <param name="HttpUrl">Its HTTP URL; "" for none.</param>
 /// <param name="WantsReply">Whether it requests a hello in return.</param>
 /// <param name="HearsYou">Whether it has recently heard from the receiver; see <see cref="Echo"/>.</param>
-/// <param name="Whereabouts">The addresses of nodes that are not in the configuration.</param>
+/// <param name="LearnedAddresses">The addresses of nodes that are not in the configuration.</param>
 internal sealed record Hello(
     string Process, string Island, string HttpUrl, bool WantsReply, bool HearsYou,
-    IReadOnlyCollection<KeyValuePair<NodeId, string>> Whereabouts)
+    IReadOnlyCollection<KeyValuePair<NodeId, string>> LearnedAddresses)
 {
     private const int MaxTextBytes = 500;
 
@@ -82,7 +82,7 @@ internal sealed record Hello(
         to.Text(HttpUrl);
         to.Bool(WantsReply);
         to.Bool(HearsYou);
-        AddressBook.Write(to, Whereabouts);
+        AddressBook.Write(to, LearnedAddresses);
     }
 
     public static Hello Read(ref WireReader from) => new(
@@ -118,9 +118,9 @@ internal sealed class LinkFlush : INoSerializationVerificationNeeded
 }
 
 /// <summary>The timer message for sending a hello to every peer.</summary>
-internal sealed class LinkGreeting : INoSerializationVerificationNeeded
+internal sealed class HelloTick : INoSerializationVerificationNeeded
 {
-    public static readonly LinkGreeting Instance = new();
+    public static readonly HelloTick Instance = new();
 }
 
 /// <summary>Classifies messages between nodes as request or background traffic.</summary>

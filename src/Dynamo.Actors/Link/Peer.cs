@@ -38,7 +38,7 @@ internal sealed class Peer(NodeId node, TimeSpan silenceTimeout, TimeSpan echoTi
     public bool HoldsRequests { get; set; }
 
     /// <summary>Whether a message from it has been accepted, so that its address is first-hand.</summary>
-    public bool HasSpoken => Holder.Incarnation != 0;
+    public bool HasIdentified => Holder.Incarnation != 0;
 
     /// <summary>The time at which its activity was last reported to the failure detector.</summary>
     public Instant Reported { get; set; }

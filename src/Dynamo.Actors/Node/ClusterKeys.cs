@@ -24,13 +24,13 @@ internal sealed class ClusterKeys : INoSerializationVerificationNeeded
     }
 
     /// <summary>The hash of the primary key, which is sent in every header.</summary>
-    public ulong Shown => _hashes[0];
+    public ulong PrimaryHash => _hashes[0];
 
     /// <summary>The codec that creates contexts with the primary key and reads those of any key.</summary>
     public ContextCodec Contexts { get; }
 
     /// <summary>Returns whether a header's hash matches one of the keys.</summary>
-    public bool Takes(ulong hash) => Array.IndexOf(_hashes, hash) >= 0;
+    public bool Accepts(ulong hash) => Array.IndexOf(_hashes, hash) >= 0;
 
     /// <summary>Returns whether any of the given keys is already accepted.</summary>
     public bool SharesOneOf(string[] keys) => _keys.Intersect(keys).Any();
@@ -43,25 +43,25 @@ internal sealed class ClusterKeys : INoSerializationVerificationNeeded
 internal sealed class ClusterKeyFile
 {
     private readonly NodeWiring _wiring;
-    private readonly RenewedFile<string[]>? _file;
+    private readonly ReloadableFile<string[]>? _file;
 
     /// <summary>Loads the file at once, because it may have changed since the configuration was read.</summary>
     public ClusterKeyFile(NodeWiring wiring)
     {
         _wiring = wiring;
         if (wiring.Options.ClusterKeyFile is not { Length: > 0 } path) return;
-        _file = RenewedFile<string[]>.Open(path, Read, out _);
-        if (_file is not null) wiring.Keys = new ClusterKeys(wiring.Founding, _file.Now);
+        _file = ReloadableFile<string[]>.Open(path, Read, out _);
+        if (_file is not null) wiring.Keys = new ClusterKeys(wiring.Founding, _file.Current);
     }
 
     /// <summary>Reloads the file if it has changed. Call this once a second.</summary>
     public void Check()
     {
         if (_file?.Check() is not { } error) return;
-        var keys = _file.Now.Length == 1 ? "the key" : $"the first of the {_file.Now.Length} keys";
-        _wiring.LogRenewed(_file.Path, error, $"This node shows {keys} of {_file.Path} to the others, and takes {(_file.Now.Length == 1 ? "no other" : "all of them")}.");
+        var keys = _file.Current.Length == 1 ? "the key" : $"the first of the {_file.Current.Length} keys";
+        _wiring.LogRenewed(_file.Path, error, $"This node shows {keys} of {_file.Path} to the others, and takes {(_file.Current.Length == 1 ? "no other" : "all of them")}.");
         if (error.Length > 0) return;
-        _wiring.Keys = new ClusterKeys(_wiring.Founding, _file.Now);
+        _wiring.Keys = new ClusterKeys(_wiring.Founding, _file.Current);
         _wiring.Link.Tell(_wiring.Keys, ActorRefs.NoSender);
         _wiring.Coordinator.Tell(_wiring.Keys, ActorRefs.NoSender);
     }

@@ -18,7 +18,7 @@ internal sealed record FromNodeBatch(NodeId From, IReadOnlyList<Message> Message
 internal sealed record ToNodes(IReadOnlyList<Effect.Send> Messages) : INoSerializationVerificationNeeded;
 
 /// <summary>A client request and the receiver of its outcome.</summary>
-internal sealed record Ask(ClientRequest Request, IAnswer Answer) : INoSerializationVerificationNeeded
+internal sealed record Ask(ClientRequest Request, IOutcomeReceiver Answer) : INoSerializationVerificationNeeded
 {
     /// <summary>The time of arrival at the node; null if it was not recorded.</summary>
     public Instant? At { get; init; }
@@ -31,17 +31,17 @@ internal sealed record Ask(ClientRequest Request, IAnswer Answer) : INoSerializa
 internal sealed record AskBatch(IReadOnlyList<Ask> Requests) : INoSerializationVerificationNeeded;
 
 /// <summary>A request for the next page of a listing.</summary>
-internal sealed record ReadOn(PagesAnswer Listing) : INoSerializationVerificationNeeded;
+internal sealed record ReadNextPage(PagesAnswer Listing) : INoSerializationVerificationNeeded;
 
 /// <summary>The cancellation of a listing.</summary>
-internal sealed record LeaveListing(PagesAnswer Listing) : INoSerializationVerificationNeeded;
+internal sealed record CancelNodeListing(PagesAnswer Listing) : INoSerializationVerificationNeeded;
 
 /// <summary>The completion of a state machine's write.</summary>
 /// <remarks><c>Owner</c> is the actor instance that issued it, so that a restarted actor can ignore it.</remarks>
 internal sealed record Written(object Owner, WriteId Id, WriteResult Result) : INoSerializationVerificationNeeded;
 
 /// <summary>A hint was stored here for <paramref name="Owner"/>.</summary>
-internal sealed record HintWaits(NodeId Owner) : INoSerializationVerificationNeeded;
+internal sealed record HintPending(NodeId Owner) : INoSerializationVerificationNeeded;
 
 /// <summary>A notice to the failure detector that a message arrived from a node.</summary>
 internal sealed record Heard(NodeId Node) : INoSerializationVerificationNeeded;
@@ -66,21 +66,21 @@ internal sealed class CheckLink : INoSerializationVerificationNeeded
 internal sealed record RepairProgress(ProgressAnswer Answer) : INoSerializationVerificationNeeded;
 
 /// <summary>The receiver of a request's outcome; a listing delivers one outcome per page.</summary>
-internal interface IAnswer
+internal interface IOutcomeReceiver
 {
-    void Give(Outcome outcome);
+    void Complete(Outcome outcome);
 }
 
 /// <summary>A caller in this process that awaits one outcome.</summary>
 /// <param name="ended">An optional callback, invoked once the outcome is set.</param>
-internal sealed class TaskAnswer(Action<IAnswer>? ended = null) : IAnswer
+internal sealed class TaskAnswer(Action<IOutcomeReceiver>? ended = null) : IOutcomeReceiver
 {
     // Keeps the caller's continuation off the coordinator's thread.
     private readonly TaskCompletionSource<Outcome> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<Outcome> Task => _source.Task;
 
-    public void Give(Outcome outcome)
+    public void Complete(Outcome outcome)
     {
         if (_source.TrySetResult(outcome)) ended?.Invoke(this);
     }
@@ -88,12 +88,12 @@ internal sealed class TaskAnswer(Action<IAnswer>? ended = null) : IAnswer
 
 /// <summary>The receiver of a listing's pages.</summary>
 /// <param name="take">Called with each page on the coordinator's thread, which it must not block.</param>
-internal sealed class PagesAnswer(Action<Outcome> take) : IAnswer
+internal sealed class PagesAnswer(Action<Outcome> take) : IOutcomeReceiver
 {
     /// <summary>The request id; accessed only by the coordinator.</summary>
     public RequestId Request { get; set; }
 
-    public void Give(Outcome outcome) => take(outcome);
+    public void Complete(Outcome outcome) => take(outcome);
 }
 
 /// <summary>A caller in this process that awaits the progress of anti-entropy.</summary>
@@ -109,9 +109,9 @@ internal sealed class ProgressAnswer
 
 /// <summary>Returns an outcome to a remote client through the gateway, and releases its admission slot.</summary>
 /// <remarks><c>limiter</c> is null for a listing, which holds no slot.</remarks>
-internal sealed class GatewayAnswer(IActorRef gateway, IActorRef client, ulong correlation, RequestLimiter? limiter) : IAnswer
+internal sealed class GatewayAnswer(IActorRef gateway, IActorRef client, ulong correlation, RequestLimiter? limiter) : IOutcomeReceiver
 {
-    public void Give(Outcome outcome)
+    public void Complete(Outcome outcome)
     {
         limiter?.Leave();
         gateway.Tell(new ClientOutcome(client, correlation, outcome));

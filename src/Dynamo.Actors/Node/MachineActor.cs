@@ -91,7 +91,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
                 case ClusterView view:
                     machine.OnView(view, now, Effects);
                     break;
-                case HintWaits hint:
+                case HintPending hint:
                     machine.OnHint(hint.Owner, now, Effects);
                     break;
                 default:

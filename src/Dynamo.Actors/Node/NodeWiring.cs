@@ -13,8 +13,8 @@ internal sealed class NodeWiring : IMailboxes
 {
     private readonly Ring _initialRing;
     private volatile ClusterView? _view;
-    private volatile ImmutableSortedDictionary<NodeId, PeerFacts> _peers =
-        ImmutableSortedDictionary<NodeId, PeerFacts>.Empty;
+    private volatile ImmutableSortedDictionary<NodeId, PeerUrls> _peers =
+        ImmutableSortedDictionary<NodeId, PeerUrls>.Empty;
 
     private volatile ClusterKeys _keys = null!;
     private volatile string _httpUrl = "", _remoteClusterError = "";
@@ -37,7 +37,7 @@ internal sealed class NodeWiring : IMailboxes
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
         Keys = new ClusterKeys(options.Founding, [options.ClusterKey, .. options.OtherClusterKeys]);
         Requests = new RequestLimiter(this);
-        Machines = new NodeMachines(options.Self, options.Founding, store, options.Settings, Entropy) { View = () => View, Share = () => BackgroundShare };
+        Machines = new NodeMachines(options.Self, options.Founding, store, options.Settings, Entropy) { View = () => View, BackgroundShare = () => BackgroundShare };
     }
 
     public DynamoActorOptions Options { get; }
@@ -117,7 +117,7 @@ internal sealed class NodeWiring : IMailboxes
     }
 
     /// <summary>The nodes' addresses, as known to <see cref="LinkActor"/>.</summary>
-    public ImmutableSortedDictionary<NodeId, PeerFacts> Peers
+    public ImmutableSortedDictionary<NodeId, PeerUrls> Peers
     {
         get => _peers;
         set => _peers = value;
@@ -149,7 +149,7 @@ internal sealed class NodeWiring : IMailboxes
     }
 
     /// <summary>The connection errors while no node of the linked cluster is reachable; otherwise "".</summary>
-    public string AbroadTrouble
+    public string RemoteClusterError
     {
         get => _remoteClusterError;
         set => _remoteClusterError = value;
@@ -197,23 +197,23 @@ internal sealed class NodeWiring : IMailboxes
             if (effect is Effect.Observe observe) Observe(observe.Observation);
     }
 
-    void IMailboxes.TellReplica(PartitionId partition, NodeId from, Message message) => Replicas.Tell(new ReplicaInput(partition, from, message));
+    void IMailboxes.SendToReplica(PartitionId partition, NodeId from, Message message) => Replicas.Tell(new ReplicaInput(partition, from, message));
 
-    void IMailboxes.Tell(Machine machine, NodeId from, Message message) => ActorOf(machine).Tell(new FromNode(from, message));
+    void IMailboxes.Send(MachineKind machine, NodeId from, Message message) => ActorOf(machine).Tell(new FromNode(from, message));
 
-    void IMailboxes.Tell(Machine machine, ClusterView view) => ActorOf(machine).Tell(view);
+    void IMailboxes.Send(MachineKind machine, ClusterView view) => ActorOf(machine).Tell(view);
 
-    void IMailboxes.TellOfHint(Machine machine, NodeId owner) => ActorOf(machine).Tell(new HintWaits(owner));
+    void IMailboxes.NotifyHintStored(MachineKind machine, NodeId owner) => ActorOf(machine).Tell(new HintPending(owner));
 
-    private IActorRef ActorOf(Machine machine) => machine switch
+    private IActorRef ActorOf(MachineKind machine) => machine switch
     {
-        Machine.Gate => Link,
-        Machine.Ring => RingActor,
-        Machine.Coordinator => Coordinator,
-        Machine.HintMailbox => Handoff,
-        Machine.Sync => Sync,
-        Machine.Rehoming => Rehoming,
-        Machine.Reaper => Reaper,
+        MachineKind.Gate => Link,
+        MachineKind.Ring => RingActor,
+        MachineKind.Coordinator => Coordinator,
+        MachineKind.HintMailbox => Handoff,
+        MachineKind.Sync => Sync,
+        MachineKind.Rehoming => Rehoming,
+        MachineKind.Reaper => Reaper,
         _ => Lister,
     };
 
@@ -232,11 +232,11 @@ internal sealed class NodeWiring : IMailboxes
     public ImmutableSortedDictionary<string, long> Counters() => Telemetry.Counters();
 
     /// <summary>Wraps a newly arrived request with its arrival time and trace activity.</summary>
-    public Ask Ask(ClientRequest request, IAnswer answer) =>
+    public Ask Ask(ClientRequest request, IOutcomeReceiver answer) =>
         new(request, answer) { At = Clock.Now, Activity = Telemetry.Arrived(request) };
 }
 
 /// <summary>A node's addresses.</summary>
 /// <param name="Address">Its actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</param>
 /// <param name="HttpUrl">Its HTTP address, "" when not known.</param>
-internal sealed record PeerFacts(string Address, string HttpUrl);
+internal sealed record PeerUrls(string Address, string HttpUrl);

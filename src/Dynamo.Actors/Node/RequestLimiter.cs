@@ -19,7 +19,7 @@ internal sealed class RequestLimiter(NodeWiring wiring)
     }
 
     /// <summary>Returns and counts the rejection that a request would get now; null if it would be admitted.</summary>
-    public Overloaded? Refusal() => Volatile.Read(ref _inFlight) < Volatile.Read(ref _limit) ? null : Reject();
+    public Overloaded? PeekRejection() => Volatile.Read(ref _inFlight) < Volatile.Read(ref _limit) ? null : Reject();
 
     /// <summary>Returns a rejection, or null if the request is admitted and must call <see cref="Leave"/>.</summary>
     public Overloaded? Enter()

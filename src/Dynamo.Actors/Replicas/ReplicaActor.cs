@@ -10,7 +10,7 @@ internal sealed class ReplicaActor : MachineActor
     private readonly Replica _replica;
 
     public ReplicaActor(NodeWiring wiring, PartitionId partition)
-        : this(wiring, wiring.Machines.Replica(partition))
+        : this(wiring, wiring.Machines.CreateReplica(partition))
     {
     }
 
@@ -82,7 +82,7 @@ internal sealed class ReplicaRouter(NodeWiring wiring) : UntypedActor
     private IActorRef Create(PartitionId partition)
     {
         var replica = Context.ActorOf(
-            DynamoRoot.OfRequests(Props.Create(() => new ReplicaActor(wiring, partition))), partition.ToString());
+            DynamoRoot.OnRequestDispatcher(Props.Create(() => new ReplicaActor(wiring, partition))), partition.ToString());
         wiring.Replicas.Add(partition, replica);
         return replica;
     }

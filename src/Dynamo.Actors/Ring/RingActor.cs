@@ -5,10 +5,10 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>Hosts <see cref="RingKeeper"/>, which maintains the membership and publishes the cluster view.</summary>
+/// <summary>Hosts <see cref="ClusterViewManager"/>, which maintains the membership and publishes the cluster view.</summary>
 internal sealed class RingActor : MachineActor
 {
-    private readonly RingKeeper _ring;
+    private readonly ClusterViewManager _ring;
     private readonly TaskCompletionSource _ready;
     private readonly Dictionary<RequestId, TaskCompletionSource<string>> _pendingUpdates = [];
 
@@ -19,7 +19,7 @@ internal sealed class RingActor : MachineActor
     {
     }
 
-    private RingActor(NodeWiring wiring, TaskCompletionSource ready, RingKeeper ring)
+    private RingActor(NodeWiring wiring, TaskCompletionSource ready, ClusterViewManager ring)
         : base(wiring, ring) => (_ready, _ring) = (ready, ring);
 
     protected override void PreStart()
@@ -42,7 +42,7 @@ internal sealed class RingActor : MachineActor
             case ClusterVerdict verdict:
                 _ring.OnVerdict(verdict.Node, verdict.Verdict, Effects);
                 return true;
-            case Unaccepted unaccepted:
+            case AcceptanceChanged unaccepted:
                 OnRefusal(unaccepted.Refusal);
                 return true;
             case SetProperties set:
@@ -67,11 +67,11 @@ internal sealed class RingActor : MachineActor
         Wiring.StartsOver.TrySetResult(first);
     }
 
-    private static RingKeeper LoadRing(NodeWiring wiring, TaskCompletionSource ready)
+    private static ClusterViewManager LoadRing(NodeWiring wiring, TaskCompletionSource ready)
     {
         try
         {
-            return wiring.Machines.Ring();
+            return wiring.Machines.CreateViewManager();
         }
         catch (StoreFailedException fault)
         {
@@ -85,8 +85,8 @@ internal sealed class RingActor : MachineActor
 
     private void OnRefusal(string rejection)
     {
-        var before = _ring.Refusal;
-        _ring.OnRefusal(rejection, Effects);
+        var before = _ring.Rejection;
+        _ring.OnRejection(rejection, Effects);
         if (_ring.Membership.State.Absence.Length > 0 || (rejection.Length > 0) == (before.Length > 0)) return;
         if (rejection.Length > 0) Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", $"{rejection} It takes no requests.");
         else Wiring.Log(EventLevel.Info, EventNames.NotAccepted, "dynamo.ring", $"{Wiring.Self} is accepted, and takes requests again.");
@@ -94,7 +94,7 @@ internal sealed class RingActor : MachineActor
 }
 
 /// <summary>A callback that reads or changes the membership on the ring actor's thread.</summary>
-internal sealed record AskMembership(Action<RingKeeper, Effects> Answer) : INoSerializationVerificationNeeded;
+internal sealed record AskMembership(Action<ClusterViewManager, Effects> Answer) : INoSerializationVerificationNeeded;
 
 /// <summary>A snapshot of one node's view of the membership.</summary>
 /// <param name="History">All committed changes.</param>
@@ -104,6 +104,6 @@ internal sealed record AskMembership(Action<RingKeeper, Effects> Answer) : INoSe
 public sealed record MembershipNow(
     MembershipHistory History, RingState Rings, ImmutableArray<Standing> Standings, ImmutableArray<MembershipChange> Staged)
 {
-    internal static MembershipNow Of(RingKeeper ring) =>
+    internal static MembershipNow Of(ClusterViewManager ring) =>
         new(ring.Membership.History, ring.Membership.State, [.. ring.Membership.Standings], ring.Membership.StagedBy(ring.View));
 }

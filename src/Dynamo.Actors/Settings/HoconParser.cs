@@ -203,7 +203,7 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
         if (++Depth > MaxDepth) throw SyntaxError(at, $"groups and lists are more than {MaxDepth} deep.");
     }
 
-    private HoconException SyntaxError(int at, string message) => new(source.Blame(at, message));
+    private HoconException SyntaxError(int at, string message) => new(source.FormatError(at, message));
 
     private string Excerpt(int start)
     {

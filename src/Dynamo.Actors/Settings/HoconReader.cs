@@ -10,15 +10,15 @@ namespace Dynamo.Actors;
 internal sealed partial class HoconReader(List<string> errors)
 {
     /// <summary>The most characters that all texts may have together: a thousand members take a tenth of it.</summary>
-    public const int Longest = 512 * 1024;
+    public const int MaxLength = 512 * 1024;
 
     /// <summary>The most mistakes that are shown with their places, each of which has to be counted out.</summary>
-    public const int MostErrors = 50;
+    public const int MaxErrors = 50;
 
     private const int MaxIncludeDepth = 16;
     private readonly HoconObject _root = new();
     private readonly Stack<string> _including = new();
-    private int _left = Longest;
+    private int _left = MaxLength;
 
     /// <summary>Adds a text.</summary>
     public void Add(HoconSource source) => CollectErrors(() => Add(source, _root, 0));
@@ -57,7 +57,7 @@ internal sealed partial class HoconReader(List<string> errors)
     public static HoconValue ValueOf(HoconSource source)
     {
         var value = new Setting();
-        if (source.Text.Length > Longest) throw new HoconException($"{source.Name} has more than {Longest >> 10} KiB.");
+        if (source.Text.Length > MaxLength) throw new HoconException($"{source.Name} has more than {MaxLength >> 10} KiB.");
         new HoconParser(source, null).ReadInto(value);
         return value;
     }
@@ -85,9 +85,9 @@ internal sealed partial class HoconReader(List<string> errors)
     private void Include(HoconParser from, string file, int at, HoconObject group)
     {
         var path = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(from.Source.Name)) ?? "", PathSetting.Read(file, file, out var pathError));
-        if (pathError.Length > 0) throw new HoconException(from.Source.Blame(at, $"the file {pathError}"));
-        if (_including.Count == MaxIncludeDepth) throw new HoconException(from.Source.Blame(at, $"files include each other more than {MaxIncludeDepth} deep."));
-        if (Read(path, out var error) is not { } text) throw new HoconException(from.Source.Blame(at, $"{path} cannot be read: {error}"));
+        if (pathError.Length > 0) throw new HoconException(from.Source.FormatError(at, $"the file {pathError}"));
+        if (_including.Count == MaxIncludeDepth) throw new HoconException(from.Source.FormatError(at, $"files include each other more than {MaxIncludeDepth} deep."));
+        if (Read(path, out var error) is not { } text) throw new HoconException(from.Source.FormatError(at, $"{path} cannot be read: {error}"));
         _including.Push(path);
         Add(text, group, from.Depth);
         _including.Pop();
@@ -104,7 +104,7 @@ internal sealed partial class HoconReader(List<string> errors)
             var length = file.ReadAtLeast(saved, saved.Length, throwOnEndOfStream: false);
             var text = SavedText.Decode(saved.AsSpan(0, length));
             _left -= text.Length;
-            if (_left < 0) throw new HoconException($"The configuration file {path} is too long: all together may have {Longest >> 10} KiB.");
+            if (_left < 0) throw new HoconException($"The configuration file {path} is too long: all together may have {MaxLength >> 10} KiB.");
             return new HoconSource(path, text);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
@@ -303,7 +303,7 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
 
     private void AddError(HoconSource source, int at, string message)
     {
-        if (errors.Count < HoconReader.MostErrors) errors.Add(source.Blame(at, message));
+        if (errors.Count < HoconReader.MaxErrors) errors.Add(source.FormatError(at, message));
     }
 
     // A group on top of another: what both say is said by the second.
@@ -333,7 +333,7 @@ internal sealed partial record HoconSource(string Name, string Text)
     /// <summary>The sentence behind file, line and column, and the line below it with a mark under the column.</summary>
     /// <param name="at">Where in the text it is.</param>
     /// <param name="message">What is wrong.</param>
-    public string Blame(int at, string message)
+    public string FormatError(int at, string message)
     {
         at = Math.Min(at, Text.Length);
         var start = at;

@@ -221,7 +221,7 @@ public sealed record NodeConfig
         var file = reader.File("dynamo.cluster.key-file");
         if (file.Length == 0) return ([key], "");
         if (key.Length > 0) errors.Add("dynamo.cluster.key and dynamo.cluster.key-file are both set; one of them says what the key is.");
-        if (RenewedFile<string[]>.Open(file, SecretLines.Keys, out var error) is { } held) return (held.Now, file);
+        if (ReloadableFile<string[]>.Open(file, SecretLines.Keys, out var error) is { } held) return (held.Current, file);
         errors.Add($"dynamo.cluster.key-file is \"{file}\", which {error}.");
         return ([key], "");
     }

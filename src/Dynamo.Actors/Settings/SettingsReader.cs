@@ -181,8 +181,8 @@ internal sealed class SettingsReader(Config config, List<string> errors)
 
     private void Blame(HoconValue? value, string message)
     {
-        if (errors.Count >= HoconReader.MostErrors) return;
-        if (value is Setting { Source: { } source } setting) message = source.Blame(setting.At, message);
+        if (errors.Count >= HoconReader.MaxErrors) return;
+        if (value is Setting { Source: { } source } setting) message = source.FormatError(setting.At, message);
         if (!errors.Contains(message)) errors.Add(message);
     }
 

@@ -16,7 +16,7 @@ internal sealed class BackupRotation
 {
     private const string KeptName = "dynamo-backup.kept";
     private readonly string _folder;
-    private readonly GatheredCluster _before, _after;
+    private readonly BackupClusterFile _before, _after;
     private readonly Dictionary<string, string> _recordedIds = [];
     private readonly List<StagedBackup> _staged = [];
     private readonly bool _force;
@@ -25,20 +25,20 @@ internal sealed class BackupRotation
 
     /// <summary>Reads the store ids that a backup directory records, creating the directory if necessary.</summary>
     /// <exception cref="CommandFailure">The directory holds the backups of another cluster.</exception>
-    public BackupRotation(string folder, ClusterAnswer cluster, bool force)
+    public BackupRotation(string folder, ClusterResponse cluster, bool force)
     {
         (_folder, _force) = (folder, force);
-        _after = new GatheredCluster(cluster.Name, cluster.Id, [.. cluster.Members.Select(static m => m.Name)]);
-        _before = GatheredCluster.Read(folder) ?? _after;
+        _after = new BackupClusterFile(cluster.Name, cluster.Id, [.. cluster.Members.Select(static m => m.Name)]);
+        _before = BackupClusterFile.Read(folder) ?? _after;
         if (_before.Id != cluster.Id)
             throw new CommandFailure(
                 ExitCode.Usage,
                 $"{folder} contains the backups of another cluster, {_before.Name}. Use a separate directory for each cluster.");
 
         PrivateFiles.CreateDirectory(folder);
-        foreach (var node in _before.Members.Union(_after.Members).Where(Gathering.IsDirectoryName))
+        foreach (var node in _before.Members.Union(_after.Members).Where(BackupDownloader.IsDirectoryName))
         {
-            var backup = GatheredBackup.Recover(folder, node);
+            var backup = StagedNodeBackup.Recover(folder, node);
             if (BackupStore.IdOf(backup, BackupManifest.TryRead(backup)) is { } id) _recordedIds.Add(node, id);
         }
 
@@ -48,7 +48,7 @@ internal sealed class BackupRotation
 
     /// <summary>Adds a downloaded backup, and returns those that were committed as a result.</summary>
     /// <exception cref="CommandFailure">The node is refilling, and the run is not forced.</exception>
-    public IReadOnlyList<GatheredNode> Add(StagedBackup staged)
+    public IReadOnlyList<NodeBackupResult> Add(StagedBackup staged)
     {
         var manifest = staged.Manifest;
         if (manifest.Refilling && !_force)
@@ -88,13 +88,13 @@ internal sealed class BackupRotation
         previous is { StoreId: not null } && previous.StoreId == next.StoreId
         && previous.RestoredAt == next.RestoredAt && (previous.Refilling || !next.Refilling);
 
-    private GatheredNode Commit(StagedBackup staged)
+    private NodeBackupResult Commit(StagedBackup staged)
     {
         var (manifest, previous) = (staged.Manifest, Path.Combine(_folder, staged.Node));
         var keeps = Directory.Exists(previous) && !Supersedes(manifest, BackupManifest.TryRead(previous));
         var keptIn = keeps ? Keep(staged.Node) : null;
         staged.Files.Commit();
-        return new GatheredNode(
+        return new NodeBackupResult(
             staged.Node, manifest.Files.Sum(static file => file.Bytes), staged.BytesSent, manifest.Records,
             manifest.TakenAt, manifest.StoreId, manifest.Refilling, keptIn);
     }
@@ -130,4 +130,4 @@ internal sealed class BackupRotation
 /// <param name="Files">The staged files.</param>
 /// <param name="Manifest">The manifest.</param>
 /// <param name="BytesSent">The number of bytes that were transferred.</param>
-internal sealed record StagedBackup(string Node, GatheredBackup Files, BackupManifest Manifest, long BytesSent);
+internal sealed record StagedBackup(string Node, StagedNodeBackup Files, BackupManifest Manifest, long BytesSent);

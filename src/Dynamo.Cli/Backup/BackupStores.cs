@@ -172,7 +172,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
         var rows = new List<DataRow>();
         store.ReadRows(partition, key, null, [], int.MaxValue, long.MaxValue, (name, record) =>
         {
-            var path = name[key.PathAt..].ToArray();
+            var path = name[key.PathOffset..].ToArray();
             if (record.IsEmpty) corrupt.Add(path);
             else rows.Add(new DataRow(path, RecordCodec.OfBytes(record.ToArray())));
         });

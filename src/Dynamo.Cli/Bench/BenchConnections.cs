@@ -19,13 +19,13 @@ internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
     private volatile bool _timedOut;
 
     /// <inheritdoc/>
-    public abstract ValueTask<Ending> Get(long key);
+    public abstract ValueTask<BenchOutcome> Get(long key);
 
     /// <inheritdoc/>
-    public abstract ValueTask<Ending> Put(long key, bool asRead);
+    public abstract ValueTask<BenchOutcome> Put(long key, bool asRead);
 
     /// <inheritdoc/>
-    public void GiveUp(long before)
+    public void TimeOutIfStartedBefore(long before)
     {
         var startedAt = Volatile.Read(ref _startedAt);
         if (startedAt == 0 || startedAt > before) return;
@@ -37,7 +37,7 @@ internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
     public void Dispose() => _socket?.Dispose();
 
     /// <summary>Sends a request and reads its response.</summary>
-    protected async ValueTask<Ending> RoundTrip(ReadOnlyMemory<byte> request, bool keepContext)
+    protected async ValueTask<BenchOutcome> RoundTrip(ReadOnlyMemory<byte> request, bool keepContext)
     {
         _timedOut = false;
         Volatile.Write(ref _startedAt, Stopwatch.GetTimestamp());
@@ -50,7 +50,7 @@ internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException or IOException)
         {
             Close();
-            return _timedOut ? Ending.TimedOut : Ending.Failed;
+            return _timedOut ? BenchOutcome.TimedOut : BenchOutcome.Failed;
         }
         finally
         {
@@ -59,7 +59,7 @@ internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
     }
 
     /// <summary>Reads a response, and optionally keeps its context for the next put.</summary>
-    protected abstract ValueTask<Ending> Receive(Socket socket, bool keepContext);
+    protected abstract ValueTask<BenchOutcome> Receive(Socket socket, bool keepContext);
 
     /// <summary>Closes the socket, so that the next operation reconnects.</summary>
     protected void Close()
@@ -91,14 +91,14 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, strin
     private byte[] _context = [];
 
     /// <inheritdoc/>
-    public override ValueTask<Ending> Get(long key)
+    public override ValueTask<BenchOutcome> Get(long key)
     {
         var length = Write(0, $"GET /buckets/{target.Bucket}/keys/{key:d10} HTTP/1.1\r\n{head}Accept: */*\r\n\r\n");
         return RoundTrip(_out.AsMemory(0, length), keepContext: true);
     }
 
     /// <inheritdoc/>
-    public override ValueTask<Ending> Put(long key, bool asRead)
+    public override ValueTask<BenchOutcome> Put(long key, bool asRead)
     {
         if (!asRead) _context = [];
         var need = 1024 + _context.Length + _value.Length;
@@ -119,7 +119,7 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, strin
     private int Write(int at, string text) => at + Encoding.ASCII.GetBytes(text, 0, text.Length, _out, at);
 
     /// <inheritdoc/>
-    protected override async ValueTask<Ending> Receive(Socket socket, bool keepContext)
+    protected override async ValueTask<BenchOutcome> Receive(Socket socket, bool keepContext)
     {
         var (filled, end) = (0, -1);
         while (end < 0)
@@ -163,8 +163,8 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, strin
                 response.Context = (at + line.Length - value.Length)..(at + line.Length);
             else if (Ascii.EqualsIgnoreCase(name, "Connection"u8) && Ascii.EqualsIgnoreCase(value, "close"u8))
                 response.MustClose = true;
-            else if (response.Ending == Ending.Unavailable && Ascii.EqualsIgnoreCase(name, "Retry-After"u8))
-                response.Ending = Ending.Refused;
+            else if (response.Ending == BenchOutcome.Unavailable && Ascii.EqualsIgnoreCase(name, "Retry-After"u8))
+                response.Ending = BenchOutcome.Refused;
             else if (Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8))
                 throw new IOException("The node returned an unexpected chunked response.");
             at += line.Length + 2;
@@ -173,20 +173,20 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, strin
         return response;
     }
 
-    private static Ending OutcomeOf(ReadOnlySpan<byte> head)
+    private static BenchOutcome OutcomeOf(ReadOnlySpan<byte> head)
     {
-        if (head.Length < 12) return Ending.Failed;
+        if (head.Length < 12) return BenchOutcome.Failed;
         return head[9..12] switch
         {
-            [(byte)'2', _, _] or [(byte)'3', (byte)'0', (byte)'0'] => Ending.Ok,
-            [(byte)'4', (byte)'0', (byte)'4'] => Ending.NotFound,
-            [(byte)'5', (byte)'0', (byte)'3'] => Ending.Unavailable,
-            _ => Ending.Failed,
+            [(byte)'2', _, _] or [(byte)'3', (byte)'0', (byte)'0'] => BenchOutcome.Ok,
+            [(byte)'4', (byte)'0', (byte)'4'] => BenchOutcome.NotFound,
+            [(byte)'5', (byte)'0', (byte)'3'] => BenchOutcome.Unavailable,
+            _ => BenchOutcome.Failed,
         };
     }
 
     // The parsed response headers. Context is the position of the X-Riak-Vclock value in the buffer.
-    private record struct ResponseHeaders(Ending Ending)
+    private record struct ResponseHeaders(BenchOutcome Ending)
     {
         public long Length { get; set; }
 
@@ -205,19 +205,19 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint endpoint, strin
     private ByteString _context = ByteString.Empty;
 
     /// <inheritdoc/>
-    public override ValueTask<Ending> Get(long key) =>
-        RoundTrip(Frame(Codes.Get, new RpbGetReq { Bucket = _bucket, Key = Name(key) }), keepContext: true);
+    public override ValueTask<BenchOutcome> Get(long key) =>
+        RoundTrip(Frame(MessageCodes.Get, new RpbGetReq { Bucket = _bucket, Key = Name(key) }), keepContext: true);
 
     /// <inheritdoc/>
-    public override ValueTask<Ending> Put(long key, bool asRead)
+    public override ValueTask<BenchOutcome> Put(long key, bool asRead)
     {
         var put = new RpbPutReq { Bucket = _bucket, Key = Name(key), Content = new RpbContent { Value = _value } };
         if (asRead && _context.Length > 0) put.Vclock = _context;
-        return RoundTrip(Frame(Codes.Put, put), keepContext: false);
+        return RoundTrip(Frame(MessageCodes.Put, put), keepContext: false);
     }
 
     /// <inheritdoc/>
-    protected override async ValueTask<Ending> Receive(Socket socket, bool keepContext)
+    protected override async ValueTask<BenchOutcome> Receive(Socket socket, bool keepContext)
     {
         var filled = 0;
         for (var need = HeaderBytes; filled < need;)
@@ -233,19 +233,19 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint endpoint, strin
         var message = _in.AsSpan(HeaderBytes..filled);
         switch (_in[HeaderBytes - 1])
         {
-            case Codes.Error:
+            case MessageCodes.Error:
                 return RpbErrorResp.Parser.ParseFrom(message).Errmsg.ToStringUtf8() switch
                 {
-                    "overload" => Ending.Refused,
-                    "timeout" => Ending.Unavailable,
-                    var other => other.Contains("unsatisfied", StringComparison.Ordinal) ? Ending.Unavailable : Ending.Failed,
+                    "overload" => BenchOutcome.Refused,
+                    "timeout" => BenchOutcome.Unavailable,
+                    var other => other.Contains("unsatisfied", StringComparison.Ordinal) ? BenchOutcome.Unavailable : BenchOutcome.Failed,
                 };
-            case Codes.Get + 1:
-                if (message.IsEmpty) return Ending.NotFound;
+            case MessageCodes.Get + 1:
+                if (message.IsEmpty) return BenchOutcome.NotFound;
                 if (keepContext) _context = RpbGetResp.Parser.ParseFrom(message).Vclock;
-                return Ending.Ok;
+                return BenchOutcome.Ok;
             default:
-                return Ending.Ok;
+                return BenchOutcome.Ok;
         }
     }
 
@@ -253,8 +253,8 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint endpoint, strin
     protected override async ValueTask Handshake(Socket socket)
     {
         if (token is null) return;
-        await socket.SendAsync(Frame(Codes.Authenticate, new RpbAuthReq { User = ByteString.Empty, Password = ByteString.CopyFromUtf8(token) }).ToArray());
-        if (await Receive(socket, keepContext: false) != Ending.Ok) throw new IOException("The node rejected the token.");
+        await socket.SendAsync(Frame(MessageCodes.Authenticate, new RpbAuthReq { User = ByteString.Empty, Password = ByteString.CopyFromUtf8(token) }).ToArray());
+        if (await Receive(socket, keepContext: false) != BenchOutcome.Ok) throw new IOException("The node rejected the token.");
     }
 
     private static ByteString Name(long key) => ByteString.CopyFromUtf8(key.ToString("d10", CultureInfo.InvariantCulture));

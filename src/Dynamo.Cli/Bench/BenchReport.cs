@@ -15,13 +15,13 @@ internal sealed record Latencies(double Mean, double P50, double P90, double P99
 }
 
 /// <summary>The outcome counts and latencies of a phase or a second, as printed in JSON.</summary>
-internal record Ended(
+internal record OutcomeSummary(
     long Ok, long NotFound, long Refused, long Unavailable, long TimedOut, long Failed, Latencies? Accepted, Latencies? TimeToRefuse)
 {
     /// <summary>Summarizes a tally.</summary>
-    public static Ended Of(Tally tally) => new(
-        tally[Ending.Ok], tally[Ending.NotFound], tally[Ending.Refused], tally[Ending.Unavailable], tally[Ending.TimedOut],
-        tally[Ending.Failed], Latencies.Of(tally.Accepted), Latencies.Of(tally.Refused));
+    public static OutcomeSummary Of(Tally tally) => new(
+        tally[BenchOutcome.Ok], tally[BenchOutcome.NotFound], tally[BenchOutcome.Refused], tally[BenchOutcome.Unavailable], tally[BenchOutcome.TimedOut],
+        tally[BenchOutcome.Failed], Latencies.Of(tally.Accepted), Latencies.Of(tally.Refused));
 }
 
 /// <summary>The results of one phase of a run.</summary>
@@ -29,7 +29,7 @@ internal record Ended(
 /// <param name="Seconds">The duration.</param>
 /// <param name="OpsPerSecond">The successful operations per second.</param>
 /// <param name="Outcomes">The outcomes of the operations started in the phase.</param>
-internal sealed record StretchReport(double? Rate, double Seconds, double OpsPerSecond, Ended Outcomes);
+internal sealed record BenchPhaseReport(double? Rate, double Seconds, double OpsPerSecond, OutcomeSummary Outcomes);
 
 /// <summary>The results of one second of a run.</summary>
 /// <param name="Second">The number of seconds since the start.</param>
@@ -38,7 +38,7 @@ internal sealed record StretchReport(double? Rate, double Seconds, double OpsPer
 /// <param name="NodeMebibytes">The memory usage of each local node process.</param>
 /// <param name="NodeProcessors">The CPU usage of each local node process, in cores.</param>
 internal sealed record SecondReport(
-    int Second, double? Rate, Ended Outcomes, IReadOnlyList<double> NodeMebibytes, IReadOnlyList<double> NodeProcessors);
+    int Second, double? Rate, OutcomeSummary Outcomes, IReadOnlyList<double> NodeMebibytes, IReadOnlyList<double> NodeProcessors);
 
 /// <summary>The results of a benchmark run.</summary>
 /// <param name="Mix">The workload's name.</param>
@@ -51,10 +51,10 @@ internal sealed record SecondReport(
 /// <param name="Timeline">The results of each second, including the warm-up.</param>
 internal sealed record BenchReport(
     string Mix, string Keys, long KeyCount, int ValueBytes, int Clients, double ClientProcessors,
-    IReadOnlyList<StretchReport> Stretches, IReadOnlyList<SecondReport> Timeline)
+    IReadOnlyList<BenchPhaseReport> Stretches, IReadOnlyList<SecondReport> Timeline)
 {
     /// <summary>Formats a one-line summary of a phase.</summary>
-    public static string Describe(StretchReport phase)
+    public static string Describe(BenchPhaseReport phase)
     {
         var outcomes = phase.Outcomes;
         var load = phase.Rate is { } rate ? $"{rate:0}/s asked for" : "closed loop";
@@ -70,7 +70,7 @@ internal sealed record BenchReport(
 
     /// <summary>Formats a one-line summary of a second.</summary>
     public static string Describe(int second, Tally tally, string nodes) =>
-        $"{second,5} s {tally.Answered,8} ok {tally.Accepted.Percentile(0.5).TotalMilliseconds,8:0.0} ms p50 "
-        + $"{tally.Accepted.Percentile(0.99).TotalMilliseconds,8:0.0} p99 {tally[Ending.Refused],8} refused "
-        + $"{tally[Ending.Unavailable] + tally[Ending.TimedOut] + tally[Ending.Failed],6} others {nodes}";
+        $"{second,5} s {tally.Succeeded,8} ok {tally.Accepted.Percentile(0.5).TotalMilliseconds,8:0.0} ms p50 "
+        + $"{tally.Accepted.Percentile(0.99).TotalMilliseconds,8:0.0} p99 {tally[BenchOutcome.Refused],8} refused "
+        + $"{tally[BenchOutcome.Unavailable] + tally[BenchOutcome.TimedOut] + tally[BenchOutcome.Failed],6} others {nodes}";
 }

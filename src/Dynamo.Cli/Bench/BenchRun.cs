@@ -9,7 +9,7 @@ internal sealed record BenchPlan
     /// <summary>The proportions of reads and writes.</summary>
     public required Mix Mix { get; init; }
 
-    /// <summary>One of <see cref="KeyChoice.Names"/>.</summary>
+    /// <summary>One of <see cref="BenchKeyDistribution.Names"/>.</summary>
     public required string Keys { get; init; }
 
     /// <summary>The number of keys, 1 or more.</summary>
@@ -22,7 +22,7 @@ internal sealed record BenchPlan
     public required TimeSpan Timeout { get; init; }
 
     /// <summary>The phases, in order.</summary>
-    public required IReadOnlyList<Stretch> Stretches { get; init; }
+    public required IReadOnlyList<BenchPhase> Phases { get; init; }
 }
 
 /// <summary>Generates the load that a plan describes.</summary>
@@ -45,36 +45,36 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
     public IReadOnlyList<Tally> Seconds => _seconds;
 
     /// <summary>The average CPU usage of this process, in cores.</summary>
-    public double OwnProcessors { get; private set; }
+    public double OwnCpuCores { get; private set; }
 
     /// <summary>Runs the plan.</summary>
     /// <param name="onSecond">Called after each second with its number, its results and its phase.</param>
     /// <param name="cancel">Ends the run early.</param>
-    public async Task CarryOut(Action<int, Tally, Stretch> onSecond, CancellationToken cancel)
+    public async Task Execute(Action<int, Tally, BenchPhase> onSecond, CancellationToken cancel)
     {
-        var length = plan.Stretches.Sum(static s => s.Length.TotalSeconds) + plan.Timeout.TotalSeconds;
+        var length = plan.Phases.Sum(static s => s.Length.TotalSeconds) + plan.Timeout.TotalSeconds;
         for (var i = 0; i <= (int)length + 2; i++) _seconds.Add(new Tally());
         for (var i = 0; i < plan.Clients; i++) _connections.Add(target.Connect(i));
         var cpuTime = Process.GetCurrentProcess().TotalProcessorTime;
         _startedAt = Stopwatch.GetTimestamp();
         var at = _startedAt;
-        foreach (var phase in plan.Stretches)
+        foreach (var phase in plan.Phases)
         {
             phase.Begin = at;
             at = phase.End;
         }
 
         // Clients run on the thread pool; only the open loop's scheduler needs a dedicated thread.
-        var clients = plan.Stretches[0].Rate > 0
+        var clients = plan.Phases[0].Rate > 0
             ? Task.Factory.StartNew(() => Task.WhenAll(ScheduleOpenLoop(cancel)), cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()
             : Task.WhenAll(_connections.Select((c, i) => Task.Run(() => RunClosedLoop(c, i, cancel), cancel)));
         await Watch(clients, onSecond, cancel);
-        OwnProcessors = (Process.GetCurrentProcess().TotalProcessorTime - cpuTime) / Stopwatch.GetElapsedTime(_startedAt);
+        OwnCpuCores = (Process.GetCurrentProcess().TotalProcessorTime - cpuTime) / Stopwatch.GetElapsedTime(_startedAt);
         foreach (var connection in _connections) connection.Dispose();
     }
 
     // Reports each second's results and times out slow operations.
-    private async Task Watch(Task clients, Action<int, Tally, Stretch> onSecond, CancellationToken cancel)
+    private async Task Watch(Task clients, Action<int, Tally, BenchPhase> onSecond, CancellationToken cancel)
     {
         for (var second = 0; ; second++)
         {
@@ -83,7 +83,7 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
             onSecond(second, _seconds[Math.Min(second, _seconds.Count - 1)], PhaseAt(_startedAt + (second * Stopwatch.Frequency)));
             if (ended) break;
             var before = Stopwatch.GetTimestamp() - Ticks(plan.Timeout);
-            foreach (var connection in _connections) connection.GiveUp(before);
+            foreach (var connection in _connections) connection.TimeOutIfStartedBefore(before);
         }
 
         await clients;
@@ -92,13 +92,13 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
     private async Task RunClosedLoop(IBenchConnection connection, int number, CancellationToken cancel)
     {
         var worker = new Worker(plan, number);
-        var end = plan.Stretches[^1].End;
+        var end = plan.Phases[^1].End;
         for (var now = Stopwatch.GetTimestamp(); now < end && !cancel.IsCancellationRequested; now = Stopwatch.GetTimestamp())
         {
             var outcome = await worker.Run(connection);
             Record(PhaseAt(now), now, outcome);
             // Back off after a failure or rejection, to avoid a busy loop.
-            if (outcome is Ending.Failed or Ending.Refused) await Task.Delay(10, cancel);
+            if (outcome is BenchOutcome.Failed or BenchOutcome.Refused) await Task.Delay(10, cancel);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
     private List<Task> ScheduleOpenLoop(CancellationToken cancel)
     {
         List<Task> clients = [];
-        foreach (var phase in plan.Stretches)
+        foreach (var phase in plan.Phases)
         {
             var interval = Stopwatch.Frequency / phase.Rate;
             var count = (long)(phase.Length.TotalSeconds * phase.Rate);
@@ -147,13 +147,13 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
             }
 
             var isExpired = Stopwatch.GetElapsedTime(arrival.At) > plan.Timeout;
-            var outcome = isExpired ? Ending.TimedOut : await worker.Run(connection);
+            var outcome = isExpired ? BenchOutcome.TimedOut : await worker.Run(connection);
             Record(arrival.Stretch, arrival.At, outcome);
-            if (outcome == Ending.Failed) await Task.Delay(10, cancel);
+            if (outcome == BenchOutcome.Failed) await Task.Delay(10, cancel);
         }
     }
 
-    private void Record(Stretch phase, long startedAt, Ending outcome)
+    private void Record(BenchPhase phase, long startedAt, BenchOutcome outcome)
     {
         var now = Stopwatch.GetTimestamp();
         var latency = Stopwatch.GetElapsedTime(startedAt, now);
@@ -162,31 +162,31 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
         _seconds[Math.Min(second, _seconds.Count - 1)].Record(outcome, latency);
     }
 
-    private Stretch PhaseAt(long time) => plan.Stretches.FirstOrDefault(s => time < s.End) ?? plan.Stretches[^1];
+    private BenchPhase PhaseAt(long time) => plan.Phases.FirstOrDefault(s => time < s.End) ?? plan.Phases[^1];
 
     private static long Ticks(TimeSpan span) => (long)(span.TotalSeconds * Stopwatch.Frequency);
 
     // A scheduled operation: its start time as a Stopwatch timestamp, and its phase.
-    private readonly record struct Arrival(long At, Stretch Stretch);
+    private readonly record struct Arrival(long At, BenchPhase Stretch);
 
     // Generates one connection's operations, from a fixed seed so that runs are repeatable.
     private sealed class Worker(BenchPlan plan, int number)
     {
         private readonly Random _random = new(number + 1);
-        private readonly KeyChoice _keys = KeyChoice.Of(plan.Keys, plan.KeyCount);
+        private readonly BenchKeyDistribution _keys = BenchKeyDistribution.Of(plan.Keys, plan.KeyCount);
 
-        public async ValueTask<Ending> Run(IBenchConnection connection)
+        public async ValueTask<BenchOutcome> Run(IBenchConnection connection)
         {
             var key = _keys.Next(_random);
             switch (plan.Mix.Next(_random))
             {
-                case Step.Get:
+                case BenchOperation.Get:
                     return await connection.Get(key);
-                case Step.Put:
+                case BenchOperation.Put:
                     return await connection.Put(key, asRead: false);
                 default:
                     var read = await connection.Get(key);
-                    return read is Ending.Ok or Ending.NotFound ? await connection.Put(key, asRead: true) : read;
+                    return read is BenchOutcome.Ok or BenchOutcome.NotFound ? await connection.Put(key, asRead: true) : read;
             }
         }
     }

@@ -17,15 +17,15 @@ internal sealed class BenchSession : IAsyncDisposable
     private readonly Terminal _terminal;
     private readonly IBenchTarget _target;
     private readonly int _valueBytes;
-    private readonly NodeWatch _watch;
+    private readonly NodeUsageSampler _watch;
     private readonly bool _json;
 
-    private BenchSession(Terminal terminal, IBenchTarget target, int valueBytes, NodeWatch watch, bool json) =>
+    private BenchSession(Terminal terminal, IBenchTarget target, int valueBytes, NodeUsageSampler watch, bool json) =>
         (_terminal, _target, _valueBytes, _watch, _json) = (terminal, target, valueBytes, watch, json);
 
     /// <summary>Starts an in-process cluster. Its memory and CPU figures include the benchmark itself.</summary>
     public static async Task<BenchSession> OpenEmbedded(Terminal terminal, string bucket, int valueBytes, bool json, CancellationToken cancel) => new(
-        terminal, await EmbeddedTarget.Start(bucket, HttpTarget.MakeValue(valueBytes), cancel), valueBytes, NodeWatch.OfThisProcess(), json);
+        terminal, await EmbeddedTarget.Start(bucket, HttpTarget.MakeValue(valueBytes), cancel), valueBytes, NodeUsageSampler.OfThisProcess(), json);
 
     /// <summary>Prepares the bucket on running nodes, and finds their processes.</summary>
     /// <exception cref="CommandFailure">A node does not respond, or rejects the request.</exception>
@@ -44,8 +44,8 @@ internal sealed class BenchSession : IAsyncDisposable
             List<(EndPoint, string)> endpoints = [];
             foreach (var node in nodes)
                 endpoints.Add((new IPEndPoint((await Dns.GetHostAddressesAsync(node.Host, cancel))[0], node.Port), node.Authority));
-            var target = new HttpTarget(endpoints, bucket, valueBytes, token) { SpeaksRiak = speaksRiak };
-            return new BenchSession(terminal, target, valueBytes, await NodeWatch.Find(nodes, http, cancel), json);
+            var target = new HttpTarget(endpoints, bucket, valueBytes, token) { UsesProtocolBuffers = speaksRiak };
+            return new BenchSession(terminal, target, valueBytes, await NodeUsageSampler.Find(nodes, http, cancel), json);
         }
         catch (Exception fault) when (fault is HttpRequestException or System.Net.Sockets.SocketException)
         {
@@ -79,7 +79,7 @@ internal sealed class BenchSession : IAsyncDisposable
         foreach (var clients in ClientCounts)
         {
             var run = await Measure(
-                plan with { Clients = clients, Stretches = [.. plan.Stretches.Select(static s => new Stretch(s.Rate, s.Length, s.IsWarmUp))] },
+                plan with { Clients = clients, Phases = [.. plan.Phases.Select(static s => new BenchPhase(s.Rate, s.Length, s.IsWarmUp))] },
                 printProgress: false, cancel);
             if (!_json) _terminal.Text.WriteLine($"{clients,4} clients: {BenchReport.Describe(run.Stretches[0])}");
             runs.Add(run with { Timeline = [] });
@@ -116,21 +116,21 @@ internal sealed class BenchSession : IAsyncDisposable
     {
         List<SecondReport> timeline = [];
         var run = new BenchRun(_target, plan);
-        await run.CarryOut(OnSecond, cancel);
+        await run.Execute(OnSecond, cancel);
         return new BenchReport(
-            plan.Mix.Name, plan.Keys, plan.KeyCount, _valueBytes, plan.Clients, Math.Round(run.OwnProcessors, 2),
-            [.. plan.Stretches.Where(static s => !s.IsWarmUp).Select(Report)], timeline);
+            plan.Mix.Name, plan.Keys, plan.KeyCount, _valueBytes, plan.Clients, Math.Round(run.OwnCpuCores, 2),
+            [.. plan.Phases.Where(static s => !s.IsWarmUp).Select(Report)], timeline);
 
-        void OnSecond(int second, Tally tally, Stretch phase)
+        void OnSecond(int second, Tally tally, BenchPhase phase)
         {
             var (memory, cores) = _watch.Read();
-            timeline.Add(new SecondReport(second, RateOf(phase), Ended.Of(tally), memory, cores));
+            timeline.Add(new SecondReport(second, RateOf(phase), OutcomeSummary.Of(tally), memory, cores));
             if (printProgress) _terminal.Text.WriteLine(BenchReport.Describe(second, tally, $"{string.Join(' ', memory.Select(static m => $"{m:0}"))} MiB"));
         }
 
-        static double? RateOf(Stretch phase) => phase.Rate > 0 ? phase.Rate : null;
-        static StretchReport Report(Stretch s) => new(
-            RateOf(s), s.Length.TotalSeconds, Math.Round(s.Tally.Answered / s.Length.TotalSeconds, 1), Ended.Of(s.Tally));
+        static double? RateOf(BenchPhase phase) => phase.Rate > 0 ? phase.Rate : null;
+        static BenchPhaseReport Report(BenchPhase s) => new(
+            RateOf(s), s.Length.TotalSeconds, Math.Round(s.Tally.Succeeded / s.Length.TotalSeconds, 1), OutcomeSummary.Of(s.Tally));
     }
 
     private async Task Load(long keys, Action onKey, CancellationToken cancel)
@@ -143,7 +143,7 @@ internal sealed class BenchSession : IAsyncDisposable
             using var connection = _target.Connect(number);
             for (var key = Interlocked.Increment(ref next); key < keys; key = Interlocked.Increment(ref next))
             {
-                for (var tries = 0; await connection.Put(key, asRead: false) != Ending.Ok; tries++)
+                for (var tries = 0; await connection.Put(key, asRead: false) != BenchOutcome.Ok; tries++)
                 {
                     if (tries == 100) throw new CommandFailure(ExitCode.Unavailable, $"Key {key} could not be stored in 100 tries.");
                     await Task.Delay(50, cancel);
@@ -210,16 +210,16 @@ internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
 }
 
 /// <summary>Samples the memory and CPU usage of node processes on this machine.</summary>
-internal sealed class NodeWatch : IDisposable
+internal sealed class NodeUsageSampler : IDisposable
 {
     private readonly List<Process> _processes = [];
     private TimeSpan[] _before = [];
     private long _at;
 
     /// <summary>Queries each node's process id, skipping remote nodes and those that do not report one.</summary>
-    public static async Task<NodeWatch> Find(IEnumerable<Uri> nodes, HttpClient http, CancellationToken cancel)
+    public static async Task<NodeUsageSampler> Find(IEnumerable<Uri> nodes, HttpClient http, CancellationToken cancel)
     {
-        var watch = new NodeWatch();
+        var watch = new NodeUsageSampler();
         foreach (var node in nodes.Where(static n => n.IsLoopback))
         {
             using var response = await http.GetAsync(new Uri(node, "/admin/node"), cancel);
@@ -242,9 +242,9 @@ internal sealed class NodeWatch : IDisposable
     }
 
     /// <summary>Watches the process that nodes and benchmark share.</summary>
-    public static NodeWatch OfThisProcess()
+    public static NodeUsageSampler OfThisProcess()
     {
-        var watch = new NodeWatch();
+        var watch = new NodeUsageSampler();
         watch._processes.Add(Process.GetCurrentProcess());
         return watch.Begin();
     }
@@ -267,7 +267,7 @@ internal sealed class NodeWatch : IDisposable
         foreach (var process in _processes) process.Dispose();
     }
 
-    private NodeWatch Begin()
+    private NodeUsageSampler Begin()
     {
         _before = [.. _processes.Select(CpuTime)];
         _at = Stopwatch.GetTimestamp();

@@ -6,7 +6,7 @@ using Dynamo.Embedded;
 namespace Dynamo.Cli.Bench;
 
 /// <summary>The outcome of one benchmark operation.</summary>
-internal enum Ending
+internal enum BenchOutcome
 {
     /// <summary>A value was read, or a write was acknowledged.</summary>
     Ok,
@@ -38,14 +38,14 @@ internal interface IBenchTarget
 internal interface IBenchConnection : IDisposable
 {
     /// <summary>Reads a key.</summary>
-    ValueTask<Ending> Get(long key);
+    ValueTask<BenchOutcome> Get(long key);
 
     /// <summary>Writes a key, with the context of the last get when <paramref name="asRead"/>.</summary>
-    ValueTask<Ending> Put(long key, bool asRead);
+    ValueTask<BenchOutcome> Put(long key, bool asRead);
 
     /// <summary>Times out the in-flight operation if it started before a given time. Thread-safe.</summary>
     /// <param name="before">A <see cref="System.Diagnostics.Stopwatch"/> time.</param>
-    void GiveUp(long before);
+    void TimeOutIfStartedBefore(long before);
 }
 
 /// <summary>Nodes reached over HTTP or Protocol Buffers. Connections are assigned round-robin.</summary>
@@ -80,7 +80,7 @@ internal sealed class HttpTarget : IBenchTarget
     public string Bucket { get; }
 
     /// <summary>Whether to use Protocol Buffers, on the ports that <c>dynamo up</c> assigns.</summary>
-    public bool SpeaksRiak { get; init; }
+    public bool UsesProtocolBuffers { get; init; }
 
     /// <summary>The value that puts write.</summary>
     public byte[] Value { get; }
@@ -89,7 +89,7 @@ internal sealed class HttpTarget : IBenchTarget
     public IBenchConnection Connect(int number)
     {
         var (to, host) = _nodes[number % _nodes.Count];
-        if (SpeaksRiak && to is IPEndPoint http) return new RiakConnection(this, new IPEndPoint(http.Address, http.Port - UpOptions.RiakOffset), _token);
+        if (UsesProtocolBuffers && to is IPEndPoint http) return new RiakConnection(this, new IPEndPoint(http.Address, http.Port - UpOptions.RiakOffset), _token);
         return new HttpConnection(this, to, $"Host: {host}\r\n{_authorizationHeader}");
     }
 }
@@ -125,7 +125,7 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
     {
         private ReadOnlyMemory<byte> _context;
 
-        public async ValueTask<Ending> Get(long key)
+        public async ValueTask<BenchOutcome> Get(long key)
         {
             var outcome = await node.Get(target._bucket, NameOf(key));
             _context = outcome switch
@@ -137,11 +137,11 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
             return Classify(outcome);
         }
 
-        public async ValueTask<Ending> Put(long key, bool asRead) =>
+        public async ValueTask<BenchOutcome> Put(long key, bool asRead) =>
             Classify(await node.Put(target._bucket, NameOf(key), target._value, asRead ? _context : default));
 
         // An embedded node enforces the request timeout itself.
-        public void GiveUp(long before)
+        public void TimeOutIfStartedBefore(long before)
         {
         }
 
@@ -151,14 +151,14 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
 
         private static string NameOf(long key) => $"{key:D10}";
 
-        private static Ending Classify(Outcome outcome) => outcome switch
+        private static BenchOutcome Classify(Outcome outcome) => outcome switch
         {
-            Found or Stored => Ending.Ok,
-            NotFound => Ending.NotFound,
-            Overloaded => Ending.Refused,
-            Unavailable or NotReady => Ending.Unavailable,
-            TimedOut => Ending.TimedOut,
-            _ => Ending.Failed,
+            Found or Stored => BenchOutcome.Ok,
+            NotFound => BenchOutcome.NotFound,
+            Overloaded => BenchOutcome.Refused,
+            Unavailable or NotReady => BenchOutcome.Unavailable,
+            TimedOut => BenchOutcome.TimedOut,
+            _ => BenchOutcome.Failed,
         };
     }
 }

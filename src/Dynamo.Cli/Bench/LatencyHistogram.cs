@@ -104,7 +104,7 @@ internal static class LatencyPlot
     }
 
     /// <summary>Draws the latency percentiles of a phase.</summary>
-    public static void Draw(Terminal terminal, StretchReport phase)
+    public static void Draw(Terminal terminal, BenchPhaseReport phase)
     {
         if (phase.Outcomes.Accepted is not { } latency) return;
         var title = phase.Rate is { } rate ? $"latency at {rate:0}/s" : "latency";
@@ -115,7 +115,7 @@ internal static class LatencyPlot
 /// <summary>The outcome counts and latencies of part of a run. Thread-safe.</summary>
 internal sealed class Tally
 {
-    private static readonly int OutcomeCount = Enum.GetValues<Ending>().Length;
+    private static readonly int OutcomeCount = Enum.GetValues<BenchOutcome>().Length;
     private readonly long[] _counts = new long[OutcomeCount];
 
     /// <summary>The latencies of successful operations.</summary>
@@ -125,20 +125,20 @@ internal sealed class Tally
     public LatencyHistogram Refused { get; } = new();
 
     /// <summary>The number of operations with an outcome.</summary>
-    public long this[Ending outcome] => Volatile.Read(ref _counts[(int)outcome]);
+    public long this[BenchOutcome outcome] => Volatile.Read(ref _counts[(int)outcome]);
 
     /// <summary>The total number of operations.</summary>
     public long All => _counts.Sum();
 
     /// <summary>The number of successful operations, including reads of missing keys.</summary>
-    public long Answered => this[Ending.Ok] + this[Ending.NotFound];
+    public long Succeeded => this[BenchOutcome.Ok] + this[BenchOutcome.NotFound];
 
     /// <summary>Records one operation.</summary>
-    public void Record(Ending outcome, TimeSpan latency)
+    public void Record(BenchOutcome outcome, TimeSpan latency)
     {
         Interlocked.Increment(ref _counts[(int)outcome]);
-        if (outcome is Ending.Ok or Ending.NotFound) Accepted.Record(latency);
-        else if (outcome == Ending.Refused) Refused.Record(latency);
+        if (outcome is BenchOutcome.Ok or BenchOutcome.NotFound) Accepted.Record(latency);
+        else if (outcome == BenchOutcome.Refused) Refused.Record(latency);
     }
 }
 
@@ -146,7 +146,7 @@ internal sealed class Tally
 /// <param name="Rate">The operations started per second; 0 for a closed loop.</param>
 /// <param name="Length">The duration.</param>
 /// <param name="IsWarmUp">Whether the phase is excluded from the results.</param>
-internal sealed record Stretch(double Rate, TimeSpan Length, bool IsWarmUp = false)
+internal sealed record BenchPhase(double Rate, TimeSpan Length, bool IsWarmUp = false)
 {
     /// <summary>The results of the operations started in this phase.</summary>
     public Tally Tally { get; } = new();

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Dynamo.Cli.Bench;
 
 /// <summary>The kind of a benchmark operation.</summary>
-internal enum Step
+internal enum BenchOperation
 {
     /// <summary>Reads a key.</summary>
     Get,
@@ -19,19 +19,19 @@ internal enum Step
 /// <param name="Name">The name on the command line.</param>
 /// <param name="Gets">The share of gets, 0..1; the rest are <paramref name="Other"/>.</param>
 /// <param name="Other">The kind of the remaining operations.</param>
-/// <param name="Sentence">A description.</param>
+/// <param name="Description">A description.</param>
 /// <remarks>A, B, C and F are the workloads of YCSB (Cooper et al., SoCC 2010).</remarks>
-internal sealed record Mix(string Name, double Gets, Step Other, string Sentence)
+internal sealed record Mix(string Name, double Gets, BenchOperation Other, string Description)
 {
     /// <summary>All workloads.</summary>
     public static readonly IReadOnlyList<Mix> All =
     [
-        new("a", 0.5, Step.Put, "half gets, half puts"),
-        new("b", 0.95, Step.Put, "95 % gets, 5 % puts"),
-        new("c", 1, Step.Get, "gets, after a load"),
-        new("f", 0.5, Step.ReadThenPut, "half gets, half get-then-put with the context read"),
-        new("get", 1, Step.Get, "gets only"),
-        new("put", 0, Step.Put, "puts only"),
+        new("a", 0.5, BenchOperation.Put, "half gets, half puts"),
+        new("b", 0.95, BenchOperation.Put, "95 % gets, 5 % puts"),
+        new("c", 1, BenchOperation.Get, "gets, after a load"),
+        new("f", 0.5, BenchOperation.ReadThenPut, "half gets, half get-then-put with the context read"),
+        new("get", 1, BenchOperation.Get, "gets only"),
+        new("put", 0, BenchOperation.Put, "puts only"),
     ];
 
     /// <summary>Returns the workload with a name; null if there is none.</summary>
@@ -39,11 +39,11 @@ internal sealed record Mix(string Name, double Gets, Step Other, string Sentence
         All.FirstOrDefault(mix => string.Equals(mix.Name, name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Chooses the kind of the next operation.</summary>
-    public Step Next(Random random) => random.NextDouble() < Gets ? Step.Get : Other;
+    public BenchOperation Next(Random random) => random.NextDouble() < Gets ? BenchOperation.Get : Other;
 }
 
 /// <summary>A distribution that chooses one of K keys for each operation. Not thread-safe.</summary>
-internal abstract class KeyChoice
+internal abstract class BenchKeyDistribution
 {
     /// <summary>The names on the command line.</summary>
     public static readonly IReadOnlyList<string> Names = ["uniform", "zipfian", "latest"];
@@ -51,7 +51,7 @@ internal abstract class KeyChoice
     /// <summary>Creates a distribution by name.</summary>
     /// <param name="name">One of <see cref="Names"/>.</param>
     /// <param name="keys">K, at least 1.</param>
-    public static KeyChoice Of(string name, long keys) => name switch
+    public static BenchKeyDistribution Of(string name, long keys) => name switch
     {
         "zipfian" => new Zipfian(keys, isLatest: false),
         "latest" => new Zipfian(keys, isLatest: true),
@@ -61,7 +61,7 @@ internal abstract class KeyChoice
     /// <summary>Returns the next key, 0..K-1.</summary>
     public abstract long Next(Random random);
 
-    private sealed class Uniform(long keys) : KeyChoice
+    private sealed class Uniform(long keys) : BenchKeyDistribution
     {
         public override long Next(Random random) => random.NextInt64(keys);
     }
@@ -71,7 +71,7 @@ internal abstract class KeyChoice
     /// the key space or, for "latest", are the highest-numbered ones.
     /// </summary>
     /// <remarks>See Gray et al., Quickly Generating Billion-Record Synthetic Databases (SIGMOD 1994).</remarks>
-    private sealed class Zipfian : KeyChoice
+    private sealed class Zipfian : BenchKeyDistribution
     {
         private const double Theta = 0.99;
         private readonly long _keys;
@@ -105,18 +105,18 @@ internal abstract class KeyChoice
 }
 
 /// <summary>Parses the phases in <c>--rate</c>, such as "2000" or "2000:10,8000:60,2000:20".</summary>
-internal static class StretchText
+internal static class BenchPhaseParser
 {
     /// <summary>Returns the phases, starting with the warm-up.</summary>
     /// <param name="rate">The option's value; null for a closed loop.</param>
     /// <param name="seconds">The duration of a phase that does not specify one.</param>
     /// <param name="warmUp">The seconds of warm-up, at the first phase's rate; 0 for none.</param>
     /// <param name="error">The error message; "" on success.</param>
-    public static IReadOnlyList<Stretch> Parse(string? rate, int seconds, int warmUp, out string error)
+    public static IReadOnlyList<BenchPhase> Parse(string? rate, int seconds, int warmUp, out string error)
     {
         error = "";
-        List<Stretch> phases = [];
-        if (rate is null) phases.Add(new Stretch(0, TimeSpan.FromSeconds(seconds)));
+        List<BenchPhase> phases = [];
+        if (rate is null) phases.Add(new BenchPhase(0, TimeSpan.FromSeconds(seconds)));
         foreach (var part in rate?.Split(',', StringSplitOptions.TrimEntries) ?? [])
         {
             var colon = part.IndexOf(':');
@@ -129,10 +129,10 @@ internal static class StretchText
                 return [];
             }
 
-            phases.Add(new Stretch(number, TimeSpan.FromSeconds(length)));
+            phases.Add(new BenchPhase(number, TimeSpan.FromSeconds(length)));
         }
 
-        if (warmUp > 0) phases.Insert(0, new Stretch(phases[0].Rate, TimeSpan.FromSeconds(warmUp), IsWarmUp: true));
+        if (warmUp > 0) phases.Insert(0, new BenchPhase(phases[0].Rate, TimeSpan.FromSeconds(warmUp), IsWarmUp: true));
         return phases;
     }
 }

@@ -57,7 +57,7 @@ internal static class BackupCommand
         {
             Description = "Back up even if a node is refilling or no member has its recorded store id.",
         };
-        var command = new TaughtCommand("backup", Summary, Details) { name, all, to, rate, force };
+        var command = new DocumentedCommand("backup", Summary, Details) { name, all, to, rate, force };
         command.Validators.Add(result =>
         {
             if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Specify either a node or --all.");
@@ -65,10 +65,10 @@ internal static class BackupCommand
         });
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var cluster = await node.Json<ClusterAnswer>("/admin/cluster", cancel);
+            var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             if (parse.GetValue(all))
             {
-                var folder = Path.GetFullPath(Files.Tidy(parse.GetValue(to)!));
+                var folder = Path.GetFullPath(Files.Trim(parse.GetValue(to)!));
                 return await BackUpAll(
                     session, parse, node, cluster, folder, parse.GetValue(rate), parse.GetValue(force), cancel);
             }
@@ -76,7 +76,7 @@ internal static class BackupCommand
             var wanted = parse.GetValue(name)!;
             var member = cluster.Members.FirstOrDefault(m => m.Name == wanted)
                 ?? throw new CommandFailure(ExitCode.Usage, $"There is no node {wanted} in the cluster.");
-            using var client = (await new Members(node, cluster.Self, cluster.Id, session.Access(parse)).Reach(wanted, member.Url, null, cancel)).Client;
+            using var client = (await new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse)).Connect(wanted, member.Url, null, cancel)).Client;
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
             if (parse.GetValue(rate) is { } mibPerSecond) body["rate"] = (long)mibPerSecond << 20;
             var path = parse.GetValue(force) ? "/admin/backup?force=true" : "/admin/backup";
@@ -96,12 +96,12 @@ internal static class BackupCommand
 
     // One node at a time, so that the backup never loads every disk at once.
     private static async Task<int> BackUpAll(
-        Session session, ParseResult parse, NodeClient node, ClusterAnswer cluster, string folder, int? rate,
+        Session session, ParseResult parse, NodeClient node, ClusterResponse cluster, string folder, int? rate,
         bool force, CancellationToken cancel)
     {
-        var rotation = Gathering.OnDisk(() => new BackupRotation(folder, cluster, force));
-        var members = new Members(node, cluster.Self, cluster.Id, session.Access(parse));
-        var downloader = new Gathering(folder, (long?)rate << 20, force);
+        var rotation = BackupDownloader.OnDisk(() => new BackupRotation(folder, cluster, force));
+        var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
+        var downloader = new BackupDownloader(folder, (long?)rate << 20, force);
         var (terminal, code) = (session.Terminal, ExitCode.Success);
         foreach (var member in cluster.Members)
         {
@@ -109,12 +109,12 @@ internal static class BackupCommand
             {
                 // An akka-persistence node exports its store before it responds, so the image request gets a long timeout.
                 // The first request keeps the usual one, which an unresponsive node fails.
-                (await members.Reach(member.Name, member.Url, null, cancel)).Client.Dispose();
-                using var client = (await members.Reach(member.Name, member.Url, TimeSpan.FromMinutes(15), cancel)).Client;
+                (await members.Connect(member.Name, member.Url, null, cancel)).Client.Dispose();
+                using var client = (await members.Connect(member.Name, member.Url, TimeSpan.FromMinutes(15), cancel)).Client;
                 var staged = terminal.IsInteractive && !session.WantsJson(parse)
                     ? await terminal.Pretty.Progress().StartAsync(bars => Show(bars.AddTask(Markup.Escape(member.Name))))
                     : await downloader.Run(client, member.Name, static (_, _) => { }, cancel);
-                foreach (var completed in Gathering.OnDisk(() => rotation.Add(staged)))
+                foreach (var completed in BackupDownloader.OnDisk(() => rotation.Add(staged)))
                 {
                     if (session.WantsJson(parse)) terminal.Json(completed);
                     else Print(terminal.Text, completed);
@@ -130,11 +130,11 @@ internal static class BackupCommand
             }
         }
 
-        Gathering.OnDisk(rotation.Finish);
+        BackupDownloader.OnDisk(rotation.Finish);
         return code;
     }
 
-    private static void Print(TextWriter text, GatheredNode completed)
+    private static void Print(TextWriter text, NodeBackupResult completed)
     {
         text.WriteLine(
             $"{completed.Node}: {completed.Records} records, {Size(completed.Bytes)}, {Size(completed.BytesSent)} transferred.");
@@ -188,13 +188,13 @@ internal static class RestoreCommand
         var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
         var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
         var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
-        var command = new TaughtCommand("restore", Summary, Details, asksNodes: false) { from, data, whole, force };
+        var command = new DocumentedCommand("restore", Summary, Details, asksNodes: false) { from, data, whole, force };
         command.SetAction((parse, _) =>
         {
             try
             {
                 var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
-                if (GatheredCluster.Read(folder) is { Members: [var first, ..] members })
+                if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
                     throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
                 var manifest = RestoredFolder.Write(folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force));
                 if (session.WantsJson(parse)) session.Terminal.Json(manifest);
@@ -235,7 +235,7 @@ internal static class CompactCommand
     public static Command Create(Session session)
     {
         var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var command = new TaughtCommand("compact", Summary, Details, asksNodes: false) { data };
+        var command = new DocumentedCommand("compact", Summary, Details, asksNodes: false) { data };
         command.SetAction((parse, _) =>
         {
             try

@@ -64,7 +64,7 @@ internal static class BenchCommand
 
     private static readonly Option<string> Choice = new("--key-choice", "--distribution")
     {
-        Description = $"The key distribution: {string.Join(' ', KeyChoice.Names)}.",
+        Description = $"The key distribution: {string.Join(' ', BenchKeyDistribution.Names)}.",
         DefaultValueFactory = static _ => "uniform",
     };
 
@@ -93,7 +93,7 @@ internal static class BenchCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("bench", Summary, Details)
+        var command = new DocumentedCommand("bench", Summary, Details)
         {
             Target, Protocol, Contacts, LoadProgram, Nodes, MixName, Choice, Keys, ValueBytes, Clients, Rate, Seconds, WarmUp, Timeout, Bucket, NoLoad, FindLimit,
         };
@@ -132,12 +132,12 @@ internal static class BenchCommand
         var plan = new BenchPlan
         {
             Mix = Mix.Find(parse.GetValue(MixName)!) ?? throw UsageError($"There is no mix {parse.GetValue(MixName)}."),
-            Keys = KeyChoice.Names.Contains(parse.GetValue(Choice)!)
+            Keys = BenchKeyDistribution.Names.Contains(parse.GetValue(Choice)!)
                 ? parse.GetValue(Choice)! : throw UsageError($"There is no key distribution {parse.GetValue(Choice)}."),
             KeyCount = InRange("--keys", parse.GetValue(Keys), 1, 1_000_000_000),
             Clients = (int)InRange("--clients", parse.GetValue(Clients) ?? (rate is null ? 64 : 1000), 1, 20_000),
             Timeout = TimeSpan.FromSeconds(InRange("--timeout", parse.GetValue(Timeout), 1, 3600)),
-            Stretches = StretchText.Parse(
+            Phases = BenchPhaseParser.Parse(
                 rate, (int)InRange("--seconds", parse.GetValue(Seconds), 1, 86_400),
                 (int)InRange("--warm-up", parse.GetValue(WarmUp), 0, 3600), out var error),
         };

@@ -53,7 +53,7 @@ internal static class PropsCommand
         return command;
     }
 
-    private static TaughtCommand Set(Session session)
+    private static DocumentedCommand Set(Session session)
     {
         var bucket = KeyArguments.Bucket();
         var pairs = new Argument<string[]>("NAME=VALUE")
@@ -66,7 +66,7 @@ internal static class PropsCommand
             foreach (var token in result.Tokens)
                 if (Validate(token.Value) is { } error) result.AddError(error);
         });
-        var command = new TaughtCommand("set", SetSummary, SetDetails) { bucket, pairs };
+        var command = new DocumentedCommand("set", SetSummary, SetDetails) { bucket, pairs };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var body = new JsonObject { ["props"] = Read(parse.GetValue(pairs)!) };
@@ -122,8 +122,8 @@ internal static class PropsCommand
         var name = NameOf(pair);
         return PropertyNames.Find(name) is not null ? null
             // Hooks are accepted only as the empty list that 'props get' prints.
-            : PropertyNames.IsHook(name) ? TextOf(pair) is "[]" or "" ? null : $"'{name}': {PropertyNames.NoHooks}"
-            : PropertyNames.Meant(name) is { } suggestion ? $"'{name}' is not a property; did you mean {suggestion}?"
+            : PropertyNames.IsHook(name) ? TextOf(pair) is "[]" or "" ? null : $"'{name}': {PropertyNames.HooksUnsupportedMessage}"
+            : PropertyNames.Suggest(name) is { } suggestion ? $"'{name}' is not a property; did you mean {suggestion}?"
             : $"'{name}' is not a property. Valid properties: {string.Join(", ", PropertyNames.All)}.";
     }
 
@@ -160,7 +160,7 @@ internal static class BucketTypeCommand
             Status(session),
         };
 
-    private static TaughtCommand Change(Session session, string verb, string summary, string done)
+    private static DocumentedCommand Change(Session session, string verb, string summary, string done)
     {
         var type = Type();
         var properties = new Argument<string[]>("NAME=VALUE")
@@ -179,7 +179,7 @@ internal static class BucketTypeCommand
             foreach (var token in result.Tokens)
                 if (PropsCommand.Validate(token.Value) is { } error) result.AddError(error);
         });
-        var command = new TaughtCommand(verb, summary, Details) { type, properties };
+        var command = new DocumentedCommand(verb, summary, Details) { type, properties };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var props = parse.GetValue(properties) switch
@@ -193,10 +193,10 @@ internal static class BucketTypeCommand
         return command;
     }
 
-    private static TaughtCommand Activate(Session session)
+    private static DocumentedCommand Activate(Session session)
     {
         var type = Type();
-        var command = new TaughtCommand("activate", "Activate a bucket type. This cannot be undone.", Details) { type };
+        var command = new DocumentedCommand("activate", "Activate a bucket type. This cannot be undone.", Details) { type };
         session.Bind(command, async (parse, node, cancel) =>
         {
             await Send(session, parse, node, "activate", new JsonObject { ["type"] = parse.GetValue(type) }, " has been activated", cancel);
@@ -302,7 +302,7 @@ internal static class SettingsCommand
         return command;
     }
 
-    private static TaughtCommand Set(Session session)
+    private static DocumentedCommand Set(Session session)
     {
         var pair = new Argument<string>("NAME=VALUE") { Description = "The setting, such as plus_in_keys=blank." };
         pair.Validators.Add(static result =>
@@ -310,7 +310,7 @@ internal static class SettingsCommand
             foreach (var token in result.Tokens)
                 if (Read(token.Value) is null) result.AddError($"'{token.Value}' is not a valid setting. Use {Plus}={Blank} or {Plus}={Literal}.");
         });
-        var command = new TaughtCommand("set", "Change a cluster-wide setting.", SetDetails) { pair };
+        var command = new DocumentedCommand("set", "Change a cluster-wide setting.", SetDetails) { pair };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var body = new JsonObject { [Plus] = Read(parse.GetValue(pair)!) };

@@ -25,13 +25,13 @@ internal static class CertificatesCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("certificates", Summary, Details, asksNodes: false);
+        var command = new DocumentedCommand("certificates", Summary, Details, asksNodes: false);
         command.Aliases.Add("certs");
         command.Subcommands.Add(New(session));
         return command;
     }
 
-    private static TaughtCommand New(Session session)
+    private static DocumentedCommand New(Session session)
     {
         var folder = new Option<DirectoryInfo>("--folder", "--dir")
         {
@@ -45,9 +45,9 @@ internal static class CertificatesCommand
             Description = "Add a subject alternative name (DNS name or IP address). Repeatable. localhost, 127.0.0.1 and ::1 are always included.",
             HelpName = "HOST",
         };
-        var days = new Option<int>("--days") { Description = $"The validity period in days, 1 to {CertificateOptions.MostDays}.", DefaultValueFactory = _ => 365, HelpName = "N" };
+        var days = new Option<int>("--days") { Description = $"The validity period in days, 1 to {CertificateOptions.MaxDays}.", DefaultValueFactory = _ => 365, HelpName = "N" };
         var force = new Option<bool>("--force") { Description = "Replace an existing certificate. Keeps the CA and, without --host, the certificate's hosts." };
-        var command = new TaughtCommand("create", "Create a certificate, and a CA if there is none.", Details, asksNodes: false) { folder, name, host, days, force };
+        var command = new DocumentedCommand("create", "Create a certificate, and a CA if there is none.", Details, asksNodes: false) { folder, name, host, days, force };
         command.SetAction(parse =>
         {
             // Trim the password the same way as nodes do.

@@ -38,7 +38,7 @@ internal static class ClusterCommand
     /// <summary>The path of the membership API.</summary>
     public const string Path = "/admin/cluster";
 
-    public static Command Create(Session session) => new TaughtCommand("cluster", Summary, Details)
+    public static Command Create(Session session) => new DocumentedCommand("cluster", Summary, Details)
     {
         ClusterStatusCommand.Create(session),
         ClusterStaging.Join(session),
@@ -78,7 +78,7 @@ internal static class ClusterStatusCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("status", Summary, Details);
+        var command = new DocumentedCommand("status", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var document = await node.Json(ClusterCommand.Path, cancel);
@@ -91,19 +91,19 @@ internal static class ClusterStatusCommand
 
     /// <summary>Returns the membership in a response.</summary>
     /// <exception cref="CommandFailure">The node did not report one.</exception>
-    public static MembershipDocument Membership(ClusterMembershipAnswer response) => response.Membership
+    public static MembershipDocument Membership(ClusterMembershipResponse response) => response.Membership
         ?? throw new CommandFailure(ExitCode.Unavailable, $"{response.Self} cannot report its membership.");
 
     private static async Task Show(
         Terminal terminal, NodeClient node, NodeAccess? access, JsonNode document, CancellationToken cancel)
     {
-        var cluster = node.Shape<ClusterMembershipAnswer>(document, ClusterCommand.Path);
+        var cluster = node.Deserialize<ClusterMembershipResponse>(document, ClusterCommand.Path);
         var membership = Membership(cluster);
         var isChanging = membership.Next is not null || membership.Nodes.Any(static row => row.Step == "leaving");
-        var progress = await new Settling(node, access).AskAll(cluster, membership, cancel);
+        var progress = await new MembershipChangeMonitor(node, access).QueryAll(cluster, membership, cancel);
         var (left, busy) = (progress.Sum(static status => status.TransfersLeft ?? 0), progress.Count(static status => status.TransfersLeft > 0));
         terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}, as seen by {cluster.Self}");
-        var topology = Places.Of([.. membership.Nodes.Select(static row => (row.Zone, row.RoundTripMs))], always: true);
+        var topology = TopologyColumns.Of([.. membership.Nodes.Select(static row => (row.Zone, row.RoundTripMs))], always: true);
         var table = new Table().RoundedBorder().AddColumns(["node", "reachable", .. topology.Columns, "weight", "partitions"]);
         if (isChanging) table.AddColumns("after", "step");
         if (isChanging || left > 0) table.AddColumn("left");
@@ -112,7 +112,7 @@ internal static class ClusterStatusCommand
             List<string> cells =
             [
                 Markup.Escape(row.Name), row.Reachable ? "[green]yes[/]" : "[red]no[/]", .. topology.Cells(row.Zone, row.RoundTripMs),
-                PlanOutput.Change(row.Weight, row.WeightNext), $"{row.Partitions}",
+                PlanOutput.FormatChange(row.Weight, row.WeightNext), $"{row.Partitions}",
             ];
             if (isChanging) cells.AddRange([$"{row.PartitionsNext}", Markup.Escape(row.Step)]);
             if (isChanging || left > 0) cells.Add(status.TransfersLeft is { } transfers ? $"{transfers}" : "-");
@@ -125,10 +125,10 @@ internal static class ClusterStatusCommand
             : $"Ring {membership.Settled.Version} is settled{(left > 0 ? $"; {Transfers(left, busy)}" : "")}.");
         if (membership.Absence is { Length: > 0 } absence) terminal.Text.WriteLine($"! {absence}");
         foreach (var message in (membership.Next ?? membership.Settled).Violations) terminal.Text.WriteLine($"! {message}");
-        foreach (var status in progress.Where(static status => status.Trouble is not null)) terminal.Error.WriteLine($"{status}");
+        foreach (var status in progress.Where(static status => status.Error is not null)) terminal.Error.WriteLine($"{status}");
         if (membership.Staged.Count == 0) return;
         terminal.Text.WriteLine($"Staged at {cluster.Self}:");
-        foreach (var change in membership.Staged) terminal.Text.WriteLine($"  {change.Sentence}{PlanOutput.By(change)}");
+        foreach (var change in membership.Staged) terminal.Text.WriteLine($"  {change.Sentence}{PlanOutput.FormatAuthor(change)}");
     }
 
     private static string Transfers(int left, int nodes) =>
@@ -152,13 +152,13 @@ internal static class ClusterPlanCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("plan", Summary, Details);
+        var command = new DocumentedCommand("plan", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = ClusterCommand.Path + "/plan";
             var document = await node.Json(path, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(document);
-            else PlanOutput.Show(session.Terminal, node.Shape<PlanDocument>(document, path));
+            else PlanOutput.Show(session.Terminal, node.Deserialize<PlanDocument>(document, path));
             return ExitCode.Success;
         });
         return command;
@@ -184,7 +184,7 @@ internal static class ClusterCommitCommand
     {
         var basedOn = new Option<string>("--based-on", "--plan-id") { Description = "Commit only if the plan still has this id.", HelpName = "ID" };
         var wait = new Option<bool>("--wait") { Description = "Wait until every node uses only the new ring." };
-        var command = new TaughtCommand("commit", Summary, Details) { basedOn, wait };
+        var command = new DocumentedCommand("commit", Summary, Details) { basedOn, wait };
         session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = ClusterCommand.Path + "/commit";
@@ -192,10 +192,10 @@ internal static class ClusterCommitCommand
             var document = await node.Json(
                 HttpMethod.Post, path, planId is null ? null : new JsonObject { ["based_on"] = planId }, cancel);
             var (terminal, json) = (session.Terminal, session.WantsJson(parse));
-            if (!json) PlanOutput.Summarize(terminal, node.Shape<PlanDocument>(document, path));
+            if (!json) PlanOutput.Summarize(terminal, node.Deserialize<PlanDocument>(document, path));
             if (parse.GetValue(wait))
             {
-                var monitor = new Settling(node, session.Access(parse));
+                var monitor = new MembershipChangeMonitor(node, session.Access(parse));
                 await (json ? monitor.Run(static _ => { }, cancel)
                     : terminal.IsInteractive ? Watch(terminal, monitor, cancel)
                     : monitor.Run(new StepPrinter(terminal).Show, cancel));
@@ -210,7 +210,7 @@ internal static class ClusterCommitCommand
         return command;
     }
 
-    private static Task Watch(Terminal terminal, Settling monitor, CancellationToken cancel) => terminal.Pretty
+    private static Task Watch(Terminal terminal, MembershipChangeMonitor monitor, CancellationToken cancel) => terminal.Pretty
         .Progress()
         .Columns(new TaskDescriptionColumn { Alignment = Justify.Left }, new ProgressBarColumn())
         .StartAsync(bars =>
@@ -236,14 +236,14 @@ internal static class ClusterCommitCommand
     {
         private readonly Dictionary<string, string> _last = [];
 
-        public void Show(IReadOnlyList<NodeAtStep> statuses)
+        public void Show(IReadOnlyList<NodeChangeProgress> statuses)
         {
             foreach (var status in statuses)
             {
                 if (_last.GetValueOrDefault(status.Name) == status.Step) continue;
                 _last[status.Name] = status.Step;
                 terminal.Text.WriteLine(status.ToString());
-                if (status.Step == "missing") terminal.Error.WriteLine(StandingDocument.ToStart(status.Name));
+                if (status.Step == "missing") terminal.Error.WriteLine(NodeStepDocument.MissingNodeRemedy(status.Name));
             }
         }
     }
@@ -265,12 +265,12 @@ internal static class PlanOutput
             return;
         }
 
-        foreach (var change in plan.Changes) terminal.Text.WriteLine($"{change.Sentence}{By(change)}");
+        foreach (var change in plan.Changes) terminal.Text.WriteLine($"{change.Sentence}{FormatAuthor(change)}");
         var nodes = new Table().RoundedBorder().AddColumns("node", "", "zone", "weight", "partitions now", "after");
         foreach (var row in plan.Nodes)
             nodes.AddRow(
                 Markup.Escape(row.Name), row.State == "staying" ? "" : Markup.Escape(row.State), Markup.Escape(row.Zone),
-                Change(row.Weight, row.WeightNext), $"{row.Partitions}", $"{row.PartitionsNext}");
+                FormatChange(row.Weight, row.WeightNext), $"{row.Partitions}", $"{row.PartitionsNext}");
         terminal.Pretty.Write(nodes);
         terminal.Text.WriteLine(Moves(plan));
         if (plan.Moves.Count > 0)
@@ -297,10 +297,10 @@ internal static class PlanOutput
     }
 
     /// <summary>Formats a number, or its old and new values if it changes.</summary>
-    public static string Change(int now, int next) => now == next ? $"{now}" : $"{now} -> {next}";
+    public static string FormatChange(int now, int next) => now == next ? $"{now}" : $"{now} -> {next}";
 
     /// <summary>Formats the author of a change; "" if unknown.</summary>
-    public static string By(ChangeDocument change) => string.IsNullOrEmpty(change.By) ? "" : $" ({change.By})";
+    public static string FormatAuthor(ChangeDocument change) => string.IsNullOrEmpty(change.By) ? "" : $" ({change.By})";
 
     private static string Moves(PlanDocument plan)
     {

@@ -28,7 +28,7 @@ internal static class ClusterStaging
             Description = "The node's rack or data center. Replicas of a key are spread across zones.",
             HelpName = "ZONE",
         };
-        var command = new TaughtCommand("join", "Stage adding a node to the cluster.", $"""
+        var command = new DocumentedCommand("join", "Stage adding a node to the cluster.", $"""
             Start the node before or soon after the commit. Its configuration must list the cluster's initial members, not
             itself. This change and later ones wait for it. 'dynamo up --embedded' starts the node automatically.
 
@@ -47,7 +47,7 @@ internal static class ClusterStaging
     public static Command Leave(Session session)
     {
         var (node, by) = (Node("The member."), By());
-        var command = new TaughtCommand("leave", "Stage decommissioning a running member, which hands off its data.", $"""
+        var command = new DocumentedCommand("leave", "Stage decommissioning a running member, which hands off its data.", $"""
             Stop the node when the change is settled, not before. For a dead node use 'remove'.
 
             {NextSteps}
@@ -62,7 +62,7 @@ internal static class ClusterStaging
     {
         var (node, by) = (Node("The member."), By());
         var force = new Option<bool>("--force") { Description = "Remove the node even if it is reachable. Data that only it holds is lost." };
-        var command = new TaughtCommand("remove", "Stage removing a dead member.", $"""
+        var command = new DocumentedCommand("remove", "Stage removing a dead member.", $"""
             Its data is copied from the other replicas. For a running node use 'leave', which preserves data that only it holds.
 
             {NextSteps}
@@ -81,7 +81,7 @@ internal static class ClusterStaging
         var (old, by) = (Node("The member to replace, running or dead.", "OLD"), By());
         var replacement = Node("The new node.", "NEW");
         var force = new Option<bool>("--force") { Description = "Treat the old node as dead even if it is reachable. Data that only it holds is lost." };
-        var command = new TaughtCommand("replace", "Stage replacing a member with a new node.", $"""
+        var command = new DocumentedCommand("replace", "Stage replacing a member with a new node.", $"""
             The new node gets the partitions, the weight and the zone of the old one, and nothing else moves.
 
             If the old node is reachable, it hands off its data: stop it only after the change has settled. Otherwise it is
@@ -106,7 +106,7 @@ internal static class ClusterStaging
         var (node, by) = (Node("The member."), By());
         var weight = new Argument<int>("WEIGHT") { Description = $"Its capacity relative to the others, 1 to {MaxWeight}." };
         weight.Validators.Add(static result => CheckWeight(result, result.Tokens));
-        var command = new TaughtCommand("weight", "Stage changing a member's weight, which sets its share of the ring.", $"""
+        var command = new DocumentedCommand("weight", "Stage changing a member's weight, which sets its share of the ring.", $"""
             A node with twice the weight owns twice as many keys, provided that each key's replicas stay on distinct nodes.
 
             {NextSteps}
@@ -143,7 +143,7 @@ internal static class ClusterStaging
             change["by"] = parse.GetValue(by);
             var response = await node.Json(HttpMethod.Post, path, change, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else Show(session.Terminal, node.Shape<StagedDocument>(response, path).Staged);
+            else Show(session.Terminal, node.Deserialize<StagedDocument>(response, path).Staged);
             return ExitCode.Success;
         });
         return command;

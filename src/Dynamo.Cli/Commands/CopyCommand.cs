@@ -37,7 +37,7 @@ internal sealed class CopyCommand
     private const int DefaultParallel = 16;
 
     // Longer than a node takes to restart.
-    private static readonly Persistence Persistence = new(TimeSpan.FromMinutes(1));
+    private static readonly TransientRetry Persistence = new(TimeSpan.FromMinutes(1));
 
     private readonly Option<string> _from = new("--from")
     {
@@ -94,9 +94,9 @@ internal sealed class CopyCommand
 
     public static Command Create(Session session) => new CopyCommand(session).Build();
 
-    private TaughtCommand Build()
+    private DocumentedCommand Build()
     {
-        var command = new TaughtCommand("copy", Summary, Details)
+        var command = new DocumentedCommand("copy", Summary, Details)
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
         };
@@ -105,7 +105,7 @@ internal sealed class CopyCommand
         {
             if (result.GetValue(_rate) < 1) result.AddError("--rate must be 1 or more.");
             if (result.GetValue(_parallel) is < 1 or > 1000) result.AddError("--parallel must be 1 to 1000.");
-            if (result.GetResult(_notes)?.Tokens is [var notes] && Files.Tidy(notes.Value).Length == 0)
+            if (result.GetResult(_notes)?.Tokens is [var notes] && Files.Trim(notes.Value).Length == 0)
                 result.AddError("--notes must name a file.");
             if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
                 result.AddError("--verify cannot be combined with --deletes or --dry-run.");
@@ -119,7 +119,7 @@ internal sealed class CopyCommand
         var sources = new CopySources(
             _sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel,
             parse.GetValue(_allowStale), Persistence);
-        using var source = await sources.Open(Files.Tidy(parse.GetValue(_from)!), cancel);
+        using var source = await sources.Open(Files.Trim(parse.GetValue(_from)!), cancel);
         if (parse.GetValue(_sourceId) is not null && source is not RiakSource)
             throw new CommandFailure(ExitCode.Usage, "--source-id applies only to Riak. Omit it.");
         var access = _session.Access(parse);
@@ -151,12 +151,12 @@ internal sealed class CopyCommand
     {
         if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
         var path = options.IsDryRun || options.IsOwnBackup
-            ? CopyNotes.Temporary : Files.Tidy(parse.GetValue(_notes)!);
+            ? CopyNotes.Temporary : Files.Trim(parse.GetValue(_notes)!);
         using var notes = OpenNotes(path);
         try
         {
-            await new NotesBinding(notes, path, source, target, report)
-                .Bind(parse.GetValue(_sourceId), options.Deletes, cancel);
+            await new CheckpointValidator(notes, path, source, target, report)
+                .Validate(parse.GetValue(_sourceId), options.Deletes, cancel);
             await new CopyRun(source, target, notes, options, report).Run(cancel);
         }
         catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
@@ -171,8 +171,8 @@ internal sealed class CopyCommand
     private static bool IsOwnBackup(ICopySource source, DynamoSource target)
     {
         if (source.Id != target.Id) return false;
-        if (source is BackupSource backups) return target.Stores.Continues(backups.Stores.Known) != false;
-        return target.Stores.Continues(((DynamoSource)source).Stores.Known) == false ? false : throw new CommandFailure(
+        if (source is BackupSource backups) return target.Stores.SharesStoreWith(backups.Stores.Known) != false;
+        return target.Stores.SharesStoreWith(((DynamoSource)source).Stores.Known) == false ? false : throw new CommandFailure(
             ExitCode.Usage, $"Both addresses belong to the cluster {target.Address}: there is nothing to copy.");
     }
 

@@ -11,12 +11,12 @@ namespace Dynamo.Cli.Commands;
 internal static class DataCommands
 {
     /// <summary>Creates <c>dynamo set get</c> or <c>dynamo map get</c>.</summary>
-    public static TaughtCommand Get(
+    public static DocumentedCommand Get(
         Session session, string kind, string summary, string details, Action<TextWriter, JsonNode?> show)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
         var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later remove.");
-        var command = new TaughtCommand("get", summary, details) { bucket, key, contextFile };
+        var command = new DocumentedCommand("get", summary, details) { bucket, key, contextFile };
         var options = RequestOptions.ForGet(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -31,12 +31,12 @@ internal static class DataCommands
     }
 
     /// <summary>Creates <c>dynamo set delete</c> or <c>dynamo map delete</c>.</summary>
-    public static TaughtCommand Delete(Session session, string kind, string details)
+    public static DocumentedCommand Delete(Session session, string kind, string details)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
         var (context, contextFile) = (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
         context.Description = "The context from a get. Later updates are preserved.";
-        var command = new TaughtCommand("delete", $"Delete a {kind} and its contents.", details) { bucket, key, context, contextFile };
+        var command = new DocumentedCommand("delete", $"Delete a {kind} and its contents.", details) { bucket, key, context, contextFile };
         var options = RequestOptions.ForDelete(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -50,7 +50,7 @@ internal static class DataCommands
     }
 
     /// <summary>Creates an argument that takes one or more values.</summary>
-    public static Argument<string[]> Words(string name, string description) =>
+    public static Argument<string[]> OneOrMore(string name, string description) =>
         new(name) { Description = description, Arity = ArgumentArity.OneOrMore };
 
     public static CommandFailure NotFound(string bucket, string key) =>
@@ -84,11 +84,11 @@ internal static class SetCommand
             DataCommands.Delete(session, "set", Details),
         };
 
-    private static TaughtCommand Change(Session session, string verb, string summary)
+    private static DocumentedCommand Change(Session session, string verb, string summary)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var elements = DataCommands.Words("ELEMENT", $"The elements to {verb}.");
-        var command = new TaughtCommand(verb, summary, Details) { bucket, key, elements };
+        var elements = DataCommands.OneOrMore("ELEMENT", $"The elements to {verb}.");
+        var command = new DocumentedCommand(verb, summary, Details) { bucket, key, elements };
         var (context, contextFile) =
             (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
         if (verb == "remove")
@@ -111,12 +111,12 @@ internal static class SetCommand
         return command;
     }
 
-    private static TaughtCommand Contains(Session session)
+    private static DocumentedCommand Contains(Session session)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
         var element = new Argument<string>("ELEMENT") { Description = "The element to look for." };
         const string summary = "Test for an element: exit with 0 if the set contains it, and 1 if not.";
-        var command = new TaughtCommand("contains", summary, Details) { bucket, key, element };
+        var command = new DocumentedCommand("contains", summary, Details) { bucket, key, element };
         var options = RequestOptions.ForGet(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -170,12 +170,12 @@ internal static class MapCommand
             DataCommands.Delete(session, "map", Details),
         };
 
-    private static TaughtCommand Change(
+    private static DocumentedCommand Change(
         Session session, string verb, string word, string summary, string description,
         Func<IReadOnlyList<string>, (JsonObject Update, string Error)> read)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var changes = DataCommands.Words(word, description);
+        var changes = DataCommands.OneOrMore(word, description);
         changes.Validators.Add(result =>
         {
             if (read([.. result.Tokens.Select(static token => token.Value)])
@@ -184,7 +184,7 @@ internal static class MapCommand
         var (context, contextFile) =
             (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
         context.Description = "The context from a get. Later updates are not removed.";
-        var command = new TaughtCommand(verb, summary, Details) { bucket, key, changes, context, contextFile };
+        var command = new DocumentedCommand(verb, summary, Details) { bucket, key, changes, context, contextFile };
         var options = RequestOptions.ForPut(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -240,7 +240,7 @@ internal static class CounterCommand
             Description = "Add this integer, which may be negative, and print the new value.",
             HelpName = "N",
         };
-        var command = new TaughtCommand("counter", Summary, Details) { bucket, key, add };
+        var command = new DocumentedCommand("counter", Summary, Details) { bucket, key, add };
         var options = RequestOptions.ForCounter(command);
         session.Bind(command, async (parse, node, cancel) =>
         {

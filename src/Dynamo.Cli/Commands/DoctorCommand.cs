@@ -35,7 +35,7 @@ internal static class DoctorCommand
         var settings = new Option<string[]>("--set") { Description = "Override a setting of the file. Repeatable.", HelpName = "KEY=VALUE" };
         var program = new Option<FileInfo?>("--node-program") { Description = "The node program. Default: Dynamo.Node.dll next to this program.", HelpName = "PATH" };
         var reference = new Option<bool>("--reference") { Description = "List every setting with its unit, range and default, without running checks." };
-        var command = new TaughtCommand("doctor", Summary, Details) { config, settings, program, reference };
+        var command = new DocumentedCommand("doctor", Summary, Details) { config, settings, program, reference };
         command.Validators.Add(result =>
         {
             if (!result.GetValue(reference) && result.GetResult(config) is null) result.AddError("Specify the configuration to check with --config FILE.");
@@ -49,14 +49,14 @@ internal static class DoctorCommand
             var nodeConfig = await Check(node, parse.GetValue(config)!.FullName, parse.GetValue(settings) ?? [], findings, cancel);
             if (nodeConfig is not null)
             {
-                var running = await RunningNode.Of(nodeConfig, cancel);
-                findings.AddRange(await MachineChecks.Of(nodeConfig, cancel, isRunning: running is { IsHere: true }));
+                var running = await RunningNode.Detect(nodeConfig, cancel);
+                findings.AddRange(await MachineChecks.Run(nodeConfig, cancel, isRunning: running is { IsHere: true }));
                 if (running is { Finding: var finding }) findings.Add(finding);
             }
 
             // Compare with a cluster only if --url is explicit: an unrelated one may run at the default address.
             if (parse.GetResult(session.Url) is { Implicit: false })
-                findings.AddRange(await ClusterChecks.Of(parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig));
+                findings.AddRange(await ClusterChecks.Run(parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig));
             if (session.WantsJson(parse)) session.Terminal.Json(findings);
             else Show(session.Terminal, findings);
             return findings.Exists(static f => f.Level == "fail") ? ExitCode.Failure : ExitCode.Success;

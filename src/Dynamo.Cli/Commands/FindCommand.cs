@@ -33,7 +33,7 @@ internal static class FindCommand
         var terms = new Option<bool>("--terms") { Description = "Print the term and a tab before each key." };
         var limit = new Option<long?>("--limit") { Description = "Stop after this many matches.", HelpName = "N" };
         var regex = new Option<string?>("--regex") { Description = "Keep only terms that match this regular expression (unanchored).", HelpName = "PATTERN" };
-        var command = new TaughtCommand("find", Summary, Details) { bucket, field, from, to, terms, limit, regex };
+        var command = new DocumentedCommand("find", Summary, Details) { bucket, field, from, to, terms, limit, regex };
         command.Validators.Add(result =>
         {
             var name = result.GetValue(field)?.ToLowerInvariant() ?? "";
@@ -46,7 +46,7 @@ internal static class FindCommand
         });
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var query = new IndexQuestion(
+            var query = new IndexQueryArguments(
                 parse.GetValue(bucket)!, parse.GetValue(field)!.ToLowerInvariant(), parse.GetValue(from)!, parse.GetValue(to), parse.GetValue(regex),
                 parse.GetValue(limit) ?? long.MaxValue);
             var withTerms = parse.GetValue(terms);
@@ -59,7 +59,7 @@ internal static class FindCommand
         return command;
     }
 
-    private static async Task<object> Document(IndexQuestion query, bool withTerms, IAsyncEnumerable<IndexMatch> found)
+    private static async Task<object> Document(IndexQueryArguments query, bool withTerms, IAsyncEnumerable<IndexMatch> found)
     {
         var matches = await found.ToListAsync();
         return withTerms ? new { query.Bucket, query.Field, Matches = matches } : new { query.Bucket, query.Field, Keys = matches.Select(static match => match.Key) };

@@ -29,9 +29,9 @@ internal static class KeyArguments
     /// <summary>Returns the context given directly or in a file; null if neither was given.</summary>
     public static string? ReadContext(ParseResult parse, Option<string?> context, Option<FileInfo?> file)
     {
-        if (parse.GetValue(context) is { } given) return Files.Tidy(given);
+        if (parse.GetValue(context) is { } given) return Files.Trim(given);
         if (parse.GetValue(file) is not { } path) return null;
-        return Files.Tidy(Files.ReadText(path)) is { Length: > 0 } read
+        return Files.Trim(Files.ReadText(path)) is { Length: > 0 } read
             ? read
             : throw new CommandFailure(ExitCode.Usage, $"{path} contains no context.");
     }
@@ -56,7 +56,7 @@ internal static class Files
     public static string ReadText(FileInfo file) => SavedText.Decode(ReadBytes(file));
 
     /// <summary>Trims whitespace, control characters and byte order marks.</summary>
-    public static string Tidy(string text)
+    public static string Trim(string text)
     {
         var (begin, end) = (0, text.Length);
         while (begin < end && IsPadding(text[begin])) begin++;

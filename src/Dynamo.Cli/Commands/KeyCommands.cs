@@ -31,7 +31,7 @@ internal static class GetCommand
             HelpName = "N",
         };
         var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later put or delete.");
-        var command = new TaughtCommand("get", Summary, Details) { bucket, key, sibling, contextFile };
+        var command = new DocumentedCommand("get", Summary, Details) { bucket, key, sibling, contextFile };
         var options = RequestOptions.ForGet(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -48,7 +48,7 @@ internal static class GetCommand
         return command;
     }
 
-    private static int NotFound(Session session, ParseResult parse, string bucket, string key, KeyAnswer response)
+    private static int NotFound(Session session, ParseResult parse, string bucket, string key, KeyResponse response)
     {
         if (session.WantsJson(parse))
             session.Terminal.Json(
@@ -57,7 +57,7 @@ internal static class GetCommand
         throw new CommandFailure(ExitCode.Failure, $"{bucket}/{key} is not found{reason}.");
     }
 
-    private static KeyAnswer SelectSibling(KeyAnswer response, int number) =>
+    private static KeyResponse SelectSibling(KeyResponse response, int number) =>
         number >= 1 && number <= response.Values.Count
             ? response with { Values = [response.Values[number - 1]] }
             : throw new CommandFailure(
@@ -122,7 +122,7 @@ internal static class PutCommand
         {
             Description = "Print the key's value after the write, including siblings.",
         };
-        var command = new TaughtCommand("put", Summary, Details)
+        var command = new DocumentedCommand("put", Summary, Details)
         {
             bucket, key, value, file, type, meta, index, ttl, context, contextFile, returnBody,
         };
@@ -208,7 +208,7 @@ internal static class DeleteCommand
         var all = new Option<bool>("--all") { Description = "Delete every key of the bucket." };
         var context = KeyArguments.Context();
         var contextFile = KeyArguments.ContextFile("Read the context from a file written by get.");
-        var command = new TaughtCommand("delete", Summary, Details) { bucket, key, all, context, contextFile };
+        var command = new DocumentedCommand("delete", Summary, Details) { bucket, key, all, context, contextFile };
         command.Validators.Add(result =>
         {
             var isOne = result.GetResult(key) is { Tokens.Count: > 0 };
@@ -252,7 +252,7 @@ internal static class ValueOutput
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     /// <summary>Returns the document that <c>--json</c> prints.</summary>
-    public static object Document(string bucket, string key, KeyAnswer response) => new
+    public static object Document(string bucket, string key, KeyResponse response) => new
     {
         Bucket = bucket,
         Key = key,
@@ -272,7 +272,7 @@ internal static class ValueOutput
     };
 
     /// <summary>Prints a single value unchanged, or siblings as a table followed by their context.</summary>
-    public static void Show(Terminal terminal, KeyAnswer response)
+    public static void Show(Terminal terminal, KeyResponse response)
     {
         if (response.Values is [var only])
         {
@@ -376,7 +376,7 @@ internal sealed class RequestOptions
         var parts = _options
             .Select(o => (o.Parameter, Value: parse.GetValue(o.Option)))
             .Where(o => o.Value is not null)
-            .Select(o => $"{o.Parameter}={Uri.EscapeDataString(Files.Tidy(o.Value!))}")
+            .Select(o => $"{o.Parameter}={Uri.EscapeDataString(Files.Trim(o.Value!))}")
             .Concat(extra)
             .ToList();
         return parts.Count == 0 ? "" : "?" + string.Join('&', parts);

@@ -60,7 +60,7 @@ internal static class LinkCommand
     {
         var remote = new AccessOptions(session.Terminal, "--there-", "DYNAMO_THERE_", isRecursive: true);
         remote.AddAliases("--remote-");
-        var command = new TaughtCommand("link", Summary, Details)
+        var command = new DocumentedCommand("link", Summary, Details)
         {
             Add(session, remote),
             LinkWaitCommand.Create(session),
@@ -71,14 +71,14 @@ internal static class LinkCommand
         foreach (var option in remote.All) command.Options.Add(option);
         session.Bind(command, async (parse, node, cancel) =>
         {
-            using var local = new LinkedSide(node, session.Access(parse));
-            await local.AskAll(cancel);
+            using var local = new LinkedClusterClient(node, session.Access(parse));
+            await local.QueryAll(cancel);
             return await Show(session, parse, local, remote.Read(parse), cancel);
         });
         return command;
     }
 
-    private static TaughtCommand Add(Session session, AccessOptions remoteAccess)
+    private static DocumentedCommand Add(Session session, AccessOptions remoteAccess)
     {
         var name = Name("The local name for the remote cluster: 1 to 32 letters, digits, '-' or '_'.");
         var address = new Argument<Uri>("HOST:PORT") { Description = "The HTTP address of any node of the remote cluster.", CustomParser = Address };
@@ -86,20 +86,20 @@ internal static class LinkCommand
         var remoteNodes = new Option<string?>("--their-nodes", "--remote-nodes") { Description = "Comma-separated addresses at which this cluster reaches the remote nodes. Default: their advertised addresses.", HelpName = "HOST:PORT" };
         var localNodes = new Option<string?>("--our-nodes", "--local-nodes") { Description = "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.", HelpName = "HOST:PORT" };
         var force = new Option<bool>("--force") { Description = "Link clusters that were linked before. Keys deleted since then may return." };
-        var command = new TaughtCommand("add", "Link this cluster with a remote cluster.", AddDetails) { name, address, localName, remoteNodes, localNodes, force };
+        var command = new DocumentedCommand("add", "Link this cluster with a remote cluster.", AddDetails) { name, address, localName, remoteNodes, localNodes, force };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var access = remoteAccess.Read(parse);
-            using var local = new LinkedSide(node, session.Access(parse));
-            using var remote = new LinkedSide(
+            using var local = new LinkedClusterClient(node, session.Access(parse));
+            using var remote = new LinkedClusterClient(
                 new NodeClient(parse.GetValue(address)!, access) { Advice = "Specify the HTTP address of a node of the remote cluster (port 8098 by default)." }, access);
-            var (localCluster, remoteCluster) = (await local.Ask(cancel), await remote.AskAsOther(cancel));
+            var (localCluster, remoteCluster) = (await local.Query(cancel), await remote.QueryAsRemote(cancel));
             var linkName = parse.GetValue(name)!;
             if (localCluster.Id == remoteCluster.Id)
                 throw new CommandFailure(ExitCode.Failure, $"Both addresses belong to the cluster {localCluster.Name}, or both clusters were created with the same configuration and have the same id.");
-            if (Agreement.ComparePartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { Length: > 0 } mismatch)
+            if (LinkCompatibility.ComparePartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { Length: > 0 } mismatch)
                 throw new CommandFailure(ExitCode.Failure, mismatch);
-            if (Agreement.Differences(localCluster.Buckets, linkName, remoteCluster.Buckets).ToList() is { Count: > 0 } differences)
+            if (LinkCompatibility.Differences(localCluster.Buckets, linkName, remoteCluster.Buckets).ToList() is { Count: > 0 } differences)
                 throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
 
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
@@ -113,7 +113,7 @@ internal static class LinkCommand
             await WaitUntilConnected(local, remote, cancel);
             return await Show(session, parse, local, access, cancel);
 
-            JsonObject Body(string peerName, LinkAnswer cluster, string? nodes) => new()
+            JsonObject Body(string peerName, LinkStatusResponse cluster, string? nodes) => new()
             {
                 ["name"] = peerName,
                 ["cluster"] = cluster.Id,
@@ -132,8 +132,8 @@ internal static class LinkCommand
         var command = new Command(verb, summary) { name };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            using var local = new LinkedSide(node, session.Access(parse));
-            var localCluster = await local.Ask(cancel);
+            using var local = new LinkedClusterClient(node, session.Access(parse));
+            var localCluster = await local.Query(cancel);
             var linkName = parse.GetValue(name)!;
             if (localCluster.Link?.Name != linkName)
                 throw new CommandFailure(ExitCode.Failure, $"The cluster is not linked with {linkName}{(localCluster.Link is { } other ? $", but with {other.Name}" : "")}.");
@@ -141,7 +141,7 @@ internal static class LinkCommand
             try
             {
                 // Contact the remote cluster first: removing the link locally discards its addresses.
-                using var remote = await local.Other(remoteAccess.Read(parse), cancel);
+                using var remote = await local.ConnectToRemote(remoteAccess.Read(parse), cancel);
                 if (remote.Cluster.Link is { } reverse && reverse.Cluster == localCluster.Id) await remote.Change(verb, RequestBody(reverse.Name), cancel);
             }
             catch (CommandFailure failure)
@@ -161,7 +161,7 @@ internal static class LinkCommand
     }
 
     // Node-to-node addresses come first, for replication. HTTP URLs, for this command, fill the remaining space.
-    private static string Addresses(LinkAnswer cluster, string? nodes)
+    private static string Addresses(LinkStatusResponse cluster, string? nodes)
     {
         var joined = "";
         foreach (var address in (nodes?.Split(',', StringSplitOptions.TrimEntries) ?? cluster.Addresses).Take(16).Concat(cluster.Urls))
@@ -170,7 +170,7 @@ internal static class LinkCommand
     }
 
     // Waits until the link has been gossiped to all members of both clusters.
-    private static async Task WaitUntilConnected(LinkedSide local, LinkedSide remote, CancellationToken cancel)
+    private static async Task WaitUntilConnected(LinkedClusterClient local, LinkedClusterClient remote, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(ConnectTimeout);
@@ -179,8 +179,8 @@ internal static class LinkCommand
             do
             {
                 await Task.Delay(PollInterval, limit.Token);
-                await local.AskAll(limit.Token);
-                await remote.AskAll(limit.Token);
+                await local.QueryAll(limit.Token);
+                await remote.QueryAll(limit.Token);
             }
             while (!IsHealthy(local) || !IsHealthy(remote));
         }
@@ -189,10 +189,10 @@ internal static class LinkCommand
             // The status that is printed next reports what is still missing.
         }
 
-        static bool IsHealthy(LinkedSide side) => side is { Link: { Problem: null, RemoteUnreachable: [] }, Unresponsive: [] };
+        static bool IsHealthy(LinkedClusterClient side) => side is { Link: { Problem: null, RemoteUnreachable: [] }, Unresponsive: [] };
     }
 
-    private static async Task<int> Show(Session session, ParseResult parse, LinkedSide local, NodeAccess access, CancellationToken cancel)
+    private static async Task<int> Show(Session session, ParseResult parse, LinkedClusterClient local, NodeAccess access, CancellationToken cancel)
     {
         var (terminal, json) = (session.Terminal, session.WantsJson(parse));
         if (local.Link is not { } link)
@@ -207,8 +207,8 @@ internal static class LinkCommand
         IEnumerable<string> localDown = local.Unresponsive, remoteDown = link.RemoteUnreachable;
         try
         {
-            using var remote = await local.Other(access, cancel);
-            await remote.AskAll(cancel);
+            using var remote = await local.ConnectToRemote(access, cancel);
+            await remote.QueryAll(cancel);
             isRemoteQueried = true;
             reverse = remote.Link?.Cluster == local.Cluster.Id ? remote.Link : null;
             localDown = localDown.Union(reverse?.RemoteUnreachable ?? []);
@@ -276,7 +276,7 @@ internal static class LinkCommand
     // The scheme is optional.
     private static Uri Address(ArgumentResult result)
     {
-        var text = Files.Tidy(result.Tokens[0].Value);
+        var text = Files.Trim(result.Tokens[0].Value);
         if (Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}", UriKind.Absolute, out var url) && url.Scheme is "http" or "https") return url;
         result.AddError($"'{text}' is not an HTTP address such as fra1:8098.");
         return null!;

@@ -37,14 +37,14 @@ internal static class LinkWaitCommand
             HelpName = "SECONDS",
             DefaultValueFactory = static _ => DefaultTimeoutSeconds,
         };
-        var command = new TaughtCommand("wait", Summary, Details) { timeout };
+        var command = new DocumentedCommand("wait", Summary, Details) { timeout };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var seconds = parse.GetValue(timeout);
             if (seconds is < 1 or > MaxTimeoutSeconds)
                 throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
-            using var local = new LinkedSide(node, session.Access(parse));
-            var cluster = await local.Ask(cancel);
+            using var local = new LinkedClusterClient(node, session.Access(parse));
+            var cluster = await local.Query(cancel);
             var link = cluster.Link ?? throw new CommandFailure(
                 ExitCode.Failure, $"The cluster {cluster.Name} is not linked. See 'dynamo link add --help'.");
             var pending = await Wait(local, TimeSpan.FromSeconds(seconds), cancel);
@@ -72,7 +72,7 @@ internal static class LinkWaitCommand
 
     // Returns the nodes that have not confirmed. A write may exist only as a hint, which no barrier covers, so the
     // barriers start only after every node has reported that it has no hints. If any barrier is lost, all start again.
-    private static async Task<List<PendingNode>> Wait(LinkedSide local, TimeSpan timeout, CancellationToken cancel)
+    private static async Task<List<PendingNode>> Wait(LinkedClusterClient local, TimeSpan timeout, CancellationToken cancel)
     {
         var began = Stopwatch.GetTimestamp();
         List<string> started = [];

@@ -18,7 +18,7 @@ internal static class KeysCommand
     public static Command Create(Session session)
     {
         var bucket = KeyArguments.Bucket();
-        var command = new TaughtCommand("keys", Summary, Details) { bucket };
+        var command = new DocumentedCommand("keys", Summary, Details) { bucket };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var name = parse.GetValue(bucket)!;
@@ -36,7 +36,7 @@ internal static class BucketsCommand
 {
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand(
+        var command = new DocumentedCommand(
             "buckets", "List the buckets that have keys.", "Listing scans every partition, so avoid it in regular request paths.") { session.BucketType };
         session.Bind(command, async (parse, node, cancel) =>
         {

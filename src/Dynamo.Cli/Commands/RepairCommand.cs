@@ -43,11 +43,11 @@ internal static class RepairCommand
                 result.AddError($"'{token.Value}' is neither an option of repair nor a node name.");
         });
         var noWait = new Option<bool>("--no-wait") { Description = "Start the repair without waiting for it to finish." };
-        var command = new TaughtCommand("repair", Summary, Details) { names, noWait };
+        var command = new DocumentedCommand("repair", Summary, Details) { names, noWait };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var cluster = await node.Json<ClusterAnswer>("/admin/cluster", cancel);
-            var members = new Members(node, cluster.Self, cluster.Id, session.Access(parse));
+            var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
+            var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
             List<NodeRepair> repairs = [.. SelectMembers(cluster, parse.GetValue(names) ?? []).Select(m => new NodeRepair(m, members))];
             var (terminal, json, waits) = (session.Terminal, session.WantsJson(parse), !parse.GetValue(noWait));
             await (!waits ? Task.WhenAll(repairs.Select(r => r.Begin(cancel)))
@@ -61,7 +61,7 @@ internal static class RepairCommand
         return command;
     }
 
-    private static IEnumerable<MemberAnswer> SelectMembers(ClusterAnswer cluster, string[] names)
+    private static IEnumerable<MemberResponse> SelectMembers(ClusterResponse cluster, string[] names)
     {
         var unknown = names.FirstOrDefault(name => cluster.Members.All(m => m.Name != name));
         var all = string.Join(", ", cluster.Members.Select(static m => m.Name));
@@ -93,18 +93,18 @@ internal static class RepairCommand
         foreach (var repair in repairs)
             table.AddRow(
                 Markup.Escape(repair.Name), $"{repair.Pairs}", $"{repair.Left}", $"{repair.KeysRepaired}",
-                $"{repair.Failed}", $"{repair.LeftOut}");
+                $"{repair.Failed}", $"{repair.Skipped}");
         terminal.Pretty.Write(table);
         foreach (var repair in repairs)
         {
-            if (repair.Trouble is { } error) Report(repair, error);
+            if (repair.Error is { } error) Report(repair, error);
             if (repair.Failed > 0)
                 Report(repair, $"{repair.Failed} comparisons failed; check the storage of this node and the other replicas.");
-            if (repair.LeftOut > 0)
-                Report(repair, $"{repair.LeftOut} or more pairs were skipped because the other replica was unreachable.");
+            if (repair.Skipped > 0)
+                Report(repair, $"{repair.Skipped} or more pairs were skipped because the other replica was unreachable.");
         }
 
-        if (!waited && repairs.TrueForAll(static r => r.Trouble is null)) terminal.Text.WriteLine("The repair continues in the background.");
+        if (!waited && repairs.TrueForAll(static r => r.Error is null)) terminal.Text.WriteLine("The repair continues in the background.");
 
         void Report(NodeRepair repair, string message) => terminal.Error.WriteLine($"{repair.Name}: {message}");
     }
@@ -117,7 +117,7 @@ internal static class RepairCommand
         PairsLeft = repair.Left,
         repair.KeysRepaired,
         repair.Failed,
-        repair.LeftOut,
-        Error = repair.Trouble,
+        repair.Skipped,
+        Error = repair.Error,
     };
 }

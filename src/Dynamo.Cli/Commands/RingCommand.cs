@@ -31,10 +31,10 @@ internal static class RingCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("ring", Summary, Details);
+        var command = new DocumentedCommand("ring", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var ring = await node.Json<RingAnswer>("/admin/ring", cancel);
+            var ring = await node.Json<RingResponse>("/admin/ring", cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(ring);
             else Draw(session.Terminal, ring);
             return ExitCode.Success;
@@ -42,7 +42,7 @@ internal static class RingCommand
         return command;
     }
 
-    private static void Draw(Terminal terminal, RingAnswer ring)
+    private static void Draw(Terminal terminal, RingResponse ring)
     {
         var names = ring.Owners.Distinct().Order(StringComparer.Ordinal).ToList();
         var index = names.Select((name, i) => (name, i)).ToDictionary(pair => pair.name, pair => pair.i);
@@ -86,12 +86,12 @@ internal static class PreflistCommand
     {
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
-        var command = new TaughtCommand("preflist", Summary, Details) { bucket, key };
+        var command = new DocumentedCommand("preflist", Summary, Details) { bucket, key };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (Uri.EscapeDataString(parse.GetValue(bucket)!), Uri.EscapeDataString(parse.GetValue(key)!));
             var type = node.BucketType is { } named ? $"?type={Uri.EscapeDataString(named)}" : "";
-            var response = await node.Json<PreferenceListAnswer>($"/admin/preflist/{b}/{k}{type}", cancel);
+            var response = await node.Json<PreferenceListResponse>($"/admin/preflist/{b}/{k}{type}", cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
             else Show(session.Terminal, response);
             return ExitCode.Success;
@@ -99,7 +99,7 @@ internal static class PreflistCommand
         return command;
     }
 
-    private static void Show(Terminal terminal, PreferenceListAnswer response)
+    private static void Show(Terminal terminal, PreferenceListResponse response)
     {
         var table = new Table().RoundedBorder().AddColumns("", "node", "role", "reachable");
         foreach (var node in response.Primaries) Add(node, "primary");
@@ -116,11 +116,11 @@ internal static class PreflistCommand
 }
 
 /// <summary>The optional zone and round-trip columns of a node table.</summary>
-internal sealed class Places
+internal sealed class TopologyColumns
 {
     private readonly bool _hasZones, _hasRoundTrips;
 
-    private Places(bool hasZones, bool hasRoundTrips) => (_hasZones, _hasRoundTrips) = (hasZones, hasRoundTrips);
+    private TopologyColumns(bool hasZones, bool hasRoundTrips) => (_hasZones, _hasRoundTrips) = (hasZones, hasRoundTrips);
 
     /// <summary>The column headings.</summary>
     public IEnumerable<string> Columns => Pick("zone", "round trip");
@@ -128,7 +128,7 @@ internal sealed class Places
     /// <summary>Selects the columns for which some node has a value.</summary>
     /// <param name="nodes">The nodes.</param>
     /// <param name="always">Whether to include the zone column even if no node has a zone.</param>
-    public static Places Of(IReadOnlyList<(string Zone, double RoundTripMs)> nodes, bool always = false) =>
+    public static TopologyColumns Of(IReadOnlyList<(string Zone, double RoundTripMs)> nodes, bool always = false) =>
         new(always || nodes.Any(static node => node.Zone.Length > 0), nodes.Any(static node => node.RoundTripMs > 0));
 
     /// <summary>Returns a node's cells.</summary>

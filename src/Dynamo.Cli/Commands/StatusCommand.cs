@@ -33,15 +33,15 @@ internal static class StatusCommand
 
     public static Command Create(Session session)
     {
-        var command = new TaughtCommand("status", Summary, Details);
+        var command = new DocumentedCommand("status", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var cluster = await node.Json<ClusterAnswer>("/admin/cluster", cancel);
+            var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             // Joining nodes are not members yet, but are listed too.
             var joining = cluster.Membership?.Nodes.Where(row => row.IsJoining && cluster.Members.All(m => m.Name != row.Name)) ?? [];
-            var members = new Members(node, cluster.Self, cluster.Id, session.Access(parse));
+            var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
             var rows = await Task.WhenAll(cluster.Members
-                .Concat(joining.Select(static row => new MemberAnswer(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs)))
+                .Concat(joining.Select(static row => new MemberResponse(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs)))
                 .Select(m => Query(m, members, cancel)));
             var actions = StatusActions.Of(cluster, [.. rows.Select(static r => (r.Member, r.Report, r.Error))]);
             if (session.WantsJson(parse))
@@ -53,12 +53,12 @@ internal static class StatusCommand
         return command;
     }
 
-    private static async Task<Row> Query(MemberAnswer member, Members members, CancellationToken cancel)
+    private static async Task<Row> Query(MemberResponse member, MemberConnector members, CancellationToken cancel)
     {
         if (member.Url.Length == 0) return new Row(member, null, null);
         try
         {
-            using var client = (await members.Reach(member.Name, member.Url, NodeTimeout, cancel)).Client;
+            using var client = (await members.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
             return new Row(member, await client.Json("/admin/node", cancel), null);
         }
         catch (CommandFailure failure)
@@ -67,9 +67,9 @@ internal static class StatusCommand
         }
     }
 
-    private static void Show(Terminal terminal, ClusterAnswer cluster, IReadOnlyList<Row> rows, IReadOnlyList<string> actions)
+    private static void Show(Terminal terminal, ClusterResponse cluster, IReadOnlyList<Row> rows, IReadOnlyList<string> actions)
     {
-        var topology = Places.Of([.. rows.Select(static row => (row.Member.Zone, row.Member.RoundTripMs))]);
+        var topology = TopologyColumns.Of([.. rows.Select(static row => (row.Member.Zone, row.Member.RoundTripMs))]);
         var table = new Table().RoundedBorder()
             .AddColumns(["node", "reachable", .. topology.Columns, "url", "runtime", "share", "keys", "tombstones", "hints", "storage"]);
         foreach (var row in rows)
@@ -135,7 +135,7 @@ internal static class StatusCommand
     /// <param name="Member">The member, as the queried node sees it.</param>
     /// <param name="Report">The member's <c>/admin/node</c> response; null if it did not respond.</param>
     /// <param name="Error">The error of that request; null if it succeeded or the member has no address.</param>
-    private sealed record Row(MemberAnswer Member, JsonNode? Report, string? Error);
+    private sealed record Row(MemberResponse Member, JsonNode? Report, string? Error);
 }
 
 /// <summary>Derives problems and their remedies from the nodes' status reports.</summary>
@@ -147,15 +147,15 @@ internal static class StatusActions
     /// <param name="cluster">The cluster as one node sees it.</param>
     /// <param name="rows">Each member, with its status report or the error that prevented one.</param>
     public static IReadOnlyList<string> Of(
-        ClusterAnswer cluster, IReadOnlyList<(MemberAnswer Member, JsonNode? Report, string? Error)> rows)
+        ClusterResponse cluster, IReadOnlyList<(MemberResponse Member, JsonNode? Report, string? Error)> rows)
     {
         var actions = new List<string>();
         List<string> unreachable = [.. rows.Where(static r => !r.Member.Reachable).Select(static r => r.Member.Name)];
         if (cluster.Membership?.Absence is { Length: > 0 } absence)
             actions.Add($"{absence} Use another node, or join this one again.");
-        List<StandingDocument> joining = [.. cluster.Membership?.Nodes.Where(static row => row.IsJoining) ?? []];
+        List<NodeStepDocument> joining = [.. cluster.Membership?.Nodes.Where(static row => row.IsJoining) ?? []];
         foreach (var missing in joining.Where(static row => row.IsMissing))
-            actions.Add($"{missing.Name} is joining but was never started, which blocks the membership change. {StandingDocument.ToStart(missing.Name)}");
+            actions.Add($"{missing.Name} is joining but was never started, which blocks the membership change. {NodeStepDocument.MissingNodeRemedy(missing.Name)}");
         // A rejected node is already running, so it is not reported as down.
         List<JsonNode> rejected = [.. rows.SelectMany(static r => r.Report?["refused"] as JsonArray ?? []).OfType<JsonNode>()
             .DistinctBy(static r => (Text(r["name"]), Text(r["address"])))];
@@ -199,7 +199,7 @@ internal static class StatusActions
     }
 
     /// <summary>Returns informational messages about membership changes, which need no action.</summary>
-    public static IEnumerable<string> Notes(ClusterAnswer cluster)
+    public static IEnumerable<string> Notes(ClusterResponse cluster)
     {
         if (cluster.Membership is not { } membership) yield break;
         if (membership.Next is not null) yield return "The ring is changing; 'dynamo cluster status' shows each node's progress.";

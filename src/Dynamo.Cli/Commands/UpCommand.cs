@@ -66,7 +66,7 @@ internal static class UpCommand
             Description = $"The node program. Default: {NodeProgramName} next to this program.",
             HelpName = "PATH",
         };
-        var command = new TaughtCommand("up", Summary, Details, asksNodes: false)
+        var command = new DocumentedCommand("up", Summary, Details, asksNodes: false)
         {
             nodes, http, data, embedded, engine, partitions, program,
         };
@@ -85,7 +85,7 @@ internal static class UpCommand
             var nodeProgram = parse.GetValue(embedded) ? null : NodeProgram(parse.GetValue(program), output);
             Option[] given = [nodes, http, engine, partitions];
             var explicitOptions = given.Where(option => parse.GetResult(option) is { Implicit: false }).Select(static option => option.Name).ToHashSet();
-            options = UpFolder.Complete(options, explicitOptions, embedded: nodeProgram is null);
+            options = UpDataDirectory.Complete(options, explicitOptions, embedded: nodeProgram is null);
             Check(options);
             return await Run(options, nodeProgram, output);
         });
@@ -94,25 +94,25 @@ internal static class UpCommand
 
     private static async Task<int> Run(UpOptions options, string? program, UpOutput output)
     {
-        List<int> ports = [.. options.Places.Select(options.HttpPort)];
-        if (program is not null) ports.AddRange(options.Places.Select(options.RemotePort));
+        List<int> ports = [.. options.IndexesToStart.Select(options.HttpPort)];
+        if (program is not null) ports.AddRange(options.IndexesToStart.Select(options.RemotePort));
         if (ports.Max() > 65535)
             throw new CommandFailure(
                 ExitCode.Usage,
                 $"--http must be at most {65535 - UpOptions.RemoteOffset - options.Names.Count + 1}: "
                 + $"each node also listens on its HTTP port + {UpOptions.RemoteOffset}.");
         if (Ports.InUse(ports) is { } message) throw new CommandFailure(ExitCode.Failure, message);
-        if (program is not null && !NodeLaunch.SpeaksRiak(program)) options = options with { HasRiak = false };
-        if (Ports.InUse(options.Places.Select(options.RiakPort).OfType<int>()) is { } taken)
+        if (program is not null && !NodeLaunch.SupportsRiak(program)) options = options with { HasRiak = false };
+        if (Ports.InUse(options.IndexesToStart.Select(options.RiakPort).OfType<int>()) is { } taken)
         {
             output.Progress($"{taken} The nodes start without the Protocol Buffers API.");
             options = options with { HasRiak = false };
         }
 
         using var stop = new StopSignal();
-        UpFolder.Keep(options);
-        output.Progress($"Starting {string.Join(", ", options.Places.Select(index => options.Names[index]))}.");
-        foreach (var name in options.Kept?.Elsewhere ?? [])
+        UpDataDirectory.Save(options);
+        output.Progress($"Starting {string.Join(", ", options.IndexesToStart.Select(index => options.Names[index]))}.");
+        foreach (var name in options.Existing?.Elsewhere ?? [])
             output.Progress($"{name} is a member, but its data directory is elsewhere. Start it separately.");
         if (program is null) return await EmbeddedUp.Run(options, output, stop.Token);
         await using var cluster = new AkkaUp(program, options, output);

@@ -43,7 +43,7 @@ internal sealed class BackupSource : ICopySource
         }
 
         // Nodes that have left the cluster may have old backups with keys that were deleted since.
-        var members = GatheredCluster.Read(folder)?.Members;
+        var members = BackupClusterFile.Read(folder)?.Members;
         var found = Directory.GetDirectories(folder)
             .Where(node => IsBackup(node) && members?.Contains(Path.GetFileName(node)) != false)
             .Order(StringComparer.Ordinal).ToList();
@@ -96,7 +96,7 @@ internal sealed class BackupSource : ICopySource
             .Select(static page => (IReadOnlyList<byte[]>)[.. page.Select(static key => key.UserName.ToArray())])
             .ToAsyncEnumerable();
 
-    public string Gap(string type, string? bucket)
+    public string DescribeMissingData(string type, string? bucket)
     {
         var properties = PropertiesOf(type, bucket);
         if (_gaps.TryGetValue((properties.NVal, properties.W), out var known)) return known;

@@ -31,7 +31,7 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
         if (options.Buckets.Count == 0)
         {
             // Whole buckets may be missing from the listing.
-            if (source.Gap(type.Name, null) is { Length: > 0 } gap) report.Fail(type.Name, gap);
+            if (source.DescribeMissingData(type.Name, null) is { Length: > 0 } gap) report.Fail(type.Name, gap);
             names = (await lister.Buckets(type.Name, cancel))
                 .Concat(type.ConfiguredBuckets?.Order(StringComparer.Ordinal).AsEnumerable() ?? []).Concat(others);
         }

@@ -63,11 +63,11 @@ internal static class CopiedProperties
     }
 
     /// <summary>Formats properties as a list of name=value pairs.</summary>
-    public static string Show(JsonObject properties) =>
+    public static string Format(JsonObject properties) =>
         string.Join(", ", properties.Select(static property => $"{property.Key}={property.Value}"));
 
     /// <summary>Returns the unsupported properties that the source has changed from their defaults.</summary>
-    public static IReadOnlyList<string> LeftOut(JsonObject source) => [.. source
+    public static IReadOnlyList<string> Unsupported(JsonObject source) => [.. source
         .Where(static property => !PropertyNames.All.Contains(property.Key)
             && (!RiakOnlyDefaults.TryGetValue(property.Key, out var defaultValue)
                 || (defaultValue is not null && property.Value?.ToJsonString() != defaultValue)))

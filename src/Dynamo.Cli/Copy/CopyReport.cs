@@ -26,7 +26,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
     public static string Count(long number, string noun) => $"{Number(number)} {noun}{(number == 1 ? "" : "s")}";
 
     /// <summary>Formats a list of unsupported properties.</summary>
-    public static string LeftOut(IEnumerable<string> properties) =>
+    public static string FormatUnsupported(IEnumerable<string> properties) =>
         $"skipped as unsupported: {string.Join(", ", properties)}";
 
     /// <summary>Prints a line, unless the output is JSON.</summary>
@@ -126,7 +126,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         if (tally.Gone > 0)
             yield return $"{Number(tally.Gone)} missing in the source but kept in the target (--deletes removes them)";
         if (tally.Properties.Length > 0) yield return $"properties: {tally.Properties}";
-        if (tally.LeftOut.Count > 0) yield return LeftOut(tally.LeftOut);
+        if (tally.LeftOut.Count > 0) yield return FormatUnsupported(tally.LeftOut);
     }
 
     private static string Name(CopyTally tally) => $"{tally.Type}/{tally.Bucket}";

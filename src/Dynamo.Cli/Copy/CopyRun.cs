@@ -24,7 +24,7 @@ internal sealed class CopyRun
         (_source, _notes, _options, _report) = (source, notes, options, report);
 
         // The time keeps run numbers increasing even if the checkpoint is lost.
-        var last = long.Parse(notes.Said("run") ?? "0", CultureInfo.InvariantCulture);
+        var last = long.Parse(notes.GetSetting("run") ?? "0", CultureInfo.InvariantCulture);
         _run = Math.Max(last + 1, CopyClock.Now.Microseconds);
         notes.Keep("run", _run.ToString(CultureInfo.InvariantCulture));
         _checkpointed = notes.Buckets().ToLookup(CopyBucket.Of);
@@ -47,7 +47,7 @@ internal sealed class CopyRun
                 using var keys = new KeySpool();
                 var tally = new CopyTally(bucket);
                 tally.Fail(await _lister.Keys(bucket, keys, cancel));
-                tally.Fail(_source.Gap(bucket.Type, bucket.Name));
+                tally.Fail(_source.DescribeMissingData(bucket.Type, bucket.Name));
                 if (keys.IsEmpty && tally.Error.Length == 0 && !Checkpointed(bucket).Any() && _options.Buckets.Count > 0
                     && !await _lister.IsConfigured(type, bucket.Name, cancel)) continue;
                 selection.Found(bucket);

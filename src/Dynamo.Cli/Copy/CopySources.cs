@@ -11,7 +11,7 @@ namespace Dynamo.Cli.Copy;
 /// <param name="parallel">The maximum number of concurrent requests to Riak.</param>
 /// <param name="allowStale">Whether to use stale backups for partitions that have no other.</param>
 /// <param name="persistence">The retry policy.</param>
-internal sealed class CopySources(NodeAccess access, int parallel, bool allowStale, Persistence persistence)
+internal sealed class CopySources(NodeAccess access, int parallel, bool allowStale, TransientRetry persistence)
 {
     /// <summary>Opens a directory with backups, or connects to Riak or Dynamo.</summary>
     /// <exception cref="CommandFailure">It cannot be used.</exception>
@@ -43,12 +43,12 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
         {
             Advice = "--from can name any other node of the source.",
         };
-        using var response = await node.Ask(HttpMethod.Get, NodeClient.ClusterPath, "", cancel);
+        using var response = await node.SendUnchecked(HttpMethod.Get, NodeClient.ClusterPath, "", cancel);
         var body = await response.Content.ReadAsStringAsync(cancel);
         var status = response.StatusCode;
         if (status != HttpStatusCode.NotFound)
         {
-            using var probe = await node.Ask(HttpMethod.Head, DynamoSource.ReadPath, "", cancel);
+            using var probe = await node.SendUnchecked(HttpMethod.Head, DynamoSource.ReadPath, "", cancel);
             status = probe.StatusCode;
         }
 

@@ -12,10 +12,10 @@ internal sealed class CopyTarget : IDisposable
     private const string MergePath = "/admin/versions/merge";
 
     private readonly NodeClient _node;
-    private readonly Persistence _persistence;
+    private readonly TransientRetry _persistence;
     private readonly Dictionary<string, CopyType> _types;
 
-    private CopyTarget(NodeClient node, Persistence persistence, DynamoSource reader, IEnumerable<CopyType> types) =>
+    private CopyTarget(NodeClient node, TransientRetry persistence, DynamoSource reader, IEnumerable<CopyType> types) =>
         (_node, _persistence, Reader, _types) = (node, persistence, reader, types.ToDictionary(static t => t.Name));
 
     /// <summary>Read access to the cluster, including the tombstones of deleted keys.</summary>
@@ -27,10 +27,10 @@ internal sealed class CopyTarget : IDisposable
     /// <summary>Connects to the cluster.</summary>
     /// <exception cref="CommandFailure">It is unreachable or too old.</exception>
     public static async Task<CopyTarget> Open(
-        NodeClient node, NodeAccess access, Persistence persistence, CancellationToken cancel)
+        NodeClient node, NodeAccess access, TransientRetry persistence, CancellationToken cancel)
     {
         var cluster = await node.Json(NodeClient.ClusterPath, cancel);
-        using (var probe = await node.Ask(HttpMethod.Head, MergePath, "", cancel))
+        using (var probe = await node.SendUnchecked(HttpMethod.Head, MergePath, "", cancel))
         {
             if (probe.StatusCode != HttpStatusCode.MethodNotAllowed)
                 throw new CommandFailure(ExitCode.Failure, "The target is too old for a copy. Upgrade it first.");
@@ -70,14 +70,14 @@ internal sealed class CopyTarget : IDisposable
         IReadOnlyList<(Key Key, Record Record)> records, CancellationToken cancel)
     {
         // A record that exceeds the request size is always sent alone.
-        if (records is [var only] && only.Record.Weight > VersionsForm.MaxBytes - (64 << 10))
-            return new() { [0] = $"It has {only.Record.Weight} bytes; the limit is {VersionsForm.MaxBytes}." };
+        if (records is [var only] && only.Record.EstimatedSize > VersionsWireFormat.MaxBytes - (64 << 10))
+            return new() { [0] = $"It has {only.Record.EstimatedSize} bytes; the limit is {VersionsWireFormat.MaxBytes}." };
         var rejected = new Dictionary<int, string>();
         var left = Enumerable.Range(0, records.Count).ToList();
         return await _persistence.Try(async token =>
         {
-            var body = VersionsForm.WriteMerge(left.ConvertAll(i => records[i]));
-            var response = JsonNode.Parse(await _node.Post(MergePath, VersionsForm.ContentType, body, token))!;
+            var body = VersionsWireFormat.EncodeMergeRequest(left.ConvertAll(i => records[i]));
+            var response = JsonNode.Parse(await _node.Post(MergePath, VersionsWireFormat.ContentType, body, token))!;
             var errors = response["refused"]!.AsArray().ToLookup(
                 static error => (bool)error!["again"]!,
                 error => (Index: left[(int)error!["index"]!], Message: (string)error["why"]!));

@@ -74,7 +74,7 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         string[] errors =
         [
             await _source.Keys(bucket, inSource, cancel), await _target.Keys(bucket, inTarget, cancel),
-            source.Gap(bucket.Type, bucket.Name),
+            source.DescribeMissingData(bucket.Type, bucket.Name),
         ];
         foreach (var error in errors.Where(static error => error.Length > 0)) report.Fail(bucket.ToString(), error);
         if (options.Buckets.Count == 0 || !inSource.IsEmpty || await _source.IsConfigured(type, bucket.Name, cancel))
@@ -115,7 +115,7 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         var (ofSource, ofTarget) = (new List<Key>(), new List<Key>());
         foreach (var name in names)
         {
-            if (source.PartsOf(bucket, name, ofSource) is { Length: > 0 } error) report.Fail(bucket.Show(name), error);
+            if (source.PartsOf(bucket, name, ofSource) is { Length: > 0 } error) report.Fail(bucket.FormatKey(name), error);
             else bucket.PartsOf(name, ofTarget);
         }
 
@@ -132,7 +132,7 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
                     key,
                     RecordComparison.Visible(found.Record, compared.SourceIsLastWriteWins, now),
                     RecordComparison.Visible(held.Record, compared.TargetIsLastWriteWins, now));
-            if (difference is not null) report.Fail(bucket.Show(key.UserName.ToArray()), difference);
+            if (difference is not null) report.Fail(bucket.FormatKey(key.UserName.ToArray()), difference);
         }
     }
 

@@ -13,7 +13,7 @@ namespace Dynamo.Cli.Copy;
 /// <param name="cluster">That node's response to <c>/admin/cluster</c>.</param>
 /// <param name="stores">The store ids of its members.</param>
 /// <param name="persistence">The retry policy.</param>
-internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds stores, Persistence persistence)
+internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds stores, TransientRetry persistence)
     : ICopySource
 {
     /// <summary>The endpoint that returns whole records.</summary>
@@ -77,10 +77,10 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
         // A node ends its response early when the records are large.
         while (responses.Count < requests.Count)
         {
-            var body = VersionsForm.WriteRead([.. requests.Skip(responses.Count).Take(VersionsForm.MaxKeys)
+            var body = VersionsWireFormat.EncodeReadRequest([.. requests.Skip(responses.Count).Take(VersionsWireFormat.MaxKeys)
                 .Select(static request => (request.Key, DigestOf(request.Tag)))]);
             responses.AddRange(Decode(
-                await persistence.Try(token => node.Post(path, VersionsForm.ContentType, body, token), cancel)));
+                await persistence.Try(token => node.Post(path, VersionsWireFormat.ContentType, body, token), cancel)));
         }
 
         return responses;
@@ -90,7 +90,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
 
     private IEnumerable<ReadResponse> Decode(byte[] body)
     {
-        if (VersionsForm.ReadAnswer(body, out var count) is not { } results || count == 0)
+        if (VersionsWireFormat.DecodeResponse(body, out var count) is not { } results || count == 0)
         {
             throw new CommandFailure(
                 ExitCode.Failure, $"The records from {Name} cannot be decoded. It may run a newer version.");
@@ -99,7 +99,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
         return Enumerable.Range(0, count).Select(index => results.GetValueOrDefault(index) switch
         {
             null => ReadResponse.Unchanged,
-            { Why.Length: > 0 } failed => ReadResponse.Unavailable(failed.Why),
+            { Error.Length: > 0 } failed => ReadResponse.Unavailable(failed.Error),
             var result when result.IsDeleted || result.Record.IsEmpty => new(ReadStatus.Absent, result.Record),
             var result => ReadResponse.Found(result.Record, TagOf(result.Digest)),
         });

@@ -34,7 +34,7 @@ internal interface ICopySource : IDisposable
     IAsyncEnumerable<IReadOnlyList<byte[]>> Keys(CopyBucket bucket, string query, CancellationToken cancel);
 
     /// <summary>Explains why the source may lack keys of a bucket or type; "" if it is complete.</summary>
-    string Gap(string type, string? bucket) => "";
+    string DescribeMissingData(string type, string? bucket) => "";
 
     /// <summary>Adds the storage keys for a name: a value, a data type, or both. Returns "" or an error.</summary>
     string PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts) => bucket.PartsOf(name, parts);
@@ -86,7 +86,7 @@ internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
     /// <summary>Returns the bucket of a key.</summary>
     public static CopyBucket Of(Key key)
     {
-        var bucket = DataBucket.Bare(key.Bucket);
+        var bucket = DataBucket.WithoutMarker(key.Bucket);
         return new CopyBucket(TypedBucket.TypeOf(bucket), TypedBucket.BucketOf(bucket), null);
     }
 
@@ -103,7 +103,7 @@ internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
     }
 
     /// <summary>Formats a key's name for messages.</summary>
-    public string Show(byte[] name) => $"{(Type == TypedBucket.Default ? Name : ToString())}/{KeyText.Of(name)}";
+    public string FormatKey(byte[] name) => $"{(Type == TypedBucket.Default ? Name : ToString())}/{KeyText.Of(name)}";
 
     public override string ToString() => $"{Type}/{Name}";
 }

@@ -60,7 +60,7 @@ internal sealed class KeyCopier(
         void Count(byte[] name, KeyResult result, string error)
         {
             tally.Count(result);
-            if (error.Length > 0) report.Reject(bucket.Show(name), error);
+            if (error.Length > 0) report.Reject(bucket.FormatKey(name), error);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class KeyCopier(
         foreach (var item in items.Where(static item => item.Result >= KeyResult.Deleted))
         {
             tally.Count(item.Result);
-            if (item.Error.Length > 0) report.Reject(bucket.Show(item.Key.UserName.ToArray()), item.Error);
+            if (item.Error.Length > 0) report.Reject(bucket.FormatKey(item.Key.UserName.ToArray()), item.Error);
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class KeyCopier(
 
         var changes = items.FindAll(static item => !item.Change.IsEmpty);
         var settled = items.Except(changes).Where(static item => item.Result != KeyResult.Vanished).ToList();
-        notes.See(run, settled.Where(static item => !item.Before.IsEmpty).Select(static item => item.Key));
+        notes.MarkSeen(run, settled.Where(static item => !item.Before.IsEmpty).Select(static item => item.Key));
         Checkpoint(settled.Where(static item => item is { Result: KeyResult.Unchanged, Source.Status: ReadStatus.Found }),
             static item => (item.Source.Tag, item.After));
         await _rate.Wait(changes.Count, cancel);
@@ -107,7 +107,7 @@ internal sealed class KeyCopier(
             item.Fail("Riak lists it, but no replica returns it. Repair or delete it in Riak.");
         else if (item.Source.Status == ReadStatus.Unchanged) item.Result = KeyResult.Unchanged;
         else if (item.Source.Status == ReadStatus.Found) PlanWrite(item);
-        else if (options.Deletes) item.Change = CopiedVersions.Changed(item.Before, Record.Empty, End);
+        else if (options.Deletes) item.Change = CopiedVersions.ChangesSince(item.Before, Record.Empty, End);
     }
 
     private void PlanWrite(Item item)
@@ -121,9 +121,9 @@ internal sealed class KeyCopier(
         }
 
         if (source is RiakSource) found = ForeignVersions.Revise(found, item.Before, inTarget);
-        item.After = CopiedVersions.Outline(found);
+        item.After = CopiedVersions.ToCheckpoint(found);
         var isUnconfirmed = item.Tag == Unconfirmed;
-        var change = CopiedVersions.Changed(item.Before, found, End, resend: isUnconfirmed);
+        var change = CopiedVersions.ChangesSince(item.Before, found, End, resend: isUnconfirmed);
         if (isUnconfirmed && source is RiakSource { Aliases.Count: > 0 } riak)
             change = ForeignVersions.ReplaceCounters(change, inTarget, riak.Aliases);
 
@@ -139,7 +139,7 @@ internal sealed class KeyCopier(
 
     private async Task Merge(List<Item> items, CancellationToken cancel)
     {
-        Checkpoint(items, static item => (Unconfirmed, CopiedVersions.Both(item.Before, item.After)));
+        Checkpoint(items, static item => (Unconfirmed, CopiedVersions.CombineCheckpoints(item.Before, item.After)));
         var rejected = await target.Merge(items.ConvertAll(static item => (item.Key, item.Change)), cancel);
         foreach (var (index, error) in rejected) items[index].Fail(error);
         Checkpoint(rejected.Keys.Select(index => items[index]), static item => (item.Tag, item.Before));
@@ -179,7 +179,7 @@ internal sealed class KeyCopier(
         }
     }
 
-    private Dot End => new ForeignVersions(source.Id, (ulong)run).End;
+    private Dot End => new ForeignVersions(source.Id, (ulong)run).TombstoneDot;
 
     private async Task ReadTarget(List<Item> items, Func<Item, string> known, CancellationToken cancel)
     {
@@ -199,14 +199,14 @@ internal sealed class KeyCopier(
         var (request, bytes) = (new List<Item>(), 0L);
         foreach (var item in items)
         {
-            if (request.Count > 0 && bytes + item.Change.Weight > MaxRequestBytes)
+            if (request.Count > 0 && bytes + item.Change.EstimatedSize > MaxRequestBytes)
             {
                 yield return request;
                 (request, bytes) = ([], 0);
             }
 
             request.Add(item);
-            bytes += item.Change.Weight;
+            bytes += item.Change.EstimatedSize;
         }
 
         if (request.Count > 0) yield return request;

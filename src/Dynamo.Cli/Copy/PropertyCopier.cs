@@ -27,7 +27,7 @@ internal sealed class PropertyCopier(
             {
                 // Other buckets follow the default type too, so it is copied only with all of them.
                 if (type.Name == TypedBucket.Default && options.Buckets.Count > 0) return true;
-                if (notes.Said(entryName) is var last && last != text) await Update(type, existing, last is not null, cancel);
+                if (notes.GetSetting(entryName) is var last && last != text) await Update(type, existing, last is not null, cancel);
             }
             else if (type.Name != TypedBucket.Default)
             {
@@ -42,8 +42,8 @@ internal sealed class PropertyCopier(
             return false;
         }
 
-        if (CopiedProperties.LeftOut(type.Properties) is { Count: > 0 } leftOut)
-            report.Print($"{type.Name}: {CopyReport.LeftOut(leftOut)}");
+        if (CopiedProperties.Unsupported(type.Properties) is { Count: > 0 } leftOut)
+            report.Print($"{type.Name}: {CopyReport.FormatUnsupported(leftOut)}");
         notes.Keep(entryName, text);
         return true;
     }
@@ -54,14 +54,14 @@ internal sealed class PropertyCopier(
         try
         {
             var wanted = await source.Properties(bucket.Type, bucket.Name, cancel);
-            tally.LeftOut = bucket.Type == TypedBucket.Default ? CopiedProperties.LeftOut(wanted) : [];
+            tally.LeftOut = bucket.Type == TypedBucket.Default ? CopiedProperties.Unsupported(wanted) : [];
             var (entryName, text) = ($"{NotePrefix}{bucket}", wanted.ToJsonString());
-            if (!target.IsActive(bucket.Type) || notes.Said(entryName) == text) return;
+            if (!target.IsActive(bucket.Type) || notes.GetSetting(entryName) == text) return;
             if (options.IsOwnBackup && (type.ConfiguredBuckets?.Contains(bucket.Name) != true
                 || await _target.IsConfigured(target.Types[type.Name], bucket.Name, cancel))) return;
             var differing = Differing(wanted, await target.Reader.Properties(bucket.Type, bucket.Name, cancel));
             if (differing.Count > 0 && !options.IsDryRun) await target.Update(bucket, differing, cancel);
-            tally.Properties = CopiedProperties.Show(differing);
+            tally.Properties = CopiedProperties.Format(differing);
             notes.Keep(entryName, text);
         }
         catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
@@ -77,12 +77,12 @@ internal sealed class PropertyCopier(
         if (hasChanged || existing.IsConfigured == false)
         {
             if (!options.IsDryRun) await target.Update(type.Name, differing, cancel);
-            report.Print($"{type.Name}: properties of the bucket type: {CopiedProperties.Show(differing)}");
+            report.Print($"{type.Name}: properties of the bucket type: {CopiedProperties.Format(differing)}");
         }
         else if (!options.IsOwnBackup)
         {
             report.Print($"{type.Name}: the existing bucket type is kept. "
-                + $"The source has {CopiedProperties.Show(differing)}.");
+                + $"The source has {CopiedProperties.Format(differing)}.");
         }
     }
 

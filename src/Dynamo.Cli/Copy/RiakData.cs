@@ -11,7 +11,7 @@ namespace Dynamo.Cli.Copy;
 internal static class RiakData
 {
     /// <summary>The error for a counter that cannot be represented.</summary>
-    public const string TooFar = "A counter is not an integer that fits in 64 bits.";
+    public const string CounterOutOfRange = "A counter is not an integer that fits in 64 bits.";
 
     /// <summary>Builds the update that creates a set or map with this content. Returns "" or an error.</summary>
     public static string Read(JsonNode found, out DataUpdate whole)
@@ -45,7 +45,7 @@ internal static class RiakData
             case JsonObject fields when path.Kind == DataKind.Map:
                 foreach (var (name, field) in fields)
                 {
-                    if (!DataForm.TryField(path, name, out var fieldPath)) return $"{name} is not a valid field name.";
+                    if (!DataOperationParser.TryField(path, name, out var fieldPath)) return $"{name} is not a valid field name.";
                     if (Fill(to, fieldPath, field) is { Length: > 0 } error) return error;
                 }
 
@@ -54,7 +54,7 @@ internal static class RiakData
                 foreach (var element in elements) to.Add(path, Bytes(element));
                 return "";
             case JsonValue number when path.Kind == DataKind.Counter:
-                if (!number.TryGetValue(out long count)) return TooFar;
+                if (!number.TryGetValue(out long count)) return CounterOutOfRange;
                 to.Increment(path, count);
                 return "";
             case JsonValue text when path.Kind == DataKind.Register && text.GetValueKind() == JsonValueKind.String:

@@ -23,12 +23,12 @@ internal sealed class RiakSource : ICopySource
     private readonly NodeClient _node;
     private readonly RiakClient _client;
     private readonly RiakValues _values;
-    private readonly Persistence _persistence;
+    private readonly TransientRetry _persistence;
     private readonly SemaphoreSlim _slots;
 
     private RiakSource(
         NodeClient node, NodeAccess access, RiakValues values, List<string> members, int parallel,
-        Persistence persistence)
+        TransientRetry persistence)
     {
         (_node, _values, _persistence) = (node, values, persistence);
         _client = new RiakClient(node, access);
@@ -58,9 +58,9 @@ internal sealed class RiakSource : ICopySource
     /// <param name="persistence">The retry policy.</param>
     /// <param name="cancel">Cancels the request.</param>
     public static async Task<RiakSource> Open(
-        NodeClient node, NodeAccess access, int parallel, Persistence persistence, CancellationToken cancel)
+        NodeClient node, NodeAccess access, int parallel, TransientRetry persistence, CancellationToken cancel)
     {
-        using var stats = await node.Ask(HttpMethod.Get, "/stats", "", cancel);
+        using var stats = await node.SendUnchecked(HttpMethod.Get, "/stats", "", cancel);
         if (stats.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
             or HttpStatusCode.UpgradeRequired)
         {
@@ -101,10 +101,10 @@ internal sealed class RiakSource : ICopySource
                 continue;
             }
 
-            using var response = await _node.Ask(HttpMethod.Get, $"{CopyBucket.PathOf(type)}/props", "", cancel);
+            using var response = await _node.SendUnchecked(HttpMethod.Get, $"{CopyBucket.PathOf(type)}/props", "", cancel);
             if (response.StatusCode == HttpStatusCode.NotFound)
                 throw new CommandFailure(ExitCode.Failure, $"Riak has no active bucket type {type}.");
-            await response.Check(cancel);
+            await response.EnsureSuccess(cancel);
             var document = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel));
             types.Add(new CopyType(type, document?["props"] as JsonObject ?? []));
         }
@@ -217,7 +217,7 @@ internal sealed class RiakSource : ICopySource
 
         return RiakData.TryEntry(isLegacy ? document : document["value"], out var entry)
             ? ReadResponse.Found(versions.Of(entry, request.Before, timestamp), DataTypeTag)
-            : ReadResponse.Failed(RiakData.TooFar);
+            : ReadResponse.Failed(RiakData.CounterOutOfRange);
     }
 
     private static ReadResponse WithoutValue(RiakResponse response) => response.Status switch
@@ -233,5 +233,5 @@ internal sealed class RiakSource : ICopySource
         : contentType == "application/riak_counter";
 
     private static string PathOf(Key key, string resource) =>
-        $"{CopyBucket.Of(key).Path}/{resource}/{Percent.Encode(key.UserName)}";
+        $"{CopyBucket.Of(key).Path}/{resource}/{PercentEncoding.Encode(key.UserName)}";
 }

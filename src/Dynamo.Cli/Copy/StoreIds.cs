@@ -17,13 +17,13 @@ internal sealed record StoreIds(IReadOnlyList<string> Known, bool IsComplete)
     public static async Task<StoreIds> Query(
         NodeClient node, JsonNode cluster, NodeAccess access, CancellationToken cancel)
     {
-        var members = new Members(node, (string?)cluster["self"], (string)cluster["id"]!, access);
+        var members = new MemberConnector(node, (string?)cluster["self"], (string)cluster["id"]!, access);
         return Of(await Task.WhenAll(cluster["members"]!.AsArray().Select(async member =>
         {
             if ((bool?)member!["reachable"] == false) return null;
             try
             {
-                var reached = await members.Reach(
+                var reached = await members.Connect(
                     (string)member["name"]!, (string?)member["url"] ?? "", Timeout, cancel);
                 using var client = reached.Client;
                 return (string?)(await client.Json("/admin/node", cancel))["store_id"];
@@ -36,6 +36,6 @@ internal sealed record StoreIds(IReadOnlyList<string> Known, bool IsComplete)
     }
 
     /// <summary>Returns whether any member still has one of the earlier ids; null if unknown.</summary>
-    public bool? Continues(IReadOnlyList<string> earlier) =>
+    public bool? SharesStoreWith(IReadOnlyList<string> earlier) =>
         Known.Intersect(earlier).Any() ? true : IsComplete && earlier.Count > 0 ? false : null;
 }

@@ -15,22 +15,22 @@ internal static class ClusterChecks
     /// <param name="access">The credentials and TLS settings.</param>
     /// <param name="cancel">Cancels the checks.</param>
     /// <param name="config">A node configuration to compare with the cluster; null for none.</param>
-    public static async Task<IReadOnlyList<Finding>> Of(Uri url, NodeAccess access, CancellationToken cancel, JsonObject? config = null)
+    public static async Task<IReadOnlyList<Finding>> Run(Uri url, NodeAccess access, CancellationToken cancel, JsonObject? config = null)
     {
         try
         {
             using var client = new NodeClient(url, access, RequestTimeout);
-            var cluster = await client.Json<ClusterAnswer>("/admin/cluster", cancel);
+            var cluster = await client.Json<ClusterResponse>("/admin/cluster", cancel);
             var findings = new List<Finding>();
             if (config is not null) findings.AddRange(CheckConfiguration(config, cluster));
-            var members = new Members(client, cluster.Self, cluster.Id, access);
+            var members = new MemberConnector(client, cluster.Self, cluster.Id, access);
             var versions = new SortedSet<string>(StringComparer.Ordinal);
             foreach (var member in cluster.Members)
             {
                 if (member.Url.Length == 0) continue;
                 try
                 {
-                    using var other = (await members.Reach(member.Name, member.Url, RequestTimeout, cancel)).Client;
+                    using var other = (await members.Connect(member.Name, member.Url, RequestTimeout, cancel)).Client;
                     var before = DateTime.UtcNow;
                     var report = await other.Json("/admin/node", cancel);
                     findings.Add(CheckClock(member.Name, report, before, DateTime.UtcNow));
@@ -58,7 +58,7 @@ internal static class ClusterChecks
     }
 
     // The cluster id must match, and the node name must be unique.
-    private static IEnumerable<Finding> CheckConfiguration(JsonObject config, ClusterAnswer cluster)
+    private static IEnumerable<Finding> CheckConfiguration(JsonObject config, ClusterResponse cluster)
     {
         var (name, id) = (config["node"]!.ToString(), config["cluster"]!.ToString());
         if (id != cluster.Id)
@@ -78,7 +78,7 @@ internal static class ClusterChecks
         foreach (var rejected in report["refused"] as JsonArray ?? [])
             yield return Finding.Fail(
                 "node", $"{name} rejects a process at {rejected?["address"]} that claims to be {rejected?["name"]}: {rejected?["why"]}.", "Correct its settings, or stop it.");
-        if (report["max_open_files"]?.GetValue<long>() is { } files && MachineChecks.Files(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
+        if (report["max_open_files"]?.GetValue<long>() is { } files && MachineChecks.CheckOpenFiles(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
     }
 
     // In last-write-wins buckets, clock skew can make an older write win.
@@ -101,7 +101,7 @@ internal static class RunningNode
     /// <summary>Returns the node's readiness and whether it runs on this machine; null if it is not running.</summary>
     /// <param name="config">The output of <c>dynamo-node --check --json</c>.</param>
     /// <param name="cancel">Cancels the check.</param>
-    public static async Task<(Finding Finding, bool IsHere)?> Of(JsonObject config, CancellationToken cancel)
+    public static async Task<(Finding Finding, bool IsHere)?> Detect(JsonObject config, CancellationToken cancel)
     {
         if (!Uri.TryCreate(config["http_url"]?.ToString(), UriKind.Absolute, out var advertised)) return null;
         var name = config["node"]!.ToString();
@@ -119,7 +119,7 @@ internal static class RunningNode
         // sent, so the certificate need not be verified.
         async Task<string?> Probe(Uri url)
         {
-            using var node = new NodeClient(url, new NodeAccess(AnyCertificate: true), RequestTimeout) { Meant = new Meant(name, config["cluster"]!.ToString()) };
+            using var node = new NodeClient(url, new NodeAccess(SkipVerification: true), RequestTimeout) { Expected = new ExpectedNode(name, config["cluster"]!.ToString()) };
             try
             {
                 await node.Send(HttpMethod.Get, "/health/ready", null, cancel);

@@ -18,7 +18,7 @@ internal static class MachineChecks
     /// <param name="config">The output of <c>dynamo-node --check --json</c>.</param>
     /// <param name="cancel">Cancels the checks.</param>
     /// <param name="isRunning">Whether the node is running, so that its ports are expected to be in use.</param>
-    public static async Task<IReadOnlyList<Finding>> Of(JsonObject config, CancellationToken cancel, bool isRunning = false)
+    public static async Task<IReadOnlyList<Finding>> Run(JsonObject config, CancellationToken cancel, bool isRunning = false)
     {
         var findings = new List<Finding>
         {
@@ -33,7 +33,7 @@ internal static class MachineChecks
                 ? Finding.Warn("SQLite", sqlite, "The memory engine works without it.")
                 : Finding.Fail("SQLite", sqlite, "The node cannot start until then."));
         if (config["folder"]?.ToString() is { } folder) findings.AddRange(CheckDataDirectory(folder, config["node"]!.ToString(), config["cluster"]!.ToString()));
-        if (OpenFiles.Limit is { } files) findings.Add(Files(files));
+        if (OpenFiles.Limit is { } files) findings.Add(CheckOpenFiles(files));
         findings.AddRange(CheckExposure(config));
         findings.AddRange((config["token_file_warnings"] as JsonArray ?? [])
             .Select(static warning => Finding.Warn("token file", $"{warning}", "")));
@@ -48,7 +48,7 @@ internal static class MachineChecks
     /// <summary>Checks an open file limit. Each client connection uses one file descriptor.</summary>
     /// <param name="files">The limit.</param>
     /// <param name="suffix">A phrase that names the node, such as " on node1"; "" for this machine.</param>
-    public static Finding Files(long files, string suffix = "") => files >= MinOpenFiles
+    public static Finding CheckOpenFiles(long files, string suffix = "") => files >= MinOpenFiles
         ? Finding.Ok("open files", $"The limit is {files}{suffix}.")
         : Finding.Warn(
             "open files", $"The limit is only {files}{suffix}. Each connection uses one, and clients are rejected near the limit.",

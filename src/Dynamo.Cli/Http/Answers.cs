@@ -29,15 +29,15 @@ internal sealed record StoredValue(
 /// <param name="Context">The context for the next put or delete; null if the node sent none.</param>
 /// <param name="Values">The values: none if the key was not found, several if it has siblings.</param>
 /// <param name="Deleted">Whether the key was not found because it has been deleted.</param>
-internal sealed record KeyAnswer(string? Context, IReadOnlyList<StoredValue> Values, bool Deleted);
+internal sealed record KeyResponse(string? Context, IReadOnlyList<StoredValue> Values, bool Deleted);
 
 /// <summary>Extension methods that parse a node's HTTP responses.</summary>
-internal static class AnswerReading
+internal static class NodeResponseExtensions
 {
     /// <summary>Reads the body as an integer.</summary>
     public static async Task<Int128?> ReadNumber(this HttpResponseMessage response, CancellationToken cancel)
     {
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
         var text = await response.Content.ReadAsStringAsync(cancel);
         return Int128.TryParse(text, CultureInfo.InvariantCulture, out var number)
             ? number
@@ -45,29 +45,29 @@ internal static class AnswerReading
     }
 
     /// <summary>Reads a key's context and values.</summary>
-    public static async Task<KeyAnswer> ReadKey(this HttpResponseMessage response, CancellationToken cancel)
+    public static async Task<KeyResponse> ReadKey(this HttpResponseMessage response, CancellationToken cancel)
     {
         var context = response.Header("X-Riak-Vclock");
         if (response.StatusCode == HttpStatusCode.NotFound)
-            return new KeyAnswer(context, [], response.Header("X-Riak-Deleted") is not null);
+            return new KeyResponse(context, [], response.Header("X-Riak-Deleted") is not null);
         if (response.StatusCode == HttpStatusCode.MultipleChoices)
         {
             await using var body = await response.Content.ReadAsStreamAsync(cancel);
             var siblings = await Siblings.Read(response.Header("Content-Type") ?? "", body, cancel);
-            return new KeyAnswer(context, siblings, false);
+            return new KeyResponse(context, siblings, false);
         }
 
-        await response.Check(cancel);
-        if (response.StatusCode == HttpStatusCode.NoContent) return new KeyAnswer(context, [], false);
+        await response.EnsureSuccess(cancel);
+        if (response.StatusCode == HttpStatusCode.NoContent) return new KeyResponse(context, [], false);
         var headers = response.Headers.NonValidated.Select(h => KeyValuePair.Create(h.Key, h.Value.ToString()));
         var bytes = await response.Content.ReadAsByteArrayAsync(cancel);
         var value = Siblings.Make(name => response.Header(name), headers, bytes);
-        return new KeyAnswer(context, [value], false);
+        return new KeyResponse(context, [value], false);
     }
 
     /// <summary>Checks that the request succeeded.</summary>
     /// <exception cref="CommandFailure">It failed. The message is the response body.</exception>
-    public static async Task Check(this HttpResponseMessage response, CancellationToken cancel)
+    public static async Task EnsureSuccess(this HttpResponseMessage response, CancellationToken cancel)
     {
         if (response.IsSuccessStatusCode) return;
         var body = (await response.Content.ReadAsStringAsync(cancel)).Trim();
@@ -88,17 +88,17 @@ internal static class AnswerReading
 internal sealed record ListPage(IReadOnlyList<string>? Keys, IReadOnlyList<string>? Buckets, string? Error);
 
 /// <summary><c>/admin/cluster</c>: the cluster as one node sees it.</summary>
-internal sealed record ClusterAnswer(
-    string Name, string Id, IReadOnlyList<MemberAnswer> Members, MembershipDocument? Membership = null, string? Self = null);
+internal sealed record ClusterResponse(
+    string Name, string Id, IReadOnlyList<MemberResponse> Members, MembershipDocument? Membership = null, string? Self = null);
 
 /// <summary>A ring member as one node sees it; the share is in partitions, the URL "" when it is not known.</summary>
-internal sealed record MemberAnswer(string Name, int Weight, string Zone, int Share, bool Reachable, string Url, double RoundTripMs = 0);
+internal sealed record MemberResponse(string Name, int Weight, string Zone, int Share, bool Reachable, string Url, double RoundTripMs = 0);
 
 /// <summary><c>/admin/ring</c>: the owner of every partition, in ring order.</summary>
-internal sealed record RingAnswer(int Partitions, IReadOnlyList<string> Owners);
+internal sealed record RingResponse(int Partitions, IReadOnlyList<string> Owners);
 
 /// <summary><c>/admin/preflist/{bucket}/{key}</c>: a key's preference list.</summary>
-internal sealed record PreferenceListAnswer(
+internal sealed record PreferenceListResponse(
     string Bucket,
     string Key,
     int NVal,
@@ -111,18 +111,18 @@ internal sealed record PreferenceListAnswer(
 internal sealed record PreferredNode(string Node, bool Reachable);
 
 /// <summary>The membership part of <c>/admin/cluster</c>, which is null if the node cannot report it.</summary>
-internal sealed record ClusterMembershipAnswer(string Name, string Id, string Self, MembershipDocument? Membership);
+internal sealed record ClusterMembershipResponse(string Name, string Id, string Self, MembershipDocument? Membership);
 
 /// <summary>The membership as one node knows it.</summary>
 internal sealed record MembershipDocument(
-    int Commits, VersionDocument Settled, VersionDocument? Next, int TransfersLeft, IReadOnlyList<StandingDocument> Nodes,
+    int Commits, VersionDocument Settled, VersionDocument? Next, int TransfersLeft, IReadOnlyList<NodeStepDocument> Nodes,
     IReadOnlyList<ChangeDocument> Staged, string? Absence = null);
 
 /// <summary>A ring's version (its number of commits) and the placement rules that it violates.</summary>
 internal sealed record VersionDocument(int Version, IReadOnlyList<string> Violations);
 
 /// <summary>A node of the current or pending ring, and its step in the membership change.</summary>
-internal sealed record StandingDocument(
+internal sealed record NodeStepDocument(
     string Name, string Zone, int Weight, int WeightNext, int Partitions, int PartitionsNext, string Step, bool Reachable,
     string Url, double RoundTripMs = 0)
 {
@@ -133,7 +133,7 @@ internal sealed record StandingDocument(
     public bool IsMissing => IsJoining && !Reachable && Url.Length == 0;
 
     /// <summary>Returns the remedy for a node that is missing.</summary>
-    public static string ToStart(string name) =>
+    public static string MissingNodeRemedy(string name) =>
         $"Start it (see docs/operations/membership.md, or restart 'dynamo up'), or cancel the join with 'dynamo cluster remove {name}', then commit.";
 }
 

@@ -11,7 +11,7 @@ namespace Dynamo.Cli.Http;
 /// <param name="To">The inclusive upper bound; null for an exact match.</param>
 /// <param name="Pattern">A regular expression that the terms must match; null for any.</param>
 /// <param name="Limit">The maximum number of matches.</param>
-internal sealed record IndexQuestion(string Bucket, string Field, string From, string? To, string? Pattern, long Limit);
+internal sealed record IndexQueryArguments(string Bucket, string Field, string From, string? To, string? Pattern, long Limit);
 
 /// <summary>A key that was found, and its term.</summary>
 internal sealed record IndexMatch(string Term, string Key);
@@ -27,7 +27,7 @@ internal static class Indexes
 
     /// <summary>Streams the matches of a query, holding one page at a time.</summary>
     public static async IAsyncEnumerable<IndexMatch> Find(
-        this NodeClient node, IndexQuestion query, bool withTerms, [EnumeratorCancellation] CancellationToken cancel)
+        this NodeClient node, IndexQueryArguments query, bool withTerms, [EnumeratorCancellation] CancellationToken cancel)
     {
         var path = $"{node.BucketPath(query.Bucket)}/index/{Uri.EscapeDataString(query.Field)}/{Uri.EscapeDataString(query.From)}";
         if (query.To is not null) path += $"/{Uri.EscapeDataString(query.To)}";
@@ -48,7 +48,7 @@ internal static class Indexes
     }
 
     // Like Riak, nodes omit the term where it is implied: in exact matches and $key queries.
-    private static IEnumerable<IndexMatch> MatchesOf(MatchPage page, IndexQuestion query) =>
+    private static IEnumerable<IndexMatch> MatchesOf(MatchPage page, IndexQueryArguments query) =>
         page.Results?.SelectMany(static result => result.Select(static match => new IndexMatch(match.Key, match.Value)))
         ?? (page.Keys ?? []).Select(key => new IndexMatch(query.Field == IndexField.Keys ? key : query.From, key));
 

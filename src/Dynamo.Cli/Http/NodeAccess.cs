@@ -9,8 +9,8 @@ namespace Dynamo.Cli.Http;
 /// <summary>The credentials and TLS settings for connecting to a cluster.</summary>
 /// <param name="Token">The bearer token; null for none.</param>
 /// <param name="Authorities">The trusted CA certificates; null for the system trust store.</param>
-/// <param name="AnyCertificate">Whether to skip certificate verification.</param>
-internal sealed record NodeAccess(string? Token = null, X509Certificate2Collection? Authorities = null, bool AnyCertificate = false)
+/// <param name="SkipVerification">Whether to skip certificate verification.</param>
+internal sealed record NodeAccess(string? Token = null, X509Certificate2Collection? Authorities = null, bool SkipVerification = false)
 {
     /// <summary>The user name for basic authentication, with the token as password; null for a bearer token.</summary>
     public string? User { get; init; }
@@ -37,7 +37,7 @@ internal sealed record NodeAccess(string? Token = null, X509Certificate2Collecti
             options.CertificateChainPolicy.CustomTrustStore.AddRange(Authorities);
         }
 #pragma warning disable CA5359 // The user has requested this with --insecure.
-        if (AnyCertificate) options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
+        if (SkipVerification) options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
 #pragma warning restore CA5359
         return options;
     }
@@ -46,24 +46,24 @@ internal sealed record NodeAccess(string? Token = null, X509Certificate2Collecti
 /// <summary>The identity of the node that a request is intended for.</summary>
 /// <param name="Node">The node's name.</param>
 /// <param name="Cluster">Its cluster's id.</param>
-internal sealed record Meant(string Node, string Cluster)
+internal sealed record ExpectedNode(string Node, string Cluster)
 {
     /// <summary>Describes the node that responded instead of this one; null if the name and cluster id match.</summary>
-    public string? Another(string? self, string? cluster) =>
+    public string? DescribeMismatch(string? self, string? cluster) =>
         self != Node ? $"{self ?? "something else"}, not {Node}" : cluster != Cluster ? $"a {Node} of another cluster" : null;
 }
 
 /// <summary>A connection to a member whose identity has been verified.</summary>
 /// <param name="Client">The client for the member.</param>
 /// <param name="Cluster">Its response to <see cref="NodeClient.ClusterPath"/>.</param>
-internal readonly record struct Member(NodeClient Client, JsonNode Cluster);
+internal readonly record struct MemberConnection(NodeClient Client, JsonNode Cluster);
 
 /// <summary>Connects to a cluster's members at their advertised URLs, and verifies their identities.</summary>
 /// <param name="firstNode">The client for the node that listed the members.</param>
 /// <param name="self">That node's name.</param>
 /// <param name="cluster">The cluster's id.</param>
 /// <param name="access">The credentials and TLS settings.</param>
-internal sealed class Members(NodeClient firstNode, string? self, string cluster, NodeAccess? access)
+internal sealed class MemberConnector(NodeClient firstNode, string? self, string cluster, NodeAccess? access)
 {
     /// <summary>Connects to a member and checks its name and cluster id, which every version reports.</summary>
     /// <param name="name">The member's name.</param>
@@ -71,7 +71,7 @@ internal sealed class Members(NodeClient firstNode, string? self, string cluster
     /// <param name="limit">The request timeout; null for the default.</param>
     /// <param name="cancel">Cancels the request.</param>
     /// <exception cref="CommandFailure">The member does not respond, or another node responds instead.</exception>
-    public async Task<Member> Reach(string name, string url, TimeSpan? limit, CancellationToken cancel)
+    public async Task<MemberConnection> Connect(string name, string url, TimeSpan? limit, CancellationToken cancel)
     {
         // For the first node, prefer the URL that has just worked. Its advertised URL is the fallback, because a load
         // balancer may route the next request to another node.
@@ -82,10 +82,10 @@ internal sealed class Members(NodeClient firstNode, string? self, string cluster
         var credentials = access?.Token is null ? firstNode.Access : access;
         for (var i = 0; ; i++)
         {
-            var client = new NodeClient(urls[i], credentials, limit) { Meant = new Meant(name, cluster), Advice = "If it is up, this machine cannot reach it." };
+            var client = new NodeClient(urls[i], credentials, limit) { Expected = new ExpectedNode(name, cluster), Advice = "If it is up, this machine cannot reach it." };
             try
             {
-                return new Member(client, await client.Json(NodeClient.ClusterPath, cancel));
+                return new MemberConnection(client, await client.Json(NodeClient.ClusterPath, cancel));
             }
             catch (CommandFailure) when (i + 1 < urls.Count)
             {
@@ -103,7 +103,7 @@ internal sealed class Members(NodeClient firstNode, string? self, string cluster
 /// <summary>Retries transient failures, such as a restarting or overloaded node, with exponential backoff.</summary>
 /// <param name="limit">The total backoff time after which to give up.</param>
 /// <param name="attemptTimeout">The timeout of each attempt; null for two minutes.</param>
-internal sealed class Persistence(TimeSpan limit, TimeSpan? attemptTimeout = null)
+internal sealed class TransientRetry(TimeSpan limit, TimeSpan? attemptTimeout = null)
 {
     private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(100), MaxDelay = TimeSpan.FromSeconds(5), DefaultAttemptTimeout = TimeSpan.FromMinutes(2);
 

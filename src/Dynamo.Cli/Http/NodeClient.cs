@@ -62,7 +62,7 @@ internal sealed class NodeClient : IDisposable
     public NodeAccess Access { get; }
 
     /// <summary>The node that must respond; null to accept any.</summary>
-    public Meant? Meant { get; init; }
+    public ExpectedNode? Expected { get; init; }
 
     /// <summary>Returns whether the node is serving requests.</summary>
     public async Task<bool> Ping(CancellationToken cancel)
@@ -79,7 +79,7 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>Reads a key. If it is not found, the result has no values.</summary>
-    public async Task<KeyAnswer> Get(string bucket, string key, string query, CancellationToken cancel)
+    public async Task<KeyResponse> Get(string bucket, string key, string query, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Get, KeyPath(bucket, key) + query);
         using var response = await Send(request, cancel);
@@ -87,7 +87,7 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>Stores a value. The result has values only if the query sets <c>returnbody</c>.</summary>
-    public async Task<KeyAnswer> Put(
+    public async Task<KeyResponse> Put(
         string bucket, string key, string query, string? context, StoredValue value, CancellationToken cancel, string? ttl = null)
     {
         using var request = Request(HttpMethod.Put, KeyPath(bucket, key) + query, context);
@@ -111,7 +111,7 @@ internal sealed class NodeClient : IDisposable
         using var request = Request(HttpMethod.Delete, KeyPath(bucket, key) + query, context);
         using var response = await Send(request, cancel);
         if (response.StatusCode == HttpStatusCode.NotFound) return false;
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
         return true;
     }
 
@@ -143,7 +143,7 @@ internal sealed class NodeClient : IDisposable
         using var request = Request(method, path);
         if (body is not null) request.Content = Content(body);
         using var response = await Send(request, cancel);
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
         var document = await ReadJson(response, path, cancel);
         if (path == ClusterPath) VerifyIdentity(document["self"]?.ToString(), document["id"]?.ToString());
         return document;
@@ -157,18 +157,18 @@ internal sealed class NodeClient : IDisposable
         using var response = await Send(request, cancel);
         // A 404 for an unknown bucket type has a different body, and is reported as an error.
         if (response.StatusCode == HttpStatusCode.NotFound && (await response.Content.ReadAsStringAsync(cancel)).Trim() is "not found" or ['{', ..]) return null;
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
         return response.StatusCode == HttpStatusCode.NoContent ? new JsonObject() : await ReadJson(response, path, cancel);
     }
 
     /// <summary>Sends a request without a body, and deserializes the JSON response.</summary>
     public async Task<T> Json<T>(HttpMethod method, string path, CancellationToken cancel)
     {
-        return Shape<T>(await Json(method, path, null, cancel), path);
+        return Deserialize<T>(await Json(method, path, null, cancel), path);
     }
 
     /// <summary>Deserializes a JSON response. The path is used only in the error message.</summary>
-    public T Shape<T>(JsonNode document, string path)
+    public T Deserialize<T>(JsonNode document, string path)
     {
         try
         {
@@ -187,7 +187,7 @@ internal sealed class NodeClient : IDisposable
         using var request = Request(method, path);
         if (body is not null) request.Content = Content(body);
         using var response = await Send(request, cancel);
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
     }
 
     /// <summary>Posts a binary body and returns the response body.</summary>
@@ -204,12 +204,12 @@ internal sealed class NodeClient : IDisposable
         request.Content = new ByteArrayContent(body);
         request.Content.Headers.TryAddWithoutValidation("Content-Type", contentType);
         var response = await Send(request, cancel);
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
         return response;
     }
 
     /// <summary>Sends a request, conditional on an ETag unless that is "". The status is not checked.</summary>
-    public async Task<HttpResponseMessage> Ask(HttpMethod method, string path, string tag, CancellationToken cancel)
+    public async Task<HttpResponseMessage> SendUnchecked(HttpMethod method, string path, string tag, CancellationToken cancel)
     {
         using var request = Request(method, path);
         if (tag.Length > 0) request.Headers.TryAddWithoutValidation("If-None-Match", $"\"{tag}\"");
@@ -221,7 +221,7 @@ internal sealed class NodeClient : IDisposable
         string path, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
         using var response = await Send(HttpMethod.Get, path, cancel);
-        await response.Check(cancel);
+        await response.EnsureSuccess(cancel);
         await using var body = await response.Content.ReadAsStreamAsync(cancel);
         var pages = JsonSerializer.DeserializeAsyncEnumerable<ListPage>(body, topLevelValues: true, JsonStyle, cancel);
         await foreach (var page in pages)
@@ -276,9 +276,9 @@ internal sealed class NodeClient : IDisposable
         // Only siblings come as multipart/mixed; a single value comes as it was stored, whatever it is.
         request.Headers.TryAddWithoutValidation("Accept", "multipart/mixed, */*;q=0.5");
         if (context is not null) Add(request.Headers, "X-Riak-Vclock", context, "The context");
-        if (Meant is null) return request;
-        request.Headers.Add(MeantFor.Node, Meant.Node);
-        request.Headers.Add(MeantFor.Cluster, Meant.Cluster);
+        if (Expected is null) return request;
+        request.Headers.Add(TargetNodeCheck.Node, Expected.Node);
+        request.Headers.Add(TargetNodeCheck.Cluster, Expected.Cluster);
         return request;
     }
 
@@ -299,7 +299,7 @@ internal sealed class NodeClient : IDisposable
         try
         {
             var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
-            if (response.StatusCode == HttpStatusCode.MisdirectedRequest) VerifyIdentity(response.Header(MeantFor.Node), null);
+            if (response.StatusCode == HttpStatusCode.MisdirectedRequest) VerifyIdentity(response.Header(TargetNodeCheck.Node), null);
             return response;
         }
         catch (HttpRequestException e)
@@ -326,8 +326,8 @@ internal sealed class NodeClient : IDisposable
 
     private void VerifyIdentity(string? self, string? cluster)
     {
-        if (Meant?.Another(self, cluster) is not { } actual) return;
-        var message = $"The node at {_root} is {actual}. Set dynamo.http.url on {Meant.Node} to an address that reaches it.";
-        throw new CommandFailure(ExitCode.Unreachable, message) { IsOfAnother = true };
+        if (Expected?.DescribeMismatch(self, cluster) is not { } actual) return;
+        var message = $"The node at {_root} is {actual}. Set dynamo.http.url on {Expected.Node} to an address that reaches it.";
+        throw new CommandFailure(ExitCode.Unreachable, message) { IsWrongNode = true };
     }
 }

@@ -38,7 +38,7 @@ internal sealed class SvgPage
     public void Area(IEnumerable<(double X, double Y)> points, string colour) =>
         Add($"""<polygon points="{FormatPoints(points)}" fill="{colour}" fill-opacity="0.3"/>""");
 
-    public void Ring(double x, double y, string colour) =>
+    public void Circle(double x, double y, string colour) =>
         Add($"""<circle cx="{Format(x)}" cy="{Format(y)}" r="4" fill="white" stroke="{colour}" stroke-width="2"/>""");
 
     public void Box(double x, double y, double width, double height, string fill, string stroke = "none", double round = 0) =>
@@ -149,7 +149,7 @@ internal static class SvgCurves
         switch (series.Style)
         {
             case SeriesStyle.Rings:
-                foreach (var (x, y) in points) page.Ring(x, y, colour);
+                foreach (var (x, y) in points) page.Circle(x, y, colour);
                 break;
             case SeriesStyle.Area:
                 page.Area([(points[0].X, Bottom), .. points, (points[^1].X, Bottom)], colour);
@@ -163,7 +163,7 @@ internal static class SvgCurves
     private static void DrawLegendMark(SvgPage page, ChartSeries series, double x, double y)
     {
         var colour = SvgPage.Colour(series.Colour);
-        if (series.Style == SeriesStyle.Rings) page.Ring(x + 14, y, colour);
+        if (series.Style == SeriesStyle.Rings) page.Circle(x + 14, y, colour);
         else if (series.Style == SeriesStyle.Area) page.Area([(x, y - 6), (x + 28, y - 6), (x + 28, y + 6), (x, y + 6)], colour);
         else page.Path([(x, y), (x + 28, y)], colour, series.Style == SeriesStyle.Broken);
     }

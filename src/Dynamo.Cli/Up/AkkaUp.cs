@@ -19,18 +19,18 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
     /// <exception cref="CommandFailure">A node cannot be started.</exception>
     public async Task<int> Run(CancellationToken stop)
     {
-        foreach (var index in options.Places) Start(new NodeLaunch(program, options, index), stop);
+        foreach (var index in options.IndexesToStart) Start(new NodeLaunch(program, options, index), stop);
         var ready = await WaitUntilReady(stop);
         if (ready)
         {
             output.Ready("akka", options, [.. _nodes.Select(n => (n.Name, n.Url, n.Process.Id))]);
-            if (options.Newcomers is { Count: > 0 } newcomers)
-                output.Complain(
+            if (options.UnjoinedNodes is { Count: > 0 } newcomers)
+                output.PrintError(
                     $"{string.Join(" and ", newcomers)} {(newcomers.Count == 1 ? "is not a member" : "are not members")} yet. To add {(newcomers.Count == 1 ? "it" : "them")}: "
                     + $"{string.Join(", ", newcomers.Select(static name => $"'dynamo cluster join {name}'"))}, then 'dynamo cluster commit --wait'.");
             var allEnded = Task.WhenAll(_nodes.Select(n => n.Process.Exited));
             await Task.WhenAny(allEnded, Task.Delay(Timeout.Infinite, stop));
-            if (allEnded.IsCompleted && !stop.IsCancellationRequested) output.Complain("Every node has exited.");
+            if (allEnded.IsCompleted && !stop.IsCancellationRequested) output.PrintError("Every node has exited.");
         }
 
         var stopRequested = stop.IsCancellationRequested;
@@ -45,7 +45,7 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
 
     private void Start(NodeLaunch launch, CancellationToken stop)
     {
-        var process = NodeProcess.Start(launch, output.Complain);
+        var process = NodeProcess.Start(launch, output.PrintError);
         _nodes.Add((launch.Name, options.Url(launch.Index), process));
         _reports.Add(Report());
 
@@ -54,29 +54,29 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
         {
             var code = await process.Exited;
             var isExpected = stop.IsCancellationRequested || process.IsStopping;
-            if (code != 0 || !isExpected) output.Complain($"{launch.Name} exited with code {code}.");
+            if (code != 0 || !isExpected) output.PrintError($"{launch.Name} exited with code {code}.");
         }
     }
 
     private async Task<bool> WaitUntilReady(CancellationToken stop)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var readiness = new Readiness([.. _nodes.Select(static n => (n.Name, n.Url))], options.Newcomers);
+        var readiness = new Readiness([.. _nodes.Select(static n => (n.Name, n.Url))], options.UnjoinedNodes);
         var ready = readiness.Wait(waiting.Token);
-        var (stallDetector, clock, isStalled) = (new StandstillTimer(StallTimeout), Stopwatch.StartNew(), false);
+        var (stallDetector, clock, isStalled) = (new StartupStallDetector(StallTimeout), Stopwatch.StartNew(), false);
         // If a node exits during startup, the cluster can never become ready.
         List<Task> ends = [ready, .. _nodes.Select(n => n.Process.Exited)];
         Task first;
         while (!ends.Contains(first = await Task.WhenAny([.. ends, Task.Delay(ProgressInterval, stop)])) && !stop.IsCancellationRequested && !isStalled)
         {
-            isStalled = stallDetector.IsOver(clock.Elapsed, readiness.Missing, ProcessorTime(readiness.Silent));
-            if (!isStalled) output.Complain($"Still waiting: {readiness.Missing}.");
+            isStalled = stallDetector.IsStalled(clock.Elapsed, readiness.Missing, ProcessorTime(readiness.Unresponsive));
+            if (!isStalled) output.PrintError($"Still waiting: {readiness.Missing}.");
         }
 
         await waiting.CancelAsync();
         if (first == ready && ready.IsCompletedSuccessfully) return true;
         if (!stop.IsCancellationRequested)
-            output.Complain(isStalled
+            output.PrintError(isStalled
                 ? $"No progress for {StallTimeout.TotalMinutes:0} minutes: {readiness.Missing}. Stopping the nodes; their logs are in {options.Data}."
                 : $"The cluster did not start; the nodes' logs are in {options.Data}.");
         return false;
@@ -92,7 +92,7 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
         var codes = await Task.WhenAll(running.Select(async n => (n.Name, Code: await n.Process.Stop(StopTimeout))));
         await Task.WhenAll(_reports);
         foreach (var (name, _) in codes.Where(c => c.Code is null))
-            output.Complain($"{name} did not stop within {StopTimeout.TotalSeconds:0} seconds and was killed.");
+            output.PrintError($"{name} did not stop within {StopTimeout.TotalSeconds:0} seconds and was killed.");
         return codes.All(c => c.Code == 0);
     }
 }

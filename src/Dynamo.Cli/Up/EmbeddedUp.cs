@@ -46,7 +46,7 @@ internal static class EmbeddedUp
         };
         try
         {
-            return await EmbeddedCluster.StartAsync(options.Kept is { } existing ? WithBootstrap(existing.Founding, embedded) : embedded);
+            return await EmbeddedCluster.StartAsync(options.Existing is { } existing ? WithBootstrap(existing.Founding, embedded) : embedded);
         }
         catch (EmbeddedStartException e)
         {
@@ -68,7 +68,7 @@ internal static class EmbeddedUp
 /// <summary>The log of an embedded cluster: <c>dynamo.log</c> in its data directory, shared by all nodes.</summary>
 internal sealed class EventFile
 {
-    private readonly AppendedLog _log;
+    private readonly AppendOnlyLogFile _log;
 
     /// <summary>Opens the log, creating the directory if necessary.</summary>
     /// <exception cref="CommandFailure">The log cannot be written.</exception>
@@ -76,7 +76,7 @@ internal sealed class EventFile
     {
         try
         {
-            _log = new AppendedLog(Path.Combine(PrivateFiles.CreateDirectory(folder), "dynamo.log"));
+            _log = new AppendOnlyLogFile(Path.Combine(PrivateFiles.CreateDirectory(folder), "dynamo.log"));
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

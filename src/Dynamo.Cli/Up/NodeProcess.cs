@@ -11,7 +11,7 @@ namespace Dynamo.Cli.Up;
 internal sealed class NodeProcess : IAsyncDisposable
 {
     private readonly Process _process;
-    private readonly AppendedLog _log;
+    private readonly AppendOnlyLogFile _log;
     private readonly Action<string> _report;
     private readonly string _name;
 
@@ -20,7 +20,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         _name = launch.Name;
         _report = report;
         var folder = PrivateFiles.CreateDirectory(launch.Options.Folder(launch.Index));
-        _log = new AppendedLog(Path.Combine(folder, "node.log"));
+        _log = new AppendOnlyLogFile(Path.Combine(folder, "node.log"));
         var start = new ProcessStartInfo(launch.Executable, launch.Arguments)
         {
             RedirectStandardOutput = true,
@@ -155,18 +155,18 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
     ];
 
     /// <summary>Returns whether a node program supports Protocol Buffers. Older ones reject the setting.</summary>
-    public static bool SpeaksRiak(string program)
+    public static bool SupportsRiak(string program)
     {
         var folder = Path.GetDirectoryName(Path.GetFullPath(program))!;
         return File.Exists(Path.Combine(folder, "Dynamo.Riak.dll")) || !File.Exists(Path.Combine(folder, "Dynamo.Core.dll"));
     }
 
-    private Founding? Founding => Options.Kept?.Founding;
+    private Founding? Founding => Options.Existing?.Founding;
 
     private IEnumerable<string> InitialMembers => Options.Names.Where(IsInitialMember);
 
     // Members that joined later must be passed as contacts, because the initial member list omits them.
-    private List<string> JoinedMembers => [.. Options.Kept?.Running.Where(name => !IsInitialMember(name) && name != Name) ?? []];
+    private List<string> JoinedMembers => [.. Options.Existing?.Running.Where(name => !IsInitialMember(name) && name != Name) ?? []];
 
     private bool IsInitialMember(string name) => Founding is null || Founding.Members.Any(member => member.Node.Name == name);
 
@@ -218,7 +218,7 @@ internal sealed class StopSignal : IDisposable
 /// The file is reopened for each line. .NET cannot open a file with O_APPEND, so an open stream would continue at
 /// its old offset after a truncation and leave a hole of zeros.
 /// </remarks>
-internal sealed class AppendedLog
+internal sealed class AppendOnlyLogFile
 {
     private readonly Lock _lock = new();
     private readonly string _path;
@@ -226,7 +226,7 @@ internal sealed class AppendedLog
     /// <summary>Creates the log file if necessary. Its directory must exist.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission is denied.</exception>
-    public AppendedLog(string path)
+    public AppendOnlyLogFile(string path)
     {
         _path = path;
         PrivateFiles.AppendAllText(path, "");
@@ -260,7 +260,7 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
         .GroupBy(static node => node.Second, static node => node.First.Name).Select(static same => $"{string.Join(", ", same)}: {same.Key}"));
 
     /// <summary>The nodes that have not responded yet.</summary>
-    public IReadOnlyList<string> Silent => [.. nodes.Zip(_missing).Where(static node => node.Second == NoResponse).Select(static node => node.First.Name)];
+    public IReadOnlyList<string> Unresponsive => [.. nodes.Zip(_missing).Where(static node => node.Second == NoResponse).Select(static node => node.First.Name)];
 
     /// <summary>Waits until every node responds and every member can reach all the other local members.</summary>
     public async Task Wait(CancellationToken cancel) =>
@@ -278,7 +278,7 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
         if (newcomers.Contains(name)) return "";
         try
         {
-            var cluster = await client.Json<ClusterAnswer>("/admin/cluster", cancel);
+            var cluster = await client.Json<ClusterResponse>("/admin/cluster", cancel);
             var reached = cluster.Members.Where(static member => member.Reachable).Select(static member => member.Name);
             List<string> unreachable = [.. nodes.Select(static node => node.Name).Except(newcomers).Except(reached).Except(JoiningOrLeaving(cluster))];
             return unreachable.Count == 0 ? "" : $"cannot reach {string.Join(" and ", unreachable)} yet";
@@ -290,7 +290,7 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
     }
 
     // Joining and leaving nodes are not in the settled ring, so the member list does not report their reachability.
-    private static IEnumerable<string> JoiningOrLeaving(ClusterAnswer cluster) =>
+    private static IEnumerable<string> JoiningOrLeaving(ClusterResponse cluster) =>
         cluster.Membership?.Nodes.Where(row => cluster.Members.All(member => member.Name != row.Name)).Select(static row => row.Name) ?? [];
 }
 
@@ -299,7 +299,7 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
 /// On a busy machine a node may take minutes to respond. A slow node keeps using CPU time; a hung one does not.
 /// </remarks>
 /// <param name="limit">The maximum time without progress.</param>
-internal sealed class StandstillTimer(TimeSpan limit)
+internal sealed class StartupStallDetector(TimeSpan limit)
 {
     // The CPU share below which a process counts as idle: even a blocked one wakes up occasionally.
     private const double IdleCpuShare = 0.002;
@@ -310,7 +310,7 @@ internal sealed class StandstillTimer(TimeSpan limit)
     /// <param name="now">The time since the start.</param>
     /// <param name="missing">The conditions that are not met yet. Any change counts as progress.</param>
     /// <param name="cpuTime">The total CPU time of the nodes that have not responded yet.</param>
-    public bool IsOver(TimeSpan now, string missing, TimeSpan cpuTime)
+    public bool IsStalled(TimeSpan now, string missing, TimeSpan cpuTime)
     {
         if (missing != _missing || cpuTime - _cpuTime > (now - _sampledAt) * IdleCpuShare) _changedAt = now;
         (_missing, _cpuTime, _sampledAt) = (missing, cpuTime, now);

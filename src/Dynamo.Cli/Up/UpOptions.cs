@@ -37,18 +37,18 @@ internal sealed record UpOptions
     public required int Partitions { get; init; }
 
     /// <summary>The cluster that already exists in the data directory; null if there is none.</summary>
-    public KeptCluster? Kept { get; init; }
+    public ExistingCluster? Existing { get; init; }
 
     /// <summary>The names of all past, current and new nodes. A node's index here determines its ports.</summary>
     public IReadOnlyList<string> Names =>
-        Kept is null ? NewNames(Nodes, []) : [.. Kept.Names, .. NewNames(Math.Max(0, Nodes - Kept.Running.Count), Kept.Names)];
+        Existing is null ? NewNames(Nodes, []) : [.. Existing.Names, .. NewNames(Math.Max(0, Nodes - Existing.Running.Count), Existing.Names)];
 
     /// <summary>The nodes that are started in addition to an existing cluster, and have yet to be joined.</summary>
-    public IReadOnlyList<string> Newcomers => Kept is null ? [] : [.. Names.Skip(Kept.Names.Count)];
+    public IReadOnlyList<string> UnjoinedNodes => Existing is null ? [] : [.. Names.Skip(Existing.Names.Count)];
 
     /// <summary>The indexes in <see cref="Names"/> of the nodes to start.</summary>
-    public IReadOnlyList<int> Places =>
-        [.. Enumerable.Range(0, Names.Count).Where(i => Kept is null || i >= Kept.Names.Count || Kept.Running.Contains(Names[i]))];
+    public IReadOnlyList<int> IndexesToStart =>
+        [.. Enumerable.Range(0, Names.Count).Where(i => Existing is null || i >= Existing.Names.Count || Existing.Running.Contains(Names[i]))];
 
     /// <summary>Validates the options. Returns all errors in one line, or "" if there are none.</summary>
     public string Check()
@@ -86,7 +86,7 @@ internal sealed record UpOptions
 }
 
 /// <summary>Saves and restores the options of <c>dynamo up</c> in its data directory.</summary>
-internal static class UpFolder
+internal static class UpDataDirectory
 {
     // Holds the options that no node stores, as one name=value pair per line.
     private const string FileName = "dynamo.up";
@@ -99,7 +99,7 @@ internal static class UpFolder
     public static UpOptions Complete(UpOptions options, IReadOnlySet<string> explicitOptions, bool embedded)
     {
         if (options.InMemory) return options;
-        var existing = KeptCluster.Read(options.Data);
+        var existing = ExistingCluster.Read(options.Data);
         foreach (var (name, value) in ReadSaved(options.Data))
         {
             if (name == "http" && !explicitOptions.Contains("--http") && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
@@ -119,12 +119,12 @@ internal static class UpFolder
             throw Conflict(
                 $"--nodes is {options.Nodes}, but the cluster in {options.Data} has {running}. Omit it and add nodes "
                 + "while the cluster runs ('dynamo cluster join NAME', then 'dynamo cluster commit'; they start automatically),");
-        return options with { Kept = existing, Partitions = partitions, Nodes = explicitOptions.Contains("--nodes") ? options.Nodes : running };
+        return options with { Existing = existing, Partitions = partitions, Nodes = explicitOptions.Contains("--nodes") ? options.Nodes : running };
     }
 
     /// <summary>Creates the data directory and saves the HTTP port and engine in it.</summary>
     /// <exception cref="CommandFailure">The directory cannot be written.</exception>
-    public static void Keep(UpOptions options)
+    public static void Save(UpOptions options)
     {
         try
         {
@@ -167,10 +167,10 @@ internal sealed class UpOutput(Terminal terminal, bool json)
     }
 
     /// <summary>Prints a progress message to standard error, where scripts do not parse it.</summary>
-    public void Progress(string message) => Complain(message);
+    public void Progress(string message) => PrintError(message);
 
     /// <summary>Prints a message to standard error.</summary>
-    public void Complain(string message)
+    public void PrintError(string message)
     {
         lock (_lock) terminal.Error.WriteLine(message);
     }

@@ -24,7 +24,7 @@ public sealed class ClientDoor : IExtension
     }
 
     /// <summary>Returns whether a message's sender is a client connection that has closed.</summary>
-    public static bool HasGone(IActorRef client) => client is ClientLine { IsOver: true };
+    public static bool HasGone(IActorRef client) => client is ClientConnection { IsClosed: true };
 
     /// <summary>Starts accepting clients.</summary>
     /// <param name="gateway">The actor that receives the clients' messages and replies to their sender.</param>
@@ -45,21 +45,21 @@ public sealed class ClientDoor : IExtension
     /// <summary>Returns the channel to the node in this actor system; null if the client is not to use one.</summary>
     /// <param name="client">The client's actor.</param>
     /// <param name="isLocalContact">Whether the client's contacts include this actor system's address.</param>
-    internal InnerWay? WayOf(IActorRef client, bool isLocalContact) =>
+    internal LocalNodeChannel? GetLocalChannel(IActorRef client, bool isLocalContact) =>
         _localNode is { } local && (isLocalContact || _redirectsAllClients)
-            ? new InnerWay(local.Node, local.Gateway, client) : null;
+            ? new LocalNodeChannel(local.Node, local.Gateway, client) : null;
 
     /// <summary>Serves a client whose handshake has been read, until its connection closes.</summary>
     /// <returns>False if no node runs in this actor system.</returns>
     internal async Task<bool> Serve(Socket socket, Stream stream, Action<Action> deliver)
     {
         if (_localNode is not { } local) return false;
-        await stream.WriteAsync(LineFormat.Answer.ToArray()).ConfigureAwait(false);
+        await stream.WriteAsync(ClientWireFormat.HandshakeResponse.ToArray()).ConfigureAwait(false);
         var client = (IPEndPoint)socket.RemoteEndPoint!;
-        using var connection = new ClientLine(
-            stream, _system, client, ClientSerializer.KindsToNode, LineFormat.MostBytesToNode, MaxPendingBytes)
+        using var connection = new ClientConnection(
+            stream, _system, client, ClientSerializer.KindsToNode, ClientWireFormat.MaxBytesToNode, MaxPendingBytes)
         {
-            Introduce = snapshot => snapshot with { Teller = local.Node, MostValueBytes = local.MostValueBytes },
+            AddSenderIdentity = snapshot => snapshot with { Teller = local.Node, MostValueBytes = local.MostValueBytes },
         };
         await connection.Run(local.Gateway, deliver).ConfigureAwait(false);
         return true;

@@ -13,7 +13,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
     private static readonly TimeSpan NextAddressAfter = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Creates a dialler that uses a client's TLS settings, or plain text if they are null.</summary>
-    public Dialler(ClientHandshake? tls, TimeSpan timeout)
+    public Dialler(ClientTlsHandshake? tls, TimeSpan timeout)
         : this(tls is null ? null : (socket, _, cancel) => tls.Encrypt(new NetworkStream(socket, ownsSocket: true), cancel), timeout)
     {
     }
@@ -44,7 +44,7 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
             catch (DialException failed)
             {
                 // An unexpected response is a more informative error than a timeout.
-                if (fault is not { IsAnswer: true }) fault = failed;
+                if (fault is not { ServerResponded: true }) fault = failed;
             }
         }
 
@@ -86,13 +86,13 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
             await socket.ConnectAsync(at, cancel).ConfigureAwait(false);
             local = (IPEndPoint)socket.LocalEndPoint!;
             var stream = encrypt is null ? new NetworkStream(socket, ownsSocket: true) : await encrypt(socket, host, cancel).ConfigureAwait(false);
-            await stream.WriteAsync(LineFormat.Greeting.ToArray(), cancel).ConfigureAwait(false);
-            var response = new byte[LineFormat.Answer.Length];
+            await stream.WriteAsync(ClientWireFormat.Handshake.ToArray(), cancel).ConfigureAwait(false);
+            var response = new byte[ClientWireFormat.HandshakeResponse.Length];
             var length = await stream.ReadAtLeastAsync(response, response.Length, throwOnEndOfStream: false, cancel)
                 .ConfigureAwait(false);
-            if (LineFormat.Answer.SequenceEqual(response)) return new DialledNode(stream, at);
-            throw LineFormat.Name(response.AsSpan(0, length)) is { } name
-                ? new DialException(name) { IsAnswer = true }
+            if (ClientWireFormat.HandshakeResponse.SequenceEqual(response)) return new DialledNode(stream, at);
+            throw ClientWireFormat.DescribeServer(response.AsSpan(0, length)) is { } name
+                ? new DialException(name) { ServerResponded = true }
                 : Closed(local, at);
         }
         catch (Exception fault) when (fault is not DialException)
@@ -121,8 +121,8 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
     private static DialException Closed(IPEndPoint local, IPEndPoint remote) =>
         new("It closed the connection; the node is starting, runs an older version, or is not running")
         {
-            IsAnswer = true,
-            Ends = (local, remote),
+            ServerResponded = true,
+            ClosedEndpoints = (local, remote),
         };
 }
 
@@ -133,8 +133,8 @@ internal sealed record DialledNode(Stream Stream, IPEndPoint Remote);
 internal sealed class DialException(string message) : Exception(message)
 {
     /// <summary>Whether a server accepted the connection and then closed it or responded unexpectedly.</summary>
-    public bool IsAnswer { get; init; }
+    public bool ServerResponded { get; init; }
 
     /// <summary>The endpoints, if the server closed the connection at once (as older nodes do); else null.</summary>
-    public (IPEndPoint Local, IPEndPoint Remote)? Ends { get; init; }
+    public (IPEndPoint Local, IPEndPoint Remote)? ClosedEndpoints { get; init; }
 }

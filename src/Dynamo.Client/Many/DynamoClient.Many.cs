@@ -118,7 +118,7 @@ public sealed partial class DynamoClient
     }
 
     // The concurrency window must see every overload rejection, so the individual calls do not retry.
-    private Call CallWithoutRetries(TimeSpan? timeout) => new(timeout ?? Timeout) { TriesAgain = false };
+    private Call CallWithoutRetries(TimeSpan? timeout) => new(timeout ?? Timeout) { RetriesOnOverload = false };
 
     private static bool IsRejection(Exception? error) => error is DynamoException { Outcome: Overloaded };
 
@@ -126,7 +126,7 @@ public sealed partial class DynamoClient
         IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection,
         TimeSpan? timeout, CancellationToken cancellationToken) =>
         new(
-            new ManyRequests<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout).Answer, cancellationToken);
+            new MultiKeyExecutor<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout).Execute, cancellationToken);
 }
 
 /// <summary>Executes one request per item, with adaptive concurrency.</summary>
@@ -134,7 +134,7 @@ public sealed partial class DynamoClient
 /// <param name="execute">Executes the request for an item. It is called again after a rejection.</param>
 /// <param name="isRejection">Returns whether a result is an overload rejection, which had no effect.</param>
 /// <param name="timeout">The time for which a rejected request is retried.</param>
-internal sealed class ManyRequests<TItem, TResult>(
+internal sealed class MultiKeyExecutor<TItem, TResult>(
     IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection, TimeSpan timeout)
 {
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(5);
@@ -143,11 +143,11 @@ internal sealed class ManyRequests<TItem, TResult>(
     private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
 
     /// <summary>Yields the results in completion order, each with its item's index.</summary>
-    public async IAsyncEnumerable<(int Index, TResult Answer)> Answer([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<(int Index, TResult Answer)> Execute([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var remaining = items.GetEnumerator();
-        var window = new FlightWindow();
+        var window = new ConcurrencyWindow();
         var completions = Channel.CreateUnbounded<Completion>(new UnboundedChannelOptions { SingleReader = true });
         var (next, inFlight, hasMore) = (0, 0, true);
         try
@@ -165,7 +165,7 @@ internal sealed class ManyRequests<TItem, TResult>(
                 var result = await completion.Answer.ConfigureAwait(false);
                 if (isRejection(result))
                 {
-                    window.OnRefusal(completion.Number);
+                    window.OnRejection(completion.Number);
                     var pause = BackoffAfter(completion.Request.Rejections);
                     if (Now + pause < completion.Request.Deadline)
                     {
@@ -174,7 +174,7 @@ internal sealed class ManyRequests<TItem, TResult>(
                     }
                 }
 
-                window.OnAnswer();
+                window.OnResponse();
                 inFlight--;
                 yield return (completion.Request.Index, result);
             }
@@ -219,7 +219,7 @@ internal sealed class ManyRequests<TItem, TResult>(
 /// the request was sent before the previous decrease.
 /// Source: Chiu and Jain, Analysis of the Increase and Decrease Algorithms for Congestion Avoidance (1989).
 /// </remarks>
-internal sealed class FlightWindow
+internal sealed class ConcurrencyWindow
 {
     private const int InitialSize = 32, MaxSize = 256, MinResponsesPerRound = 16;
     private int _responsesInRound;
@@ -232,7 +232,7 @@ internal sealed class FlightWindow
     public long Begin() => ++_lastSequence;
 
     /// <summary>Records a completed request, whether it succeeded or failed.</summary>
-    public void OnAnswer()
+    public void OnResponse()
     {
         if (_halvedAt > 0 && ++_responsesInRound < Math.Max(Size, MinResponsesPerRound)) return;
         _responsesInRound = 0;
@@ -240,7 +240,7 @@ internal sealed class FlightWindow
     }
 
     /// <summary>Records that the request with the given sequence number was rejected as overloaded.</summary>
-    public void OnRefusal(long request)
+    public void OnRejection(long request)
     {
         if (request <= _halvedAt) return;
         (_halvedAt, _responsesInRound, Size) = (_lastSequence, 0, Math.Max(1, Size / 2));

@@ -163,8 +163,8 @@ public sealed record ClientChunk(ReadOnlyMemory<byte> Bytes)
 /// </code>
 /// </remarks>
 /// <param name="Bytes">The encoded frame.</param>
-/// <param name="IsPiece">Whether the payload is a chunk of a larger frame.</param>
-internal sealed record AbroadFrame(ReadOnlyMemory<byte> Bytes, bool IsPiece) : IDeadLetterSuppression;
+/// <param name="IsChunk">Whether the payload is a chunk of a larger frame.</param>
+internal sealed record RemoteClusterFrame(ReadOnlyMemory<byte> Bytes, bool IsChunk) : IDeadLetterSuppression;
 
 /// <summary>A request for the ring, to which a gateway responds with a <see cref="RingSnapshot"/>.</summary>
 /// <param name="Known">The ring version that the client has, whose owners may be omitted; null for none.</param>

@@ -11,10 +11,10 @@ namespace Dynamo.Client;
 public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>The one-letter manifests of the messages that nodes and clients, respectively, accept.</summary>
-    internal const string KindsToNode = Requests + Chunk + Ring + KindsAbroad, KindsToClient = Replies + Chunk + Snapshot + SnapshotWithSender;
+    internal const string KindsToNode = Requests + Chunk + Ring + RemoteClusterKinds, KindsToClient = Replies + Chunk + Snapshot + SnapshotWithSender;
 
     /// <summary>The additional manifests that nodes of linked clusters exchange.</summary>
-    internal const string KindsAbroad = RemoteCluster + RemoteClusterChunk;
+    internal const string RemoteClusterKinds = RemoteCluster + RemoteClusterChunk;
 
     private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", SnapshotWithSender = "t", RemoteCluster = "l", RemoteClusterChunk = "p";
 
@@ -31,8 +31,8 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         // Older clients cannot read a snapshot that names its sender. They use Akka.Remote, where none does.
         RingSnapshot { Teller.IsNone: true } => Snapshot,
         RingSnapshot => SnapshotWithSender,
-        AbroadFrame { IsPiece: false } => RemoteCluster,
-        AbroadFrame => RemoteClusterChunk,
+        RemoteClusterFrame { IsChunk: false } => RemoteCluster,
+        RemoteClusterFrame => RemoteClusterChunk,
         _ => throw new SerializationException($"{o.GetType().Name} is not a client protocol message."),
     };
 
@@ -42,7 +42,7 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         ClientRequests m => ArrayOf(m.Bytes),
         ClientReplies m => ArrayOf(m.Bytes),
         ClientChunk m => ArrayOf(m.Bytes),
-        AbroadFrame m => ArrayOf(m.Bytes),
+        RemoteClusterFrame m => ArrayOf(m.Bytes),
         RingRequest m => Serialize(m),
         RingSnapshot m => Serialize(m),
         _ => throw new SerializationException($"{obj.GetType().Name} is not a client protocol message."),
@@ -57,8 +57,8 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         Ring => ReadRequest(bytes),
         Snapshot => Read(bytes, hasSender: false),
         SnapshotWithSender => Read(bytes, hasSender: true),
-        RemoteCluster => new AbroadFrame(bytes, IsPiece: false),
-        RemoteClusterChunk => new AbroadFrame(bytes, IsPiece: true),
+        RemoteCluster => new RemoteClusterFrame(bytes, IsChunk: false),
+        RemoteClusterChunk => new RemoteClusterFrame(bytes, IsChunk: true),
         _ => throw new SerializationException($"No client protocol message has the manifest {manifest}."),
     };
 

@@ -22,8 +22,8 @@ internal sealed class NodeDirectory
         Founding = snapshot.Founding;
         Version = snapshot.Version;
         _ring = ring;
-        _health = [.. _ring.Members.Select(m => previous?.Find(m.Node) ?? new Health(isNewcomer: previous is not null) { IsAway = needsConnections })];
-        Farthest = _health.Max(static health => health.Way.Length);
+        _health = [.. _ring.Members.Select(m => previous?.Find(m.Node) ?? new Health(isNewcomer: previous is not null) { IsDisconnected = needsConnections })];
+        Farthest = _health.Max(static health => health.Distance.RoundTrip);
     }
 
     /// <summary>The cluster's bootstrap configuration.</summary>
@@ -38,10 +38,10 @@ internal sealed class NodeDirectory
     public TimeSpan Farthest { get; private set; }
 
     /// <summary>Whether any node has joined and not yet responded to this client.</summary>
-    public bool HasNewcomers => Array.Exists(_health, static health => health.IsNewcomer);
+    public bool HasNewMembers => Array.Exists(_health, static health => health.IsNewMember);
 
     /// <summary>Whether any node is healthy.</summary>
-    public bool HasGood => Array.Exists(_health, static health => health.IsGood);
+    public bool HasHealthy => Array.Exists(_health, static health => health.IsHealthy);
 
     public NodeId NodeAt(int index) => _ring.Nodes[index];
 
@@ -60,14 +60,14 @@ internal sealed class NodeDirectory
     /// within <paramref name="recentWindow"/>.
     /// </remarks>
     /// <returns>Whether any node is now marked as unreachable, and should be probed.</returns>
-    public bool Report(RingSnapshot snapshot, Instant now, TimeSpan recentWindow)
+    public bool ApplyReachability(RingSnapshot snapshot, Instant now, TimeSpan recentWindow)
     {
         var any = false;
         foreach (var node in snapshot.Nodes)
         {
             if (_ring.IndexOf(node.Id) is not (var index and >= 0)) continue;
             var health = _health[index];
-            any |= health.ReportedUnreachable = !node.Reachable && (health.Heard == default || now - health.Heard >= recentWindow);
+            any |= health.ReportedUnreachable = !node.Reachable && (health.LastHeard == default || now - health.LastHeard >= recentWindow);
         }
 
         return any;
@@ -84,29 +84,29 @@ internal sealed class NodeDirectory
     public int ChooseOwner(ReadOnlySpan<int> owners, Instant now)
     {
         int first = -1, leastLoaded = -1, newcomer = -1;
-        var limit = NearestOf(owners, now) is { } nearest ? Way.LimitOf(nearest) : TimeSpan.MaxValue;
+        var limit = NearestOf(owners, now) is { } nearest ? RoundTripEstimator.EquivalenceLimit(nearest) : TimeSpan.MaxValue;
         foreach (var index in owners)
         {
-            if (!_health[index].IsGood || _health[index].WayAt(now, Farthest) > limit) continue;
-            if (_health[index].IsNewcomer) newcomer = index;
+            if (!_health[index].IsHealthy || _health[index].EffectiveDistance(now, Farthest) > limit) continue;
+            if (_health[index].IsNewMember) newcomer = index;
             else if (first < 0) first = leastLoaded = index;
-            else if (_health[index].UnderWay < _health[leastLoaded].UnderWay) leastLoaded = index;
+            else if (_health[index].InFlight < _health[leastLoaded].InFlight) leastLoaded = index;
         }
 
         if (first < 0) return newcomer;
-        return _health[first].UnderWay > 2 * _health[leastLoaded].UnderWay ? leastLoaded : first;
+        return _health[first].InFlight > 2 * _health[leastLoaded].InFlight ? leastLoaded : first;
     }
 
     /// <summary>Sorts nodes by distance. Nodes at a similar distance keep their order.</summary>
-    public void SortByWay(Span<int> list)
+    public void SortByDistance(Span<int> list)
     {
-        if (Farthest > TimeSpan.Zero) Way.Sort(list, index => _health[index].Way.Length);
+        if (Farthest > TimeSpan.Zero) RoundTripEstimator.Sort(list, index => _health[index].Distance.RoundTrip);
     }
 
     /// <summary>Records a node's response to a ring request, which measures its distance.</summary>
     public void OnRing(NodeId node, Instant now)
     {
-        if (Find(node)?.OnRing(now) == true) Farthest = _health.Max(static health => health.Way.Length);
+        if (Find(node)?.OnRing(now) == true) Farthest = _health.Max(static health => health.Distance.RoundTrip);
     }
 
     // The effective distance of the nearest healthy owner; null if there is none, or if all nodes are nearby.
@@ -115,7 +115,7 @@ internal sealed class NodeDirectory
         TimeSpan? nearest = null;
         if (Farthest == TimeSpan.Zero) return nearest;
         foreach (var index in owners)
-            if (_health[index] is { IsGood: true, IsNewcomer: false } health && !(health.WayAt(now, Farthest) >= nearest)) nearest = health.WayAt(now, Farthest);
+            if (_health[index] is { IsHealthy: true, IsNewMember: false } health && !(health.EffectiveDistance(now, Farthest) >= nearest)) nearest = health.EffectiveDistance(now, Farthest);
         return nearest;
     }
 
@@ -126,8 +126,8 @@ internal sealed class NodeDirectory
         for (var i = 0; i < _health.Length; i++)
         {
             var index = ++cursor % _health.Length;
-            if (!_health[index].IsGood) continue;
-            if (!_health[index].IsNewcomer) return index;
+            if (!_health[index].IsHealthy) continue;
+            if (!_health[index].IsNewMember) return index;
             newcomer = index;
         }
 
@@ -142,25 +142,25 @@ internal sealed class NodeDirectory
         private Instant _waitsSince;
 
         /// <summary>The time of the node's last message.</summary>
-        public Instant Heard { get; private set; }
+        public Instant LastHeard { get; private set; }
 
         /// <summary>The time of the last liveness probe.</summary>
-        public Instant Pinged { get; set; }
+        public Instant LastPinged { get; set; }
 
         /// <summary>The time of the oldest unanswered ring request; <c>default</c> if there is none.</summary>
-        public Instant Asked { get; set; }
+        public Instant RingRequestedAt { get; set; }
 
         /// <summary>The time at which the node last sent the ring.</summary>
-        public Instant Told { get; private set; }
+        public Instant RingReceivedAt { get; private set; }
 
         /// <summary>The estimated round-trip time.</summary>
-        public Way Way { get; } = new();
+        public RoundTripEstimator Distance { get; } = new();
 
         /// <summary>The number of requests that await the node's response.</summary>
-        public int UnderWay { get; private set; }
+        public int InFlight { get; private set; }
 
         /// <summary>Whether the client has no connection to the node.</summary>
-        public bool IsAway { get; set; }
+        public bool IsDisconnected { get; set; }
 
         /// <summary>Whether the node has not responded to this client within the node timeout.</summary>
         public bool Suspected { get; set; }
@@ -169,37 +169,37 @@ internal sealed class NodeDirectory
         public bool ReportedUnreachable { get; set; }
 
         /// <summary>Whether the node joined after this client's first ring and has not yet responded to it.</summary>
-        public bool IsNewcomer { get; private set; } = isNewcomer;
+        public bool IsNewMember { get; private set; } = isNewcomer;
 
-        public bool IsGood => !IsAway && !Suspected && !ReportedUnreachable;
+        public bool IsHealthy => !IsDisconnected && !Suspected && !ReportedUnreachable;
 
         /// <summary>Returns the round-trip time, or for a stalled node the time since it last responded.</summary>
         /// <remarks>A node is stalled if it takes longer than waiting for the farthest replica would explain.</remarks>
-        public TimeSpan WayAt(Instant now, TimeSpan farthest) =>
-            UnderWay > 0 && now - _waitsSince is var waited && waited > Way.LimitOf(farthest) + StallThreshold ? waited : Way.Length;
+        public TimeSpan EffectiveDistance(Instant now, TimeSpan farthest) =>
+            InFlight > 0 && now - _waitsSince is var waited && waited > RoundTripEstimator.EquivalenceLimit(farthest) + StallThreshold ? waited : Distance.RoundTrip;
 
         public void OnSent(Instant now)
         {
-            if (UnderWay++ == 0) _waitsSince = now;
+            if (InFlight++ == 0) _waitsSince = now;
         }
 
         /// <summary>Records that a request to the node is no longer in flight.</summary>
-        public void OnSettled() => UnderWay--;
+        public void OnSettled() => InFlight--;
 
         /// <summary>Records the response to a ring request. Returns whether the distance estimate changed.</summary>
         public bool OnRing(Instant now)
         {
-            var asked = Asked;
-            (Asked, Told) = (default, now);
-            return asked != default && Way.OnAnswer(now - asked);
+            var asked = RingRequestedAt;
+            (RingRequestedAt, RingReceivedAt) = (default, now);
+            return asked != default && Distance.AddSample(now - asked);
         }
 
         /// <summary>Records a message from the node, which proves that it is reachable.</summary>
-        public void OnWord(Instant now)
+        public void OnMessage(Instant now)
         {
-            Heard = _waitsSince = now;
-            IsNewcomer = false;
-            IsAway = false;
+            LastHeard = _waitsSince = now;
+            IsNewMember = false;
+            IsDisconnected = false;
             Suspected = false;
             ReportedUnreachable = false;
         }

@@ -37,7 +37,7 @@ internal sealed class OwnerAgreement(int ownerCount)
     public Agreement State { get; private set; }
 
     /// <summary>The first value that an owner returned, which is the result once agreement is reached.</summary>
-    public Outcome? Answer { get; private set; }
+    public Outcome? Result { get; private set; }
 
     /// <summary>Whether a late owner has returned versions that differ from the agreed ones.</summary>
     public bool IsStale { get; private set; }
@@ -51,10 +51,10 @@ internal sealed class OwnerAgreement(int ownerCount)
     /// <summary>The number of owners that agree with the first response, including its sender.</summary>
     public int Agreeing => _agreeing;
 
-    public bool HasSpoken(int owner) => _responded[owner];
+    public bool HasResponded(int owner) => _responded[owner];
 
     /// <summary>Records an owner's first response. Anything but <see cref="OwnerRead"/> is a rejection.</summary>
-    public void On(int owner, Outcome response)
+    public void OnResponse(int owner, Outcome response)
     {
         if ((uint)owner >= (uint)_responded.Length || _responded[owner]) return;
         _responded[owner] = true;
@@ -72,16 +72,16 @@ internal sealed class OwnerAgreement(int ownerCount)
             }
 
             _agreeing++;
-            Answer ??= read.Shown;
+            Result ??= read.Shown;
         }
 
         if (State == Agreement.Open) State = Decide();
     }
 
     /// <summary>Releases the value when the get ends. Late responses are still checked for staleness.</summary>
-    public void LetGo()
+    public void Release()
     {
-        Answer = null;
+        Result = null;
         if (State == Agreement.Open) State = Agreement.Failed;
     }
 
@@ -91,15 +91,15 @@ internal sealed class OwnerAgreement(int ownerCount)
         // Without notfound_ok, empty responses do not count towards R, and a node must apply the rules for not found.
         if (_versions == 0 && !quorum.NotFoundOk) return Agreement.Failed;
         var needed = Math.Max(1, Math.Max(quorum.R, quorum.PR));
-        if (_agreeing >= needed && Answer is not null) return Agreement.Reached;
+        if (_agreeing >= needed && Result is not null) return Agreement.Reached;
         // Only one owner is asked to send a large value, and that owner may have rejected the request.
-        var canStillAgree = _agreeing + _waiting >= needed && (Answer is not null || _waiting > 0);
+        var canStillAgree = _agreeing + _waiting >= needed && (Result is not null || _waiting > 0);
         return canStillAgree ? Agreement.Open : Agreement.Failed;
     }
 }
 
 /// <summary>A client-coordinated get: the owners that were queried, and their responses.</summary>
-internal sealed class OwnersGet(ulong id, GetRequest request, NodeId[] owners, Instant sent, Instant deadline, object caller)
+internal sealed class ClientCoordinatedGet(ulong id, GetRequest request, NodeId[] owners, Instant sent, Instant deadline, object caller)
 {
     public ulong Id { get; } = id;
 
@@ -112,15 +112,15 @@ internal sealed class OwnersGet(ulong id, GetRequest request, NodeId[] owners, I
 
     public Instant Deadline { get; } = deadline;
 
-    public object Asker { get; } = caller;
+    public object Caller { get; } = caller;
 
     public OwnerAgreement Agreement { get; } = new(owners.Length);
 
     /// <summary>The first owner that returned its versions; <c>default</c> if none has.</summary>
-    public NodeId First { get; set; }
+    public NodeId FirstResponder { get; set; }
 
     /// <summary>Whether the get has completed or been handed to a node. Late responses are still processed.</summary>
-    public bool IsOver { get; set; }
+    public bool IsFinished { get; set; }
 
     /// <summary>The time of the router's next check. Timers queued for any other time are obsolete.</summary>
     public Instant NextCheck { get; set; }

@@ -34,16 +34,16 @@ internal sealed partial class RequestRouter
         if ((_nodes is null || snapshot.Version > _nodes.Version) && snapshot.Ring is { } ring)
         {
             _nodes = new NodeDirectory(snapshot, ring, _nodes, _settings.NeedsConnections);
-            if (_nodes.HasNewcomers || _settings.NeedsConnections) _nextProbe = now;
+            if (_nodes.HasNewMembers || _settings.NeedsConnections) _nextProbe = now;
         }
 
         if (_nodes is null) return;
-        Strangers = "";
+        WrongClusterError = "";
         _formatLevel = Math.Max(_formatLevel, snapshot.FormatLevel);
         _hasIdentifiedNode |= !snapshot.Teller.IsNone;
         if (snapshot.MostValueBytes > 0) _maxValueBytes = snapshot.MostValueBytes;
-        if (snapshot.Version == _nodes.Version && _nodes.Report(snapshot, now, _settings.NodeTimeout)) _nextProbe = now;
-        OnWord(from, now);
+        if (snapshot.Version == _nodes.Version && _nodes.ApplyReachability(snapshot, now, _settings.NodeTimeout)) _nextProbe = now;
+        OnMessageFrom(from, now);
         _nodes.OnRing(from, now);
         _unanswered = 0;
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
@@ -58,14 +58,14 @@ internal sealed partial class RequestRouter
     }
 
     /// <summary>Handles a closed connection. Its requests are resent if that is safe, and otherwise fail.</summary>
-    public void OnLost(NodeId node, Instant now, List<RouterEffect> effects)
+    public void OnConnectionLost(NodeId node, Instant now, List<RouterEffect> effects)
     {
-        if (_nodes?.Find(node) is not { IsAway: false } health) return;
-        health.IsAway = true;
+        if (_nodes?.Find(node) is not { IsDisconnected: false } health) return;
+        health.IsDisconnected = true;
         UpdateFallbackState(now);
         _nextProbe = now;
         RefreshSoon(now);
-        foreach (var routed in _requests.Values.Where(r => r.Lose(node) && !r.IsAwaited).ToList())
+        foreach (var routed in _requests.Values.Where(r => r.MarkLost(node) && !r.IsAwaited).ToList())
         {
             if (!routed.MayResend(_settings.Resend)) End(routed, TimeoutOutcome(routed), effects);
             else if (!TryNext(routed, now, effects)) ScheduleCheck(routed, routed.Deadline);
@@ -75,7 +75,7 @@ internal sealed partial class RequestRouter
     /// <summary>Handles a new connection to an unresponsive node by resending the requests that allow it.</summary>
     public void OnReconnected(NodeId node, Instant now, List<RouterEffect> effects)
     {
-        foreach (var routed in _requests.Values.Where(r => r.MayResend(_settings.Resend) && r.Lose(node) && !r.IsAwaited).ToList())
+        foreach (var routed in _requests.Values.Where(r => r.MayResend(_settings.Resend) && r.MarkLost(node) && !r.IsAwaited).ToList())
             if (!TryNext(routed, now, effects)) ScheduleCheck(routed, routed.Deadline);
     }
 
@@ -84,10 +84,10 @@ internal sealed partial class RequestRouter
     {
         if (_gets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
             OnOwnerResponse(get, correlation, new Unavailable(QuorumKind.R, 1, 0), now, effects);
-        if (_requests.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var routed)) routed.Unsend(correlation);
-        if (_nodes?.Find(node) is { IsAway: false } health)
+        if (_requests.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var routed)) routed.MarkUnsent(correlation);
+        if (_nodes?.Find(node) is { IsDisconnected: false } health)
         {
-            health.IsAway = true;
+            health.IsDisconnected = true;
             UpdateFallbackState(now);
             _nextProbe = now;
             RefreshSoon(now);
@@ -104,9 +104,9 @@ internal sealed partial class RequestRouter
         if (_nodes is { } nodes && version > nodes.Version) RefreshSoon(now);
     }
 
-    private void OnWord(NodeId from, Instant now)
+    private void OnMessageFrom(NodeId from, Instant now)
     {
-        _nodes?.Find(from)?.OnWord(now);
+        _nodes?.Find(from)?.OnMessage(now);
     }
 
     private void Suspect(NodeId node, Instant now)
@@ -143,24 +143,24 @@ internal sealed partial class RequestRouter
         for (var i = 0; i < (_nodes?.Count ?? 0); i++)
         {
             var health = _nodes!.HealthOf(i);
-            var isInUse = health is { IsGood: true, IsNewcomer: false };
-            if (isInUse && (health.Way.IsKnown || !_settings.NeedsConnections)) continue;
-            if (!isInUse || now - health.Told >= _settings.NodeTimeout / 2) Ping(_nodes.NodeAt(i), now, effects);
+            var isInUse = health is { IsHealthy: true, IsNewMember: false };
+            if (isInUse && (health.Distance.IsKnown || !_settings.NeedsConnections)) continue;
+            if (!isInUse || now - health.RingReceivedAt >= _settings.NodeTimeout / 2) Ping(_nodes.NodeAt(i), now, effects);
             _nextProbe = now + _settings.NodeTimeout;
         }
     }
 
     private void Ping(NodeId node, Instant now, List<RouterEffect> effects)
     {
-        if (_nodes?.Find(node) is not { } health || now - health.Pinged < _settings.NodeTimeout / 2) return;
-        health.Pinged = now;
+        if (_nodes?.Find(node) is not { } health || now - health.LastPinged < _settings.NodeTimeout / 2) return;
+        health.LastPinged = now;
         RequestRing(node, health, now, effects);
     }
 
     private static void RequestRing(NodeId node, NodeDirectory.Health health, Instant now, List<RouterEffect> effects)
     {
         // Time the oldest open request, which is answered first. Without a connection, the time would include dialling.
-        if (health is { IsAway: false } && health.Asked == default) health.Asked = now;
+        if (health is { IsDisconnected: false } && health.RingRequestedAt == default) health.RingRequestedAt = now;
         effects.Add(new RouterEffect.AskRing(node));
     }
 
@@ -210,7 +210,7 @@ internal sealed partial class RequestRouter
     private const int MaxInlineValueBytes = 1024;
 
     private const int MaxRememberedBuckets = 1000;
-    private readonly Dictionary<ulong, OwnersGet> _gets = [];
+    private readonly Dictionary<ulong, ClientCoordinatedGet> _gets = [];
     private readonly Dictionary<string, int> _nVals = new(StringComparer.Ordinal);
     private readonly HashSet<Key> _repairs = [];
     private Instant _nodesCoordinateUntil;
@@ -227,13 +227,13 @@ internal sealed partial class RequestRouter
         // With a single owner, letting it coordinate is just as fast.
         if (list.Length < 2) return false;
         foreach (var index in list)
-            if (!_nodes.HealthOf(index).IsGood) return false;
+            if (!_nodes.HealthOf(index).IsHealthy) return false;
 
         // The nearest owner is the one that returns a large value.
-        _nodes.SortByWay(list);
+        _nodes.SortByDistance(list);
         var owners = new NodeId[list.Length];
         for (var i = 0; i < owners.Length; i++) owners[i] = _nodes.NodeAt(list[i]);
-        var ownersGet = new OwnersGet(++_nextId, get, owners, now, deadline, caller);
+        var ownersGet = new ClientCoordinatedGet(++_nextId, get, owners, now, deadline, caller);
         _gets.Add(ownersGet.Id, ownersGet);
         _openGets++;
         var others = new OwnerReadRequest(get.Key, _nodes.Version, MaxInlineValueBytes, get.Options);
@@ -245,14 +245,14 @@ internal sealed partial class RequestRouter
     }
 
     private void OnOwnerResponse(
-        OwnersGet get, ulong correlation, Outcome response, Instant now, List<RouterEffect> effects)
+        ClientCoordinatedGet get, ulong correlation, Outcome response, Instant now, List<RouterEffect> effects)
     {
         var owner = (int)(correlation & ((1 << RoutedRequest.AttemptBits) - 1));
         var wasStale = get.Agreement.IsStale;
-        get.Agreement.On(owner, response);
+        get.Agreement.OnResponse(owner, response);
         if (response is OwnerRead read)
         {
-            if (get.First.IsNone) get.First = get.Owners[owner];
+            if (get.FirstResponder.IsNone) get.FirstResponder = get.Owners[owner];
             if (read.Quorum.N != get.Owners.Length) Remember(get.Request.Key.Bucket, read.Quorum.N);
         }
         else if (response is NotReady or Overloaded)
@@ -261,48 +261,48 @@ internal sealed partial class RequestRouter
             _nodesCoordinateUntil = now + _settings.NodeTimeout;
         }
 
-        if (!get.IsOver && get.Agreement.State == Agreement.Reached) Answer(get, get.Agreement.Answer!, effects);
-        else if (!get.IsOver && get.Agreement.State == Agreement.Failed) HandOver(get, now, effects);
+        if (!get.IsFinished && get.Agreement.State == Agreement.Reached) CompleteGet(get, get.Agreement.Result!, effects);
+        else if (!get.IsFinished && get.Agreement.State == Agreement.Failed) HandOver(get, now, effects);
         if (!wasStale && get.Agreement.IsStale) Repair(get.Request.Key, now, effects);
         if (!get.Agreement.IsComplete) return;
         _gets.Remove(get.Id);
         DropFinishedTimers();
     }
 
-    private void CheckProgress(OwnersGet get, Instant now, List<RouterEffect> effects)
+    private void CheckProgress(ClientCoordinatedGet get, Instant now, List<RouterEffect> effects)
     {
         for (var i = 0; i < get.Owners.Length; i++)
         {
-            if (get.Agreement.HasSpoken(i) || _nodes?.Find(get.Owners[i]) is not { } health) continue;
-            var quiet = now - (health.Heard > get.Sent ? health.Heard : get.Sent);
+            if (get.Agreement.HasResponded(i) || _nodes?.Find(get.Owners[i]) is not { } health) continue;
+            var quiet = now - (health.LastHeard > get.Sent ? health.LastHeard : get.Sent);
             if (quiet >= TimeoutOf(health)) Suspect(get.Owners[i], now);
             else if (quiet >= _settings.NodeTimeout / 2) Ping(get.Owners[i], now, effects);
         }
 
-        if (!get.IsOver && now >= get.Deadline) Answer(get, TimeoutOutcome(get), effects);
-        else if (!get.IsOver) HandOver(get, now, effects);
+        if (!get.IsFinished && now >= get.Deadline) CompleteGet(get, TimeoutOutcome(get), effects);
+        else if (!get.IsFinished) HandOver(get, now, effects);
         if (now - get.Sent >= _settings.NodeTimeout) _gets.Remove(get.Id);
         else ScheduleCheck(get, get.Sent + _settings.NodeTimeout);
     }
 
     // Lets a node coordinate the get, preferably an owner that has just responded.
-    private void HandOver(OwnersGet get, Instant now, List<RouterEffect> effects)
+    private void HandOver(ClientCoordinatedGet get, Instant now, List<RouterEffect> effects)
     {
         Close(get);
-        Route(get.Request, get.Request.Key, get.Asker, get.Deadline, now, effects, get.First);
+        Route(get.Request, get.Request.Key, get.Caller, get.Deadline, now, effects, get.FirstResponder);
     }
 
-    private void Answer(OwnersGet get, Outcome outcome, List<RouterEffect> effects)
+    private void CompleteGet(ClientCoordinatedGet get, Outcome outcome, List<RouterEffect> effects)
     {
         Close(get);
-        effects.Add(new RouterEffect.Done(get.Asker, outcome));
+        effects.Add(new RouterEffect.Done(get.Caller, outcome));
     }
 
     // Finished gets are kept for late responses, up to MaxInFlight of them.
-    private void Close(OwnersGet get)
+    private void Close(ClientCoordinatedGet get)
     {
-        get.IsOver = true;
-        get.Agreement.LetGo();
+        get.IsFinished = true;
+        get.Agreement.Release();
         _openGets--;
         if (_gets.Count - _openGets > _settings.MaxInFlight) _gets.Remove(get.Id);
     }
@@ -323,13 +323,13 @@ internal sealed partial class RequestRouter
         _nVals[bucket] = n;
     }
 
-    private void ScheduleCheck(OwnersGet get, Instant at)
+    private void ScheduleCheck(ClientCoordinatedGet get, Instant at)
     {
         get.NextCheck = at;
         _timers.Enqueue(get.Id, at);
     }
 
-    private static TimedOut TimeoutOutcome(OwnersGet get)
+    private static TimedOut TimeoutOutcome(ClientCoordinatedGet get)
     {
         var r = get.Agreement.Quorum?.R ?? get.Request.Options.R.Resolve(get.Owners.Length);
         return new TimedOut(QuorumKind.R, r, get.Agreement.Agreeing);

@@ -44,16 +44,16 @@ internal sealed partial class RequestRouter
     }
 
     /// <summary>The contacts' connection errors, each with a leading space; empty if there are none.</summary>
-    public string Trouble { get; set; } = "";
+    public string ContactErrors { get; set; } = "";
 
     /// <summary>The error to report if only a different cluster has responded lately; otherwise empty.</summary>
-    public string Strangers { get; set; } = "";
+    public string WrongClusterError { get; set; } = "";
 
     /// <summary>Whether any node is healthy.</summary>
-    public bool IsThere => _nodes is { HasGood: true };
+    public bool IsAvailable => _nodes is { HasHealthy: true };
 
     /// <summary>Whether any node of the linked cluster is healthy.</summary>
-    public bool IsFallbackThere { get; set; }
+    public bool IsFallbackAvailable { get; set; }
 
     public int InFlight => _requests.Count + _openGets;
 
@@ -121,7 +121,7 @@ internal sealed partial class RequestRouter
     /// <summary>Handles a response. Its sender is <c>default</c> if the node is unknown.</summary>
     public void OnOutcome(NodeId from, ulong correlation, Outcome outcome, Instant now, List<RouterEffect> effects)
     {
-        OnWord(from, now);
+        OnMessageFrom(from, now);
         if (_gets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
         {
             OnOwnerResponse(get, correlation, outcome, now, effects);
@@ -130,18 +130,18 @@ internal sealed partial class RequestRouter
 
         // A late response to a client-coordinated get must never complete a routed request.
         if (outcome is OwnerRead || !_requests.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var routed)) return;
-        routed.OnAnswer(correlation);
+        routed.OnResponse(correlation);
         if (outcome.IsSuccess || !IsRetryable(routed, outcome))
         {
             End(routed, IncludeOtherAttempts(routed, correlation, outcome), effects);
             return;
         }
 
-        routed.Refuse(correlation, outcome);
+        routed.MarkRejected(correlation, outcome);
         // If another node may still be executing the write, wait for its response unless resending is safe.
-        if (routed.IsOpen && !routed.MayResend(_settings.Resend)) return;
+        if (routed.MayHaveExecuted && !routed.MayResend(_settings.Resend)) return;
         if (TryNext(routed, now, effects)) return;
-        if (routed.IsWrite ? !routed.IsOpen : !routed.AwaitsAny(IsAlive)) End(routed, outcome, effects);
+        if (routed.IsWrite ? !routed.MayHaveExecuted : !routed.AwaitsAny(IsAlive)) End(routed, outcome, effects);
     }
 
     /// <summary>Runs the timeouts, ring refreshes and probes that are due.</summary>
@@ -168,32 +168,32 @@ internal sealed partial class RequestRouter
     {
         foreach (var routed in _requests.Values.ToList())
         {
-            var mayTakeEffect = routed is { IsWrite: true, IsOpen: true };
+            var mayTakeEffect = routed is { IsWrite: true, MayHaveExecuted: true };
             End(routed, mayTakeEffect ? TimeoutOutcome(routed) : Stopped, effects);
         }
 
-        foreach (var get in _gets.Values.Where(static g => !g.IsOver).ToList()) Answer(get, Stopped, effects);
+        foreach (var get in _gets.Values.Where(static g => !g.IsFinished).ToList()) CompleteGet(get, Stopped, effects);
     }
 
     private void UpdateFallbackState(Instant now)
     {
         if (!_settings.HasFallback) return;
-        _hasFallenBack &= !IsThere && IsFallbackThere;
-        if (IsThere) _fallBackAt = Instant.Never;
+        _hasFallenBack &= !IsAvailable && IsFallbackAvailable;
+        if (IsAvailable) _fallBackAt = Instant.Never;
         else if (!_hasFallenBack && _fallBackAt == Instant.Never) _fallBackAt = now + _settings.NodeTimeout;
     }
 
     // Hands requests to the linked cluster, except writes that may have taken effect here and must not be repeated.
     private void FallBack(Instant now, List<RouterEffect> effects)
     {
-        (_hasFallenBack, _fallBackAt) = IsFallbackThere ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
+        (_hasFallenBack, _fallBackAt) = IsFallbackAvailable ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
         if (!_hasFallenBack) return;
-        foreach (var routed in _requests.Values.Where(r => !IsPinnedToNode(r.Request) && (!r.IsOpen || r.MayResend(_settings.Resend))).ToList())
+        foreach (var routed in _requests.Values.Where(r => !IsPinnedToNode(r.Request) && (!r.MayHaveExecuted || r.MayResend(_settings.Resend))).ToList())
         {
             _requests.Remove(routed.Id);
             routed.Settle();
-            if (routed.Asker is ReadRepair repair) _repairs.Remove(repair.Key);
-            else effects.Add(new RouterEffect.FallBack(routed.Request, routed.Asker, routed.Deadline - now));
+            if (routed.Caller is ReadRepair repair) _repairs.Remove(repair.Key);
+            else effects.Add(new RouterEffect.FallBack(routed.Request, routed.Caller, routed.Deadline - now));
         }
 
         DropFinishedTimers();
@@ -271,12 +271,12 @@ internal sealed partial class RequestRouter
     private static Outcome IncludeOtherAttempts(RoutedRequest routed, ulong correlation, Outcome outcome)
     {
         if (!routed.IsWrite || outcome is not TimedOut { MayTakeEffect: false } timedOut) return outcome;
-        routed.Refuse(correlation, outcome);
-        return timedOut with { MayTakeEffect = routed.IsOpen };
+        routed.MarkRejected(correlation, outcome);
+        return timedOut with { MayTakeEffect = routed.MayHaveExecuted };
     }
 
     // The time that a node may be unresponsive, extended for distant nodes.
-    private TimeSpan TimeoutOf(NodeDirectory.Health? node) => _settings.NodeTimeout + ((node?.Way.Length ?? TimeSpan.Zero) * Way.TimeoutFactor);
+    private TimeSpan TimeoutOf(NodeDirectory.Health? node) => _settings.NodeTimeout + ((node?.Distance.RoundTrip ?? TimeSpan.Zero) * RoundTripEstimator.TimeoutFactor);
 
     private bool IsAlive(NodeId node) => _nodes?.Find(node) is { Suspected: false };
 
@@ -290,7 +290,7 @@ internal sealed partial class RequestRouter
 
         var attempt = routed.Last;
         var node = _nodes.Find(attempt.Node);
-        var heard = node?.Heard ?? default;
+        var heard = node?.LastHeard ?? default;
         var quiet = now - (heard > attempt.Sent ? heard : attempt.Sent);
         if (quiet >= TimeoutOf(node)) Suspect(attempt.Node, now);
         else if (quiet >= _settings.NodeTimeout / 2) Ping(attempt.Node, now, effects);
@@ -317,18 +317,18 @@ internal sealed partial class RequestRouter
         Span<int> list = stackalloc int[Math.Min(_nodes!.Count, 32)];
         list = list[.._nodes.PreferenceList(routed.Key, list)];
         var first = routed.First.IsNone && routed.AttemptCount == 0 ? ChooseFirstNode(routed, list, now) : routed.First;
-        var chosen = _nodes.Find(first) is { IsGood: true } && !routed.HasAsked(first) ? first : default;
+        var chosen = _nodes.Find(first) is { IsHealthy: true } && !routed.HasTried(first) ? first : default;
         foreach (var index in chosen.IsNone ? list : [])
         {
             var node = _nodes.NodeAt(index);
-            if (routed.HasAsked(node) || _nodes.HealthOf(index).IsAway) continue;
-            var isHealthy = _nodes.HealthOf(index).IsGood;
-            if (isHealthy || (chosen.IsNone && routed.Refusal is null)) chosen = node;
+            if (routed.HasTried(node) || _nodes.HealthOf(index).IsDisconnected) continue;
+            var isHealthy = _nodes.HealthOf(index).IsHealthy;
+            if (isHealthy || (chosen.IsNone && routed.Rejection is null)) chosen = node;
             if (isHealthy) break;
         }
 
         // The only reachable nodes may be outside the preference list.
-        if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor) is var other and >= 0 && !routed.HasAsked(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
+        if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor) is var other and >= 0 && !routed.HasTried(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
         if (chosen.IsNone) return false;
         var correlation = routed.Begin(chosen, _nodes.Find(chosen)!, now);
         effects.Add(new RouterEffect.Send(chosen, correlation, WithTimeout(routed, now)));
@@ -362,27 +362,27 @@ internal sealed partial class RequestRouter
         _requests.Remove(routed.Id);
         routed.Settle();
         DropFinishedTimers();
-        if (routed.Request is ReadListing step) Remember(step, routed.Answerer, outcome);
-        if (routed.Asker is ReadRepair repair) _repairs.Remove(repair.Key);
-        else effects.Add(new RouterEffect.Done(routed.Asker, outcome));
+        if (routed.Request is ReadListing step) Remember(step, routed.LastResponder, outcome);
+        if (routed.Caller is ReadRepair repair) _repairs.Remove(repair.Key);
+        else effects.Add(new RouterEffect.Done(routed.Caller, outcome));
     }
 
     private Outcome TimeoutOutcome(RoutedRequest routed)
     {
         if (_nodes is null)
-            return new NotReady($"No node sent the ring before the timeout, so the request was not sent.{Trouble}");
-        if (Strangers.Length > 0 && !routed.IsOpen) return new NotReady(Strangers);
+            return new NotReady($"No node sent the ring before the timeout, so the request was not sent.{ContactErrors}");
+        if (WrongClusterError.Length > 0 && !routed.MayHaveExecuted) return new NotReady(WrongClusterError);
         var n = _nodes.Founding.TargetNVal;
         return routed.Request switch
         {
             GetRequest get => new TimedOut(QuorumKind.R, get.Options.R.Resolve(n), 0),
-            PutRequest put => new TimedOut(QuorumKind.W, put.Options.W.Resolve(n), 0, routed.IsOpen),
-            DeleteRequest delete => new TimedOut(QuorumKind.W, delete.Options.W.Resolve(n), 0, routed.IsOpen),
-            IncrementRequest add => new TimedOut(QuorumKind.W, add.Options.W.Resolve(n), 0, routed.IsOpen),
-            ReadListing => routed.Refusal
+            PutRequest put => new TimedOut(QuorumKind.W, put.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
+            DeleteRequest delete => new TimedOut(QuorumKind.W, delete.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
+            IncrementRequest add => new TimedOut(QuorumKind.W, add.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
+            ReadListing => routed.Rejection
                 ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
-            FindRequest => routed.Refusal ?? new TimedOut(QuorumKind.R, 1, 0),
-            _ => new TimedOut(QuorumKind.W, 1, 0, routed.IsOpen),
+            FindRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),
+            _ => new TimedOut(QuorumKind.W, 1, 0, routed.MayHaveExecuted),
         };
     }
 
@@ -394,7 +394,7 @@ internal sealed partial class RequestRouter
     private readonly Dictionary<ulong, NodeId> _listings = [];
 
     /// <summary>Returns the placeholder key for routing a listing or index query and reporting its errors.</summary>
-    public static Key KeyOf(string? bucket) => DataTypeStore.AnyKeyOf(bucket);
+    public static Key KeyOf(string? bucket) => DataTypeStore.PlaceholderKeyOf(bucket);
 
     private static bool IsPinnedToNode(ClientRequest request) => request is ReadListing { Step: not ListingStep.Begin };
 
@@ -402,7 +402,7 @@ internal sealed partial class RequestRouter
     private void ContinueListing(ReadListing step, object caller, Instant now, List<RouterEffect> effects)
     {
         var routed = new RoutedRequest(++_nextId, step, KeyOf(step.Bucket), now + PageTimeout, caller);
-        if (!_listings.TryGetValue(step.Listing, out var node) || _nodes?.Find(node) is not { IsAway: false } health)
+        if (!_listings.TryGetValue(step.Listing, out var node) || _nodes?.Find(node) is not { IsDisconnected: false } health)
         {
             End(routed, TimeoutOutcome(routed), effects);
             return;

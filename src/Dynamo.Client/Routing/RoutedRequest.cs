@@ -19,16 +19,16 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
 
     public Instant Deadline { get; } = deadline;
 
-    public object Asker { get; } = caller;
+    public object Caller { get; } = caller;
 
     /// <summary>The node to try first if it is healthy; <c>default</c> lets the router choose.</summary>
     public NodeId First { get; init; }
 
     /// <summary>The most recent rejection; null if no node has rejected the request.</summary>
-    public Outcome? Refusal { get; private set; }
+    public Outcome? Rejection { get; private set; }
 
     /// <summary>The node that responded last.</summary>
-    public NodeId Answerer { get; private set; }
+    public NodeId LastResponder { get; private set; }
 
     public bool IsWrite => Request is not (GetRequest or FindRequest);
 
@@ -41,19 +41,19 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     public Instant NextCheck { get; set; }
 
     /// <summary>Whether a node was sent the request and has not rejected it, so a write may take effect.</summary>
-    public bool IsOpen => _attempts.Exists(static a => !a.Refused);
+    public bool MayHaveExecuted => _attempts.Exists(static a => !a.IsRejected);
 
     /// <summary>The most recent attempt.</summary>
     public Attempt Last => _attempts[^1];
 
     /// <summary>Whether a node may still respond.</summary>
-    public bool IsAwaited => _attempts.Exists(static a => a is { Refused: false, IsLost: false });
+    public bool IsAwaited => _attempts.Exists(static a => a is { IsRejected: false, IsLost: false });
 
     /// <summary>Returns whether a node has been tried, ignoring attempts lost with their connection.</summary>
-    public bool HasAsked(NodeId node) => _attempts.Exists(a => a.Node == node && !a.IsLost);
+    public bool HasTried(NodeId node) => _attempts.Exists(a => a.Node == node && !a.IsLost);
 
     /// <summary>Returns whether a response is outstanding from a node that <paramref name="isAlive"/>.</summary>
-    public bool AwaitsAny(Func<NodeId, bool> isAlive) => _attempts.Exists(a => a is { Refused: false, IsLost: false } && isAlive(a.Node));
+    public bool AwaitsAny(Func<NodeId, bool> isAlive) => _attempts.Exists(a => a is { IsRejected: false, IsLost: false } && isAlive(a.Node));
 
     /// <summary>Starts an attempt and returns its correlation ID.</summary>
     public ulong Begin(NodeId node, NodeDirectory.Health health, Instant now)
@@ -64,20 +64,20 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     }
 
     /// <summary>Records any response to an attempt.</summary>
-    public void OnAnswer(ulong correlation)
+    public void OnResponse(ulong correlation)
     {
         if (Find(correlation) is not { } attempt) return;
         attempt.Settle();
-        Answerer = attempt.Node;
+        LastResponder = attempt.Node;
     }
 
     /// <summary>Marks the outstanding attempts at a node as lost. Returns false if there were none.</summary>
-    public bool Lose(NodeId node)
+    public bool MarkLost(NodeId node)
     {
         var any = false;
         foreach (var attempt in _attempts)
         {
-            if (attempt.Node != node || attempt.Refused || attempt.IsLost) continue;
+            if (attempt.Node != node || attempt.IsRejected || attempt.IsLost) continue;
             attempt.IsLost = any = true;
             attempt.Settle();
         }
@@ -86,10 +86,10 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     }
 
     /// <summary>Records that an attempt was never sent, so it had no effect and does not count.</summary>
-    public void Unsend(ulong correlation)
+    public void MarkUnsent(ulong correlation)
     {
         if (Find(correlation) is not { } attempt) return;
-        attempt.Refused = attempt.IsLost = true;
+        attempt.IsRejected = attempt.IsLost = true;
         attempt.Settle();
     }
 
@@ -100,11 +100,11 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     }
 
     /// <summary>Records that a node rejected an attempt without executing it.</summary>
-    public void Refuse(ulong correlation, Outcome rejection)
+    public void MarkRejected(ulong correlation, Outcome rejection)
     {
         if (Find(correlation) is not { } attempt) return;
-        attempt.Refused = true;
-        Refusal = rejection;
+        attempt.IsRejected = true;
+        Rejection = rejection;
     }
 
     /// <summary>Returns whether the request may be resent while an earlier attempt's result is unknown.</summary>
@@ -114,7 +114,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         // It deletes whatever the node reads on arrival, which for a late copy may be a newer value.
         DeleteRequest { Context.IsEmpty: true } => false,
         DeleteRequest => policy != ResendPolicy.Never,
-        PutRequest { Key.IsData: true } put when DataUpdate.Read(put.Value, out _) is not { Counts: false } => false,
+        PutRequest { Key.IsData: true } put when DataUpdate.Read(put.Value, out _) is not { ChangesCounter: false } => false,
         PutRequest put => policy == ResendPolicy.Always || (policy == ResendPolicy.WithContext && !put.Context.IsEmpty),
         // This includes increments, which would count twice.
         _ => false,
@@ -132,7 +132,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
 
         public Instant Sent { get; } = sent;
 
-        public bool Refused { get; set; }
+        public bool IsRejected { get; set; }
 
         /// <summary>Whether the connection that carried the attempt has closed.</summary>
         public bool IsLost { get; set; }
@@ -157,10 +157,10 @@ internal abstract record RouterEffect
     public sealed record Send(NodeId To, ulong Correlation, ClientRequest Request) : RouterEffect;
 
     /// <summary>Deliver a request's outcome to the caller that submitted it.</summary>
-    public sealed record Done(object Asker, Outcome Outcome) : RouterEffect;
+    public sealed record Done(object Caller, Outcome Outcome) : RouterEffect;
 
     /// <summary>Hand a request and its remaining time to the client of the linked cluster.</summary>
-    public sealed record FallBack(ClientRequest Request, object Asker, TimeSpan Left) : RouterEffect, INoSerializationVerificationNeeded;
+    public sealed record FallBack(ClientRequest Request, object Caller, TimeSpan Remaining) : RouterEffect, INoSerializationVerificationNeeded;
 
     /// <summary>Request the ring from a node, to refresh it or to probe the node.</summary>
     public sealed record AskRing(NodeId Node) : RouterEffect;

@@ -53,7 +53,7 @@ public sealed class RefusingSerializer : Serializer
 internal static class Nesting
 {
     /// <summary>The maximum depth. Legitimate messages need 2: a publication inside a selection.</summary>
-    public const int Deepest = 8;
+    public const int MaxDepth = 8;
 
     [ThreadStatic]
     private static int _depth;
@@ -62,8 +62,8 @@ internal static class Nesting
     /// <exception cref="SerializationException">The maximum depth is exceeded.</exception>
     public static object Within(Func<object> read)
     {
-        if (_depth == Deepest)
-            throw new SerializationException($"Messages nested more than {Deepest} deep are rejected.");
+        if (_depth == MaxDepth)
+            throw new SerializationException($"Messages nested more than {MaxDepth} deep are rejected.");
         _depth++;
         try
         {

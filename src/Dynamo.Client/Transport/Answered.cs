@@ -19,7 +19,7 @@ public sealed record Answered(Address Called, Address? By, string Fault)
     private const int System = 1, Host = 2, Port = 3, Protocol = 4;
 
     /// <summary>Returns the origin address in an Akka.Remote handshake; null for any other payload.</summary>
-    internal static Address? Sender(ReadOnlySpan<byte> payload)
+    internal static Address? ReadHandshakeOrigin(ReadOnlySpan<byte> payload)
     {
         try
         {
@@ -44,7 +44,7 @@ public sealed record Answered(Address Called, Address? By, string Fault)
     }
 
     /// <summary>Describes a server that does not speak Akka.Remote, from the first bytes that it sent.</summary>
-    internal static string WhatSpeaks(ReadOnlySpan<byte> first) =>
+    internal static string DescribeServer(ReadOnlySpan<byte> first) =>
         first.StartsWith("HTTP"u8) ? "it is an HTTP port, not an Akka.Remote port"
         : first is [0x15 or 0x16, 0x03, ..] ? "it uses TLS, but this node does not"
         : "it is not an Akka.Remote port";

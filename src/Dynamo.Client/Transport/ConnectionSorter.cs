@@ -6,7 +6,7 @@ internal enum ConnectionKind
     /// <summary>An Akka.Remote association.</summary>
     Association,
 
-    /// <summary>A client or a node of a linked cluster; see <see cref="LineFormat"/>.</summary>
+    /// <summary>A client or a node of a linked cluster; see <see cref="ClientWireFormat"/>.</summary>
     Client,
 
     /// <summary>A version of the handshake that this transport does not support.</summary>
@@ -21,7 +21,7 @@ internal enum ConnectionKind
 /// </remarks>
 internal static class ConnectionSorter
 {
-    private static ReadOnlySpan<byte> Magic => LineFormat.Greeting[..4];
+    private static ReadOnlySpan<byte> Magic => ClientWireFormat.Handshake[..4];
 
     /// <summary>Reads a client's whole handshake, or else the first four bytes of an association.</summary>
     /// <exception cref="OperationCanceledException">They did not arrive within <paramref name="timeout"/>.</exception>
@@ -29,7 +29,7 @@ internal static class ConnectionSorter
     public static async Task<byte[]> FirstBytes(Stream stream, TimeSpan timeout)
     {
         using var limit = new CancellationTokenSource(timeout);
-        var first = new byte[LineFormat.Greeting.Length];
+        var first = new byte[ClientWireFormat.Handshake.Length];
         await stream.ReadExactlyAsync(first.AsMemory(0, Magic.Length), limit.Token).ConfigureAwait(false);
         if (!first.AsSpan().StartsWith(Magic)) return first[..Magic.Length];
         await stream.ReadExactlyAsync(first.AsMemory(Magic.Length), limit.Token).ConfigureAwait(false);
@@ -39,6 +39,6 @@ internal static class ConnectionSorter
     /// <summary>Returns the protocol that the result of <see cref="FirstBytes"/> belongs to.</summary>
     public static ConnectionKind KindOf(ReadOnlySpan<byte> first) =>
         !first.StartsWith(Magic) ? ConnectionKind.Association
-        : first.SequenceEqual(LineFormat.Greeting) ? ConnectionKind.Client
+        : first.SequenceEqual(ClientWireFormat.Handshake) ? ConnectionKind.Client
         : ConnectionKind.Unsupported;
 }

@@ -36,8 +36,8 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         : base(local, remote)
     {
         (_transport, _stream, _awaitsHandshake) = (transport, stream, isOutbound);
-        _frames = new FrameReader(transport.MostFrameBytes);
-        _sender = new FrameSender(stream, transport.MostPending, () => End(DisassociateInfo.Shutdown), HalfClose);
+        _frames = new FrameReader(transport.MaxFrameBytes);
+        _sender = new FrameSender(stream, transport.MaxPendingBytes, () => End(DisassociateInfo.Shutdown), HalfClose);
         first.CopyTo(_frames.GetMemory().Span);
         _frames.Advance(first.Length);
         _deliverFrames = DeliverFrames;
@@ -114,7 +114,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         catch (Exception fault) when (fault is InvalidDataException or RejectedExecutionException)
         {
             // The peer does not speak Akka.Remote, or this system has terminated.
-            if (_awaitsHandshake && fault is InvalidDataException) _transport.Tell(RemoteAddress, null, Answered.WhatSpeaks(_frames.Unread));
+            if (_awaitsHandshake && fault is InvalidDataException) _transport.PublishAnswered(RemoteAddress, null, Answered.DescribeServer(_frames.Unread));
             End(DisassociateInfo.Unknown);
         }
     }
@@ -172,7 +172,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
             if (_awaitsHandshake)
             {
                 _awaitsHandshake = false;
-                if (Answered.Sender(payload) is { } sender) _transport.Tell(RemoteAddress, sender, "");
+                if (Answered.ReadHandshakeOrigin(payload) is { } sender) _transport.PublishAnswered(RemoteAddress, sender, "");
             }
 
             _listener!.Notify(new InboundPayload(ByteString.CopyFrom(payload)));
@@ -204,7 +204,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
 internal sealed class FrameReader(int maxBytes)
 {
     /// <summary>The size of the length prefix.</summary>
-    public const int HeadBytes = 4;
+    public const int PrefixBytes = 4;
 
     private const int MinFreeBytes = 16 * 1024;
     private byte[] _buffer = new byte[64 * 1024];
@@ -221,7 +221,7 @@ internal sealed class FrameReader(int maxBytes)
         if (_buffer.Length - _to >= MinFreeBytes) return _buffer.AsMemory(_to);
         // Move the partial frame to the front, into a larger buffer if its length requires one.
         var left = _to - _from;
-        var needed = Math.Max(_buffer.Length, (left >= HeadBytes ? HeadBytes + Length() : 0) + MinFreeBytes);
+        var needed = Math.Max(_buffer.Length, (left >= PrefixBytes ? PrefixBytes + Length() : 0) + MinFreeBytes);
         var buffer = needed > _buffer.Length ? GC.AllocateUninitializedArray<byte>(needed) : _buffer;
         _buffer.AsSpan(_from, left).CopyTo(buffer);
         (_buffer, _from, _to) = (buffer, 0, left);
@@ -236,11 +236,11 @@ internal sealed class FrameReader(int maxBytes)
     public bool TryRead(out ReadOnlySpan<byte> payload)
     {
         payload = default;
-        if (_to - _from < HeadBytes) return false;
+        if (_to - _from < PrefixBytes) return false;
         var length = Length();
-        if (_to - _from - HeadBytes < length) return false;
-        payload = _buffer.AsSpan(_from + HeadBytes, length);
-        _from += HeadBytes + length;
+        if (_to - _from - PrefixBytes < length) return false;
+        payload = _buffer.AsSpan(_from + PrefixBytes, length);
+        _from += PrefixBytes + length;
         return true;
     }
 
@@ -293,7 +293,7 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     /// <remarks>
     /// Low-priority frames keep their order, and each send includes one. The arrays must not be modified afterwards.
     /// </remarks>
-    public bool WriteBehind(byte[] first, byte[] second)
+    public bool WriteLowPriority(byte[] first, byte[] second)
     {
         lock (_gate)
         {
@@ -381,10 +381,10 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     private void Append(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int more = 0)
     {
         var length = first.Length + second.Length;
-        var to = _queued.GetSpan(FrameReader.HeadBytes + length);
+        var to = _queued.GetSpan(FrameReader.PrefixBytes + length);
         BinaryPrimitives.WriteInt32LittleEndian(to, length + more);
-        first.CopyTo(to[FrameReader.HeadBytes..]);
-        second.CopyTo(to[(FrameReader.HeadBytes + first.Length)..]);
-        _queued.Advance(FrameReader.HeadBytes + length);
+        first.CopyTo(to[FrameReader.PrefixBytes..]);
+        second.CopyTo(to[(FrameReader.PrefixBytes + first.Length)..]);
+        _queued.Advance(FrameReader.PrefixBytes + length);
     }
 }

@@ -81,7 +81,7 @@ public sealed class RequestThreads : ExecutorService
             if (!isTaken) _sleeping.TryPop(out woken);
         }
 
-        woken?.Give();
+        woken?.Signal();
     }
 
     /// <summary>Runs an action on the calling thread as if it were a pool thread, then some queued work.</summary>
@@ -101,7 +101,7 @@ public sealed class RequestThreads : ExecutorService
             Wakeup? woken = null;
             lock (_gate)
                 if (_queue.Count > 0) _sleeping.TryPop(out woken);
-            woken?.Give();
+            woken?.Signal();
         }
     }
 
@@ -111,7 +111,7 @@ public sealed class RequestThreads : ExecutorService
         lock (_gate)
         {
             _closing = true;
-            while (_sleeping.TryPop(out var woken)) woken.Give();
+            while (_sleeping.TryPop(out var woken)) woken.Signal();
         }
     }
 

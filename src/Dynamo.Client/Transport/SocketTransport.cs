@@ -38,7 +38,7 @@ public sealed class SocketTransport : Transport
     private readonly ConcurrentDictionary<FrameAssociation, byte> _open = new();
     private readonly ConcurrentDictionary<Socket, byte> _clients = new();
     private readonly ConcurrentDictionary<Address, int> _tlsCloseCounts = new();
-    private readonly Turnstile _limiter;
+    private readonly TransportConnectionLimiter _limiter;
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _dispatcher;
     private RequestThreads? _threads;
@@ -58,8 +58,8 @@ public sealed class SocketTransport : Transport
         Config = config;
         _dispatcher = system.Settings.Config.GetString("akka.remote.use-dispatcher", "");
         _settings = SocketTransportSettings.Read(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!));
-        _limiter = new Turnstile(system);
-        MaximumPayloadBytes = _settings.MostFrameBytes;
+        _limiter = new TransportConnectionLimiter(system);
+        MaximumPayloadBytes = _settings.MaxFrameBytes;
         SchemeIdentifier = _settings.Tls is null ? "tcp" : "ssl.tcp";
     }
 
@@ -103,7 +103,7 @@ public sealed class SocketTransport : Transport
             ApplySocketOptions(socket);
             SetUserTimeout(socket);
             Stream stream = _settings.Tls is { } tls
-                ? await tls.Call(socket, remoteAddress.Host, _settings.ConnectTimeout).ConfigureAwait(false) : new NetworkStream(socket, ownsSocket: true);
+                ? await tls.AuthenticateAsClient(socket, remoteAddress.Host, _settings.ConnectTimeout).ConfigureAwait(false) : new NetworkStream(socket, ownsSocket: true);
             _tlsCloseCounts.TryRemove(remoteAddress, out _);
             var association = Open(new FrameAssociation(this, stream, local, remoteAddress, isOutbound: true));
             association.Begin();
@@ -111,8 +111,8 @@ public sealed class SocketTransport : Transport
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {
-            if (fault is AuthenticationException) Tell(remoteAddress, null, $"the TLS handshake failed: {fault.Message}");
-            else if (CountTlsClose(remoteAddress)) Tell(remoteAddress, null, "it closes every TLS connection, and may not use TLS");
+            if (fault is AuthenticationException) PublishAnswered(remoteAddress, null, $"the TLS handshake failed: {fault.Message}");
+            else if (CountTlsClose(remoteAddress)) PublishAnswered(remoteAddress, null, "it closes every TLS connection, and may not use TLS");
             throw new InvalidAssociationException($"{fault.Message} {remoteAddress}", fault);
         }
         catch (Exception fault)
@@ -148,10 +148,10 @@ public sealed class SocketTransport : Transport
     internal void Forget(FrameAssociation association) => _open.TryRemove(association, out _);
 
     /// <summary>The maximum frame size in bytes, excluding the length prefix.</summary>
-    internal int MostFrameBytes => _settings.MostFrameBytes;
+    internal int MaxFrameBytes => _settings.MaxFrameBytes;
 
     /// <summary>Bytes that may be queued for a peer before writes are rejected and Akka.Remote backs off.</summary>
-    internal int MostPending => _settings.MostPending;
+    internal int MaxPendingBytes => _settings.MaxPendingBytes;
 
     /// <summary>Starts the reader thread of a connection; tests replace it.</summary>
     internal Action<ThreadStart> StartThread { get; set; } =
@@ -186,7 +186,7 @@ public sealed class SocketTransport : Transport
     }
 
     /// <summary>Publishes an <see cref="Answered"/> event for a dialled address.</summary>
-    internal void Tell(Address called, Address? by, string fault) => System.EventStream.Publish(
+    internal void PublishAnswered(Address called, Address? by, string fault) => System.EventStream.Publish(
         new Answered(called.WithProtocol($"akka.{SchemeIdentifier}"), by?.WithProtocol($"akka.{SchemeIdentifier}"), fault));
 
     private bool CountTlsClose(Address remote)
@@ -215,14 +215,14 @@ public sealed class SocketTransport : Transport
                 if (hasFailed) await Task.Delay(AcceptRetryDelay).ConfigureAwait(false);
                 hasFailed = false;
                 socket = await server.AcceptAsync().ConfigureAwait(false);
-                if (_limiter.Passes(socket, _local) && !TryStartReader(socket)) _ = Admit(socket, reader: null);
+                if (_limiter.TryAdmit(socket, _local) && !TryStartReader(socket)) _ = Admit(socket, reader: null);
             }
 #pragma warning disable CA1031 // If this loop ended, the system would silently become unreachable.
             catch (Exception fault)
             {
                 hasFailed = true;
                 socket?.Dispose();
-                if (!_isShutDown) _limiter.Complain(_local, fault.Message);
+                if (!_isShutDown) _limiter.LogAcceptFailure(_local, fault.Message);
             }
 #pragma warning restore CA1031
         }
@@ -260,9 +260,9 @@ public sealed class SocketTransport : Transport
             var (remote, timeout) = (RemoteOf(socket), _settings.ConnectTimeout);
             var inbound = new InboundStream(socket, reader);
             Stream stream = _settings.Tls is { } tls
-                ? await tls.Answer(inbound, timeout).ConfigureAwait(false)
+                ? await tls.AuthenticateAsServer(inbound, timeout).ConfigureAwait(false)
                 : inbound;
-            var first = _settings.HasClients
+            var first = _settings.AcceptsClients
                 ? await ConnectionSorter.FirstBytes(stream, timeout).ConfigureAwait(false)
                 : [];
             switch (ConnectionSorter.KindOf(first))
@@ -298,7 +298,7 @@ public sealed class SocketTransport : Transport
         try
         {
             socket.NoDelay = true;
-            LostPeer.Notice(socket);
+            TcpKeepAlive.Enable(socket);
             _clients.TryAdd(socket, 0);
             if (!_isShutDown) await ClientDoor.Of(System).Serve(socket, stream, Deliver).ConfigureAwait(false);
         }

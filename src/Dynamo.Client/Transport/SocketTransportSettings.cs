@@ -29,10 +29,10 @@ internal sealed record SocketTransportSettings
     public required TimeSpan ConnectTimeout { get; init; }
 
     /// <summary>The maximum frame size in bytes, excluding the length prefix.</summary>
-    public required int MostFrameBytes { get; init; }
+    public required int MaxFrameBytes { get; init; }
 
     /// <summary>The number of queued outgoing bytes above which writers must back off; at least 1 MiB.</summary>
-    public required int MostPending { get; init; }
+    public required int MaxPendingBytes { get; init; }
 
     /// <summary>The socket's send buffer size in bytes; null lets the kernel choose.</summary>
     public required int? SendBuffer { get; init; }
@@ -60,7 +60,7 @@ internal sealed record SocketTransportSettings
     public required int MaxReaderThreads { get; init; }
 
     /// <summary>Whether clients may connect. False with <c>applied-adapters</c>, which they would bypass.</summary>
-    public required bool HasClients { get; init; }
+    public required bool AcceptsClients { get; init; }
 
     /// <summary>Resolves a host, preferred address family first. An empty host is the wildcard address.</summary>
     /// <exception cref="SocketException">The host has no address.</exception>
@@ -96,8 +96,8 @@ internal sealed record SocketTransportSettings
             PublicPort = publicPort > 0 ? publicPort : null,
             UsesIpv6 = config.GetBoolean("dns-use-ipv6"),
             ConnectTimeout = config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15)),
-            MostFrameBytes = (int)frame,
-            MostPending = (int)Math.Clamp(Size("write-buffer-high-water-mark") ?? 0, MinPendingBytes, int.MaxValue),
+            MaxFrameBytes = (int)frame,
+            MaxPendingBytes = (int)Math.Clamp(Size("write-buffer-high-water-mark") ?? 0, MinPendingBytes, int.MaxValue),
             SendBuffer = (int?)Size("send-buffer-size"),
             ReceiveBuffer = (int?)Size("receive-buffer-size"),
             Backlog = config.GetInt("backlog", 4096),
@@ -105,7 +105,7 @@ internal sealed record SocketTransportSettings
             Tls = tls,
             UserTimeout = config.GetTimeSpan("tcp-user-timeout", TimeSpan.Zero),
             MaxReaderThreads = config.GetInt("max-reader-threads", 512),
-            HasClients = !hasAdapters,
+            AcceptsClients = !hasAdapters,
             KeepAlive = config.GetBoolean("tcp-keepalive", true),
         };
 

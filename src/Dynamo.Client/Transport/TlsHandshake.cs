@@ -52,9 +52,9 @@ internal sealed class TlsHandshake
     /// <summary>Performs the TLS handshake on an outgoing connection.</summary>
     /// <exception cref="AuthenticationException">Either side rejected the other's certificate.</exception>
     /// <exception cref="IOException">The peer does not use TLS, or has disconnected.</exception>
-    public Task<SslStream> Call(Socket socket, string host, TimeSpan timeout)
+    public Task<SslStream> AuthenticateAsClient(Socket socket, string host, TimeSpan timeout)
     {
-        var own = _identity.Now();
+        var own = _identity.Current();
         return Authenticate(
             new NetworkStream(socket, ownsSocket: true), timeout,
             (stream, cancel) => stream.AuthenticateAsClientAsync(
@@ -71,10 +71,10 @@ internal sealed class TlsHandshake
     }
 
     /// <summary>Performs the TLS handshake on an incoming connection.</summary>
-    /// <inheritdoc cref="Call" path="/exception"/>
-    public Task<SslStream> Answer(NetworkStream connection, TimeSpan timeout)
+    /// <inheritdoc cref="AuthenticateAsClient" path="/exception"/>
+    public Task<SslStream> AuthenticateAsServer(NetworkStream connection, TimeSpan timeout)
     {
-        var (own, socket) = (_identity.Now(), connection.Socket);
+        var (own, socket) = (_identity.Current(), connection.Socket);
         return Authenticate(
             connection, timeout,
             (stream, cancel) => stream.AuthenticateAsServerAsync(
@@ -128,11 +128,11 @@ internal sealed class TlsHandshake
 internal sealed class TlsIdentity
 {
     private readonly Lock _checkLock = new();
-    private readonly RenewedFile<Shown>? _file;
+    private readonly ReloadableFile<PresentedCertificate>? _file;
     private readonly DotNettySslSetup? _setup;
-    private volatile Shown? _setupCertificate;
+    private volatile PresentedCertificate? _setupCertificate;
 
-    private TlsIdentity(RenewedFile<Shown>? file, DotNettySslSetup? setup) => (_file, _setup) = (file, setup);
+    private TlsIdentity(ReloadableFile<PresentedCertificate>? file, DotNettySslSetup? setup) => (_file, _setup) = (file, setup);
 
     /// <summary>Loads the identity from a PKCS #12 file.</summary>
     /// <param name="path">The file.</param>
@@ -141,16 +141,16 @@ internal sealed class TlsIdentity
     /// <exception cref="ConfigurationException">The file is unreadable or invalid.</exception>
     public static TlsIdentity OfFile(string path, string password, bool keepsName = false)
     {
-        RenewedFile<Shown>? file = null;
-        file = RenewedFile<Shown>.Open(path, Read, out var fault);
+        ReloadableFile<PresentedCertificate>? file = null;
+        file = ReloadableFile<PresentedCertificate>.Open(path, Read, out var fault);
         return file is null ? throw new ConfigurationException($"The certificate file {path} {fault}.") : new TlsIdentity(file, null);
 
         // An expired certificate is accepted at startup, but never as a replacement.
-        Shown? Read(byte[] saved, out string error)
+        PresentedCertificate? Read(byte[] saved, out string error)
         {
-            var before = file?.Now;
+            var before = file?.Current;
             if (CertificateFile.Read(saved, password, before is null ? null : DateTimeOffset.UtcNow, out error) is not { } read) return null;
-            var presented = new Shown(read.Certificate, read.Signers);
+            var presented = new PresentedCertificate(read.Certificate, read.Signers);
             if (before is null || !keepsName || presented.Name == before.Name) return presented;
             error = $"has \"{presented.Name}\" as its first DNS name, but peers expect \"{before.Name}\"";
             return null;
@@ -161,11 +161,11 @@ internal sealed class TlsIdentity
     public static TlsIdentity Of(DotNettySslSetup setup) => new(null, setup);
 
     /// <summary>Returns the current certificate.</summary>
-    public Shown Now()
+    public PresentedCertificate Current()
     {
-        if (_file is not null) return _file.Now;
+        if (_file is not null) return _file.Current;
         var (last, certificate) = (_setupCertificate, _setup!.Certificate);
-        return last is not null && ReferenceEquals(last.Certificate, certificate) ? last : _setupCertificate = new Shown(certificate, []);
+        return last is not null && ReferenceEquals(last.Certificate, certificate) ? last : _setupCertificate = new PresentedCertificate(certificate, []);
     }
 
     /// <summary>Reloads the file if it has changed. Returns the event to publish, or null if there is none.</summary>
@@ -183,7 +183,7 @@ internal sealed class TlsIdentity
     }
 
     /// <summary>A certificate with its private key and its chain of issuers.</summary>
-    internal sealed class Shown(X509Certificate2 certificate, X509Certificate2Collection signers)
+    internal sealed class PresentedCertificate(X509Certificate2 certificate, X509Certificate2Collection signers)
     {
         public X509Certificate2 Certificate { get; } = certificate;
 

@@ -48,7 +48,7 @@ public sealed partial class DynamoClient
         var indexed = _indexes.GetValueOrDefault(bucket)?.Find(field) ?? throw new InvalidOperationException(
             $"{TypedBucket.Show(bucket)} has no index field '{field}'. Define it in the client's options with "
             + $".Index<{typeof(T).Name}>({BucketArguments(bucket)}, \"{field}\", x => …).");
-        var range = new IndexRange(bucket, indexed.Stored, indexed.TermOf(from), indexed.TermOf(to));
+        var range = new IndexRange(bucket, indexed.StoredName, indexed.TermOf(from), indexed.TermOf(to));
         return ReadMatches<T>(range, cancellationToken);
     }
 
@@ -56,7 +56,7 @@ public sealed partial class DynamoClient
         IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var matches = Places(range, abandoned.Token).GetAsyncEnumerator(CancellationToken.None);
+        var matches = ScanIndex(range, abandoned.Token).GetAsyncEnumerator(CancellationToken.None);
         var reading = new Queue<Task<ReadItem<T>?>>();
         try
         {
@@ -102,5 +102,5 @@ public sealed partial class DynamoClient
 
     // Adds the index terms. Every value that a typed call stores passes through here, including merged values.
     private Value Indexed(Key key, Value value, object? item = null) =>
-        _indexes.TryGetValue(key.Bucket, out var index) ? index.Describe(value, item, _format) : value;
+        _indexes.TryGetValue(key.Bucket, out var index) ? index.AddTerms(value, item, _format) : value;
 }

@@ -89,7 +89,7 @@ public sealed partial class DynamoClient
     /// <summary>The default timeout of a call; see <see cref="DynamoClientOptions.Timeout"/>.</summary>
     public TimeSpan Timeout { get; }
 
-    private protected override TimeSpan UsualTimeout => Timeout;
+    private protected override TimeSpan DefaultTimeout => Timeout;
 
     /// <summary>Reads a value, resolving its siblings. Returns null if the key is not found.</summary>
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
@@ -156,7 +156,7 @@ public sealed partial class DynamoClient
                 "{0}", $"Update in {TypedBucket.Show(key.Bucket)} may lose changes: KeepLatest keeps only one of several concurrent updates. "
                 + $"Use .Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …) in the client's options instead, or store the objects as maps.");
         var call = new Call(timeout);
-        using var updateLock = await _updateLocks.Take(key, call.Left / 2, cancellationToken).ConfigureAwait(false);
+        using var updateLock = await _updateLocks.Acquire(key, call.Remaining / 2, cancellationToken).ConfigureAwait(false);
         var (value, written) = await Replace(key, change, OptionsWithReturnBody, call, cancellationToken)
             .ConfigureAwait(false);
         // The change is now stored. If merging fails, the siblings remain for the next writer to merge.
@@ -164,9 +164,9 @@ public sealed partial class DynamoClient
         {
             var (siblings, context) = (written.Siblings, written.Context);
             value = Indexed(key, resolver(key, siblings));
-            if (siblings.Length > ContendedSiblingCount && await call.Pause(cancellationToken).ConfigureAwait(false))
+            if (siblings.Length > ContendedSiblingCount && await call.BackOff(cancellationToken).ConfigureAwait(false))
             {
-                var seen = await Get(key, cancellationToken, new GetOptions { Timeout = call.Left }).ConfigureAwait(false);
+                var seen = await Get(key, cancellationToken, new GetOptions { Timeout = call.Remaining }).ConfigureAwait(false);
                 if (!seen.IsSuccess || seen.Siblings.IsEmpty) break;
                 value = ValueOf(seen)!;
                 if (seen.Siblings.Length == 1) break;
@@ -175,7 +175,7 @@ public sealed partial class DynamoClient
             }
 
             if (siblings.All(sibling => value.Equals(sibling.Value))) break;
-            written = await Put(key, value, context, OptionsWithReturnBody(value) with { Timeout = call.Left }).ConfigureAwait(false);
+            written = await Put(key, value, context, OptionsWithReturnBody(value) with { Timeout = call.Remaining }).ConfigureAwait(false);
         }
 
         return value;
@@ -209,7 +209,7 @@ public sealed partial class DynamoClient
             if (written.IsSuccess) return (value, written);
             // TooLarge may mean that concurrent writes have reached the sibling limit. A fresh context replaces them.
             var before = seen;
-            if (written.Outcome is not TooLarge || !await call.Pause(cancellationToken).ConfigureAwait(false))
+            if (written.Outcome is not TooLarge || !await call.BackOff(cancellationToken).ConfigureAwait(false))
                 throw new DynamoException(key, written.Outcome);
             seen = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
             if (seen.Siblings.Select(static s => s.Dot).SequenceEqual(before.Siblings.Select(static s => s.Dot)))
@@ -222,7 +222,7 @@ public sealed partial class DynamoClient
     {
         ArgumentNullException.ThrowIfNull(key);
         var outcome = await call.Read(
-            options, attemptOptions => Ask("get", key, new Question(new GetRequest(key, attemptOptions)), cancellationToken), cancellationToken).ConfigureAwait(false);
+            options, attemptOptions => Ask("get", key, new AsyncRequest(new GetRequest(key, attemptOptions)), cancellationToken), cancellationToken).ConfigureAwait(false);
         return outcome.IsSuccess ? new ReadAnswer(key, outcome, Merged(key, outcome)) : throw new DynamoException(key, outcome);
     }
 
@@ -234,8 +234,8 @@ public sealed partial class DynamoClient
         return new WriteAnswer(key, await call.Write(
             options,
             attemptOptions => value is null
-                ? Ask("delete", key, new Question(new DeleteRequest(key, context, attemptOptions with { Ttl = null }, GetOptions.None)), cancellationToken)
-                : Ask("put", key, new Question(new PutRequest(key, context, value, attemptOptions)), cancellationToken),
+                ? Ask("delete", key, new AsyncRequest(new DeleteRequest(key, context, attemptOptions with { Ttl = null }, GetOptions.None)), cancellationToken)
+                : Ask("put", key, new AsyncRequest(new PutRequest(key, context, value, attemptOptions)), cancellationToken),
             static outcome => outcome is Unavailable { Kind: QuorumKind.W or QuorumKind.DW } or TimedOut { Kind: QuorumKind.W or QuorumKind.DW },
             cancellationToken).ConfigureAwait(false));
     }
@@ -290,10 +290,10 @@ public sealed partial class DynamoClient
     private protected override Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken) =>
         request switch
         {
-            GetRequest get => Ask("get", get.Key, new Question(get), cancellationToken),
-            PutRequest put => Ask("update", put.Key, new Question(put), cancellationToken),
-            IncrementRequest add => Ask("increment", add.Key, new Question(add), cancellationToken),
-            FindRequest find => Ask("find", RequestRouter.KeyOf(find.Range.Bucket), new Question(find), cancellationToken),
+            GetRequest get => Ask("get", get.Key, new AsyncRequest(get), cancellationToken),
+            PutRequest put => Ask("update", put.Key, new AsyncRequest(put), cancellationToken),
+            IncrementRequest add => Ask("increment", add.Key, new AsyncRequest(add), cancellationToken),
+            FindRequest find => Ask("find", RequestRouter.KeyOf(find.Range.Bucket), new AsyncRequest(find), cancellationToken),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 }

@@ -74,7 +74,7 @@ internal abstract class BucketIndex
     /// <param name="value">The serialized object.</param>
     /// <param name="item">The object; null if it must be deserialized from the value.</param>
     /// <param name="format">The serialization format.</param>
-    public abstract Value Describe(Value value, object? item, IValueFormat format);
+    public abstract Value AddTerms(Value value, object? item, IValueFormat format);
 }
 
 /// <inheritdoc/>
@@ -90,7 +90,7 @@ internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : Bu
     public override IndexedField? Find(string name) =>
         fields.Find(field => field.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    public override Value Describe(Value value, object? item, IValueFormat format)
+    public override Value AddTerms(Value value, object? item, IValueFormat format)
     {
         if (item is not T read)
         {
@@ -105,7 +105,7 @@ internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : Bu
             }
         }
 
-        foreach (var field in fields) value = value.WithIndex(field.Stored, field.TermsOf(read));
+        foreach (var field in fields) value = value.WithIndex(field.StoredName, field.TermsOf(read));
         return value;
     }
 }
@@ -116,7 +116,7 @@ internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : Bu
 internal abstract record IndexedField(string Name, TermKind Kind)
 {
     /// <summary>The stored name, which ends in <c>_bin</c> or <c>_int</c>.</summary>
-    public string Stored { get; } =
+    public string StoredName { get; } =
         Name.EndsWith(SuffixOf(Kind), StringComparison.Ordinal) ? Name : Name + SuffixOf(Kind);
 
     /// <summary>Encodes a query term as it is stored in the index.</summary>
@@ -124,7 +124,7 @@ internal abstract record IndexedField(string Name, TermKind Kind)
     public byte[] TermOf(object queryTerm)
     {
         if (Terms.KindOf(queryTerm.GetType()) == Kind
-            && IndexField.TryRead(Stored, Encoding.UTF8.GetBytes(Terms.Write(queryTerm)), out var term)) return term;
+            && IndexField.TryRead(StoredName, Encoding.UTF8.GetBytes(Terms.Write(queryTerm)), out var term)) return term;
         throw new ArgumentException(
             $"The field '{Name}' has {Terms.Show(Kind)}, but {queryTerm} is of type {queryTerm.GetType().Name}.");
     }

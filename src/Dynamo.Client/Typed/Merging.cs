@@ -68,7 +68,7 @@ public static class Merging
 }
 
 /// <summary>Extensions of <see cref="IValueFormat"/> that name the key in errors.</summary>
-internal static class Reading
+internal static class ValueFormatExtensions
 {
     /// <summary>Deserializes a stored value.</summary>
     /// <exception cref="FormatException">The value is malformed. The message names the key.</exception>
@@ -89,14 +89,14 @@ internal static class Reading
 /// Per-key locks that make one client's updates of a key run in sequence. Concurrent updates would each read and merge
 /// the siblings of all the others, and a few hundred of them would time out.
 /// </summary>
-internal sealed class KeyTurns
+internal sealed class KeyUpdateLocks
 {
     private readonly Dictionary<Key, KeyLock> _locks = [];
 
     /// <summary>Waits for a key's lock, but proceeds without it after the timeout.</summary>
     /// <remarks>The holder may be waiting for an unreachable node, or even for this very update.</remarks>
     /// <returns>A handle to dispose when the update is complete.</returns>
-    public async Task<IDisposable> Take(Key key, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<IDisposable> Acquire(Key key, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var handle = new Handle(this, key, AddReference(key));
         try
@@ -140,7 +140,7 @@ internal sealed class KeyTurns
         public int ReferenceCount { get; set; }
     }
 
-    private sealed class Handle(KeyTurns locks, Key key, KeyLock keyLock) : IDisposable
+    private sealed class Handle(KeyUpdateLocks locks, Key key, KeyLock keyLock) : IDisposable
     {
         public KeyLock KeyLock => keyLock;
 

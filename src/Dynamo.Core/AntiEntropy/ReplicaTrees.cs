@@ -23,7 +23,7 @@ public sealed class ReplicaTrees
     public const int MaxPage = 1_000;
 
     /// <summary>Added to a request's n_val to select only the keys that are replicated across clusters.</summary>
-    internal const int OfLinked = 32;
+    internal const int LinkedOffset = 32;
 
     // Added to an n_val to form the id of its local-only tree.
     private const int LocalOnlyOffset = 64;
@@ -95,7 +95,7 @@ public sealed class ReplicaTrees
         _view = view;
         _lastBucket = null;
         if (before is null || _state == State.None || ReferenceEquals(before.Buckets, view.Buckets)) return;
-        if (view.Buckets.MovedSince(before.Buckets) is not { } moved || moved.Any(MayHaveRows)) Drop();
+        if (view.Buckets.TreeChangesSince(before.Buckets) is not { } moved || moved.Any(MayHaveRows)) Drop();
     }
 
     private bool MayHaveRows(string bucket)
@@ -207,8 +207,8 @@ public sealed class ReplicaTrees
 
         if (_state == State.Building) return new TreeGetReply(get.Id, TreeStatus.Building, []);
         var hashes = ImmutableArray.CreateBuilder<ulong>(get.Nodes.Length * MerkleTree.FanOut);
-        var n = get.NVal % OfLinked;
-        var (tree, localOnly) = (_trees.GetValueOrDefault(n), get.NVal < OfLinked ? _trees.GetValueOrDefault(n + LocalOnlyOffset) : null);
+        var n = get.NVal % LinkedOffset;
+        var (tree, localOnly) = (_trees.GetValueOrDefault(n), get.NVal < LinkedOffset ? _trees.GetValueOrDefault(n + LocalOnlyOffset) : null);
         var nodes = get.Level < MerkleTree.Levels ? MerkleTree.NodesAt(get.Level) : 0;
         foreach (var node in get.Nodes)
         {
@@ -320,7 +320,7 @@ public sealed class ReplicaTrees
     }
 
     private bool BelongsToTree(Key key, int nVal) =>
-        _view!.PropertiesOf(key.Bucket) is var properties && properties.NVal == nVal % OfLinked && (nVal < OfLinked || properties.Replicate);
+        _view!.PropertiesOf(key.Bucket) is var properties && properties.NVal == nVal % LinkedOffset && (nVal < LinkedOffset || properties.Replicate);
 
     private sealed class Listing
     {

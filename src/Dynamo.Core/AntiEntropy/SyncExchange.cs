@@ -47,7 +47,7 @@ internal sealed class SyncExchange
     public bool IsComparison { get; }
 
     /// <summary>Whether the peer is itself refilling (<see cref="RingState.IsUnfilled"/>).</summary>
-    public bool IsPeerUnfilled { get; private set; }
+    public bool IsPeerRefilling { get; private set; }
 
     /// <summary>The result, or null while the exchange is running.</summary>
     public SyncEnd? End { get; private set; }
@@ -62,7 +62,7 @@ internal sealed class SyncExchange
     public int Repaired { get; private set; }
 
     /// <summary>The estimated record size in bytes: a decaying maximum of recent records.</summary>
-    public long Weight { get; set; }
+    public long RecordBytes { get; set; }
 
     /// <summary>The number of keys that are ready for <see cref="RepairNext"/>.</summary>
     public int Waiting => _differing.Count;
@@ -97,8 +97,8 @@ internal sealed class SyncExchange
     }
 
     /// <summary>Returns whether the limits on repairs and bytes in flight allow another repair.</summary>
-    public bool HasRoom(int window) =>
-        _inFlight < window && (_inFlight == 0 || _inFlight * Weight < NodeSettings.BackgroundBytes);
+    public bool HasCapacity(int window) =>
+        _inFlight < window && (_inFlight == 0 || _inFlight * RecordBytes < NodeSettings.BackgroundBytes);
 
     /// <summary>Begins the repair of the next key that differs.</summary>
     public void RepairNext(Effects effects)
@@ -160,7 +160,7 @@ internal sealed class SyncExchange
         }
 
         side.Hashes = reply.Hashes;
-        IsPeerUnfilled |= reply.IsUnfilled && side == _remote;
+        IsPeerRefilling |= reply.IsUnfilled && side == _remote;
         if (_local.Hashes.IsDefault || _remote.Hashes.IsDefault) return;
         var differing = ImmutableArray.CreateBuilder<int>();
         for (var i = 0; i < _local.Hashes.Length; i++)
@@ -235,7 +235,7 @@ internal sealed class SyncExchange
     {
         var known = reply.Status == StoreReadStatus.Found ? reply.Record : Record.Empty;
         repair.Failed |= reply.Status == StoreReadStatus.Failed;
-        Weight = Math.Max(known.Weight, Weight - (Weight / 8));
+        RecordBytes = Math.Max(known.EstimatedSize, RecordBytes - (RecordBytes / 8));
         if (from == _self) repair.Local = known;
         else repair.Remote = known;
         if (--repair.PendingCount > 0) return;

@@ -20,7 +20,7 @@ public sealed class SyncWorker : INodeMachine
     private readonly SortedSet<SyncPair> _suspectPairs = [];
     private readonly SortedDictionary<SyncPair, ImmutableArray<Key>> _keys = [];
     private readonly TransferList _transfers = new();
-    private readonly FillList _refills = new();
+    private readonly RefillList _refills = new();
     private readonly LinkWorker _link;
     private ulong _nextId;
     private ClusterView? _view;
@@ -103,7 +103,7 @@ public sealed class SyncWorker : INodeMachine
     public void OnView(ClusterView view, INodeStore store, Instant now, Effects effects)
     {
         // Read the store first, so a failure changes nothing, and only when needed, since it visits each partition.
-        var strays = _transfers.CountsLosses(view) ? SyncPair.StraysOf(view, store) : [];
+        var strays = _transfers.AreLossesDue(view) ? SyncPair.StraysOf(view, store) : [];
         _schedule.OnView(_view, view, now);
         _view = view;
         _restoration?.OnView(view);
@@ -173,7 +173,7 @@ public sealed class SyncWorker : INodeMachine
         _refills.OnTime(_view, _schedule, now, effects);
         if (_exchange is null && Next(_view, now, out var keys) is { } pair)
         {
-            _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys) { Weight = _recordBytes };
+            _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys) { RecordBytes = _recordBytes };
             _timeoutAt = now + ResponseTimeout;
             _exchange.Start(effects);
         }
@@ -212,8 +212,8 @@ public sealed class SyncWorker : INodeMachine
         if (_exchange is null) return;
         _resumeAt = Instant.Never;
         var window = _settings.SyncWindow;
-        if (_exchange is { End: null, Waiting: > 0 } && _exchange.HasRoom((window / 2) + 1) && IsAllowed(_exchange.Waiting, now))
-            for (; _exchange is { End: null, Waiting: > 0 } && _exchange.HasRoom(window) && _tokens >= 1; _tokens--)
+        if (_exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity((window / 2) + 1) && IsAllowed(_exchange.Waiting, now))
+            for (; _exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity(window) && _tokens >= 1; _tokens--)
                 _exchange.RepairNext(effects);
         if (_exchange.End is { } end) OnExchangeEnded(_exchange, end, now, effects);
     }
@@ -234,7 +234,7 @@ public sealed class SyncWorker : INodeMachine
 
     private void OnExchangeEnded(SyncExchange exchange, SyncEnd end, Instant now, Effects effects)
     {
-        (_exchange, _recordBytes) = (null, exchange.Weight);
+        (_exchange, _recordBytes) = (null, exchange.RecordBytes);
         _timeoutAt = _resumeAt = Instant.Never;
         _schedule.Pause(now, _share(), hasFoundNothing: exchange.Differing == 0 && end != SyncEnd.Failed);
         if (end == SyncEnd.NotReady) _schedule.Hurry(exchange.Pair, now + RetryDelay);
@@ -249,7 +249,7 @@ public sealed class SyncWorker : INodeMachine
                 exchange.Pair.Partition, exchange.Pair.Peer, end, exchange.Differing, exchange.Repaired));
         if (end == SyncEnd.Done) RebuildTreesIfSuspect(exchange, effects);
         var nothingLeft = end == SyncEnd.Done && exchange is { IsComparison: true } && exchange.Differing == exchange.Repaired;
-        if (nothingLeft) _refills.OnCompared(exchange.Pair, exchange.IsPeerUnfilled, now);
+        if (nothingLeft) _refills.OnCompared(exchange.Pair, exchange.IsPeerRefilling, now);
         var isTransfer = _transfers.Contains(exchange.Pair);
         if (_transfers.OnEnded(_view!, exchange.Pair, nothingLeft, effects)) _schedule.Hurry(exchange.Pair, now + RetryDelay);
         // The pair may have become urgent again meanwhile. Another exchange could fetch dropped rows back.

@@ -44,7 +44,7 @@ internal sealed class TransferList
             _gains.Clear();
         }
 
-        if (CountsLosses(view)) BeginLosses(view, rings.Settled, strays);
+        if (AreLossesDue(view)) BeginLosses(view, rings.Settled, strays);
         if (view.SelfIndex < 0 && !rings.Leaving.Contains(view.Self)) _losses.Clear();
 
         RetryAt = Left > 0 ? now : Instant.Never;
@@ -53,7 +53,7 @@ internal sealed class TransferList
 
     /// <summary>Returns whether a new ring has settled, so that the lost partitions must be determined.</summary>
     /// <remarks>A node that has left hands off its partitions even if another ring change follows.</remarks>
-    public bool CountsLosses(ClusterView view) => view.Rings is { } rings
+    public bool AreLossesDue(ClusterView view) => view.Rings is { } rings
         && (rings.Next is null || rings.Leaving.Contains(view.Self)) && _settled?.Digest != rings.Settled.Digest;
 
     /// <summary>Returns whether a pair is a pending transfer.</summary>
@@ -148,7 +148,7 @@ internal sealed class TransferList
 /// If all owners are refilling, as in a new cluster, every one of them must be compared.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
-internal sealed class FillList
+internal sealed class RefillList
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private readonly SortedSet<SyncPair> _pending = [];

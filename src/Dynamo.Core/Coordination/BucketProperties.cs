@@ -63,11 +63,11 @@ public sealed record BucketProperties
     public bool IsLastWriteWins => LastWriteWins || !AllowMult;
 
     /// <summary>Returns a copy with the keyword "one" replaced by 1, for peers that cannot decode it.</summary>
-    internal BucketProperties WithoutWords()
+    internal BucketProperties WithNumericOne()
     {
         return this with { R = Plain(R), W = Plain(W), PR = Plain(PR), PW = Plain(PW), DW = Plain(DW), RW = Plain(RW) };
 
-        static QuorumSize Plain(QuorumSize size) => size.IsWordOne ? QuorumSize.One : size;
+        static QuorumSize Plain(QuorumSize size) => size.IsOneKeyword ? QuorumSize.One : size;
     }
 
     /// <summary>Validates the properties. Returns an error message, or an empty string if they are valid.</summary>

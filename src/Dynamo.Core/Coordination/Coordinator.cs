@@ -58,7 +58,7 @@ public sealed class Coordinator : INodeMachine
     public Func<int> Backlog { private get; init; } = static () => 0;
 
     /// <summary>Supplies the context codec of a remote cluster that has not sent its keys yet.</summary>
-    internal Func<ClusterLink, ContextCodec> Recall { private get; init; } = static link => ContextCodec.For(link.ClusterId);
+    internal Func<ClusterLink, ContextCodec> LoadRemoteCodec { private get; init; } = static link => ContextCodec.For(link.ClusterId);
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline =>
@@ -68,7 +68,7 @@ public sealed class Coordinator : INodeMachine
     public void Take(ContextCodec contexts)
     {
         _localCodec = contexts;
-        _node.Contexts = _remoteCodec is { } remote ? contexts.TakingAlso(remote) : contexts;
+        _node.Contexts = _remoteCodec is { } remote ? contexts.AlsoAccepting(remote) : contexts;
     }
 
     /// <summary>Handles a new cluster view.</summary>
@@ -77,9 +77,9 @@ public sealed class Coordinator : INodeMachine
         _node.View = view;
         // Clients that fail over from a linked cluster bring its contexts, which must stay readable.
         _remoteCodec = view.Rings?.AnyLink is { } link
-            ? ContextCodec.OfKeys((view.Abroad?.ContextKeys ?? default).Span) ?? _remoteCodec ?? Recall(link) : null;
-        _node.Contexts = _remoteCodec is { } remote ? _localCodec.TakingAlso(remote) : _localCodec;
-        AwaitEarlier(view.Rings?.Stamp ?? 0);
+            ? ContextCodec.OfKeys((view.RemoteCluster?.ContextKeys ?? default).Span) ?? _remoteCodec ?? LoadRemoteCodec(link) : null;
+        _node.Contexts = _remoteCodec is { } remote ? _localCodec.AlsoAccepting(remote) : _localCodec;
+        MarkEarlierRequests(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);
         StartHeld(now, effects);
         foreach (var request in _inFlight.Values.ToArray())
@@ -104,7 +104,7 @@ public sealed class Coordinator : INodeMachine
 
     /// <summary>Returns whether a request in flight may hold a record of a key in memory.</summary>
     /// <remarks>A request for a CRDT counts for all of its rows.</remarks>
-    public bool IsBusyWith(Key key) => _inFlight.Values.Any(request => request is { Held: null, Key: { } own }
+    public bool IsBusyWith(Key key) => _inFlight.Values.Any(request => request is { HeldRequest: null, Key: { } own }
         && (key.Equals(own) || (key.IsData && key.IsRowOf(own))));
 
     /// <summary>Handles a message from a replica or from another node's coordinator.</summary>
@@ -130,7 +130,7 @@ public sealed class Coordinator : INodeMachine
                 break;
             default:
                 if (Find(RequestOf(message)) is not { } request) break;
-                if (request is { IsAnswered: false, Origin.IsTraced: true })
+                if (request is { HasResponded: false, Origin.IsTraced: true })
                     effects.Observe(new Observation.ReplicaAnswered(request.Origin.Id, from, TraceLabelOf(message)));
                 request.OnMessage(from, message, now, effects);
                 Advance(request, now, effects);
@@ -146,8 +146,8 @@ public sealed class Coordinator : INodeMachine
         {
             _deadlines.Dequeue();
             if (Find(id) is not { } request) continue;
-            request.Queued = Instant.Never;
-            if (request.Held is not null && now >= request.Ends) Respond(request, new NotReady(AskingSentence), now, effects);
+            request.ScheduledTimer = Instant.Never;
+            if (request.HeldRequest is not null && now >= request.RequestDeadline) Respond(request, new NotReady(RingUnconfirmedMessage), now, effects);
             request.OnTime(now, effects);
             Advance(request, now, effects);
         }
@@ -156,7 +156,7 @@ public sealed class Coordinator : INodeMachine
     /// <summary>Fails all waiting requests at shutdown, reporting which writes may still take effect.</summary>
     public void Stop(Instant now, Effects effects)
     {
-        foreach (var request in _inFlight.Values.Where(static r => !r.IsAnswered).OrderBy(static r => r.Origin.Id.Value).ToList())
+        foreach (var request in _inFlight.Values.Where(static r => !r.HasResponded).OrderBy(static r => r.Origin.Id.Value).ToList())
             Respond(request, request.Abandon(), now, effects);
         _inFlight.Clear();
     }
@@ -174,7 +174,7 @@ public sealed class Coordinator : INodeMachine
     // Called after every input: responds once the outcome is known, then removes the request or schedules its timer.
     private void Advance(InFlightRequest request, Instant now, Effects effects)
     {
-        var outcome = request.IsAnswered ? null : request.Advance(now, effects);
+        var outcome = request.HasResponded ? null : request.Advance(now, effects);
         if (request.TakeLag() is { } lag)
         {
             Admission.OnLag(lag, Open, now);
@@ -186,13 +186,13 @@ public sealed class Coordinator : INodeMachine
         {
             _inFlight.Remove(request.Origin.Id);
             DropFinishedDeadlines();
-            if (request.IsEarlier && --_earlierRequests == 0) ReportEnded(effects);
+            if (request.PredatesRingState && --_earlierRequests == 0) ReportEnded(effects);
             return;
         }
 
         var deadline = request.Deadline;
-        if (deadline >= request.Queued) return;
-        request.Queued = deadline;
+        if (deadline >= request.ScheduledTimer) return;
+        request.ScheduledTimer = deadline;
         _deadlines.Enqueue(request.Origin.Id, deadline);
     }
 
@@ -204,7 +204,7 @@ public sealed class Coordinator : INodeMachine
 
     private void Respond(InFlightRequest request, Outcome outcome, Instant now, Effects effects)
     {
-        request.IsAnswered = true;
+        request.HasResponded = true;
         if (request.IsOpen) Open--;
         request.IsOpen = false;
         var replyTo = request.Origin.ReplyTo;
@@ -223,20 +223,20 @@ public sealed class Coordinator : INodeMachine
         else
         {
             effects.Send(replyTo.Node, new ForwardReply(replyTo.Request, outcome));
-            _forwards.Ended(replyTo, outcome);
+            _forwards.Complete(replyTo, outcome);
         }
     }
 
     // A ring state takes effect only once the requests that started before it have finished (see RequestsEnded).
     // Listings are exempt because they hold no records, and index queries because they restart when the ring changes.
-    private void AwaitEarlier(ulong stamp)
+    private void MarkEarlierRequests(ulong stamp)
     {
         if (stamp <= _awaitedStamp) return;
         _awaitedStamp = stamp;
         foreach (var request in _inFlight.Values)
         {
-            if (request.IsEarlier || request is InFlightListing or InFlightFind || request.Held is not null) continue;
-            request.IsEarlier = true;
+            if (request.PredatesRingState || request is InFlightListing or InFlightFind || request.HeldRequest is not null) continue;
+            request.PredatesRingState = true;
             _earlierRequests++;
         }
     }
@@ -256,14 +256,14 @@ public sealed class Coordinator : INodeMachine
     // Requests that only have repairs or hints left use memory too.
     private bool HasCapacity => _inFlight.Count < _settings.MaxRequestsInFlight;
 
-    private string AskingSentence => RingState.AskingSentence(_self);
+    private string RingUnconfirmedMessage => RingState.AskingSentence(_self);
 
     private void Begin(
         ClientRequest received, RequestOrigin origin, TimeSpan? remaining, bool isPreAdmitted, Instant now, Effects effects)
     {
         var requested = UpdateRequest.Read(received);
         var request = CreateInFlight(requested, origin);
-        if (Refuse(requested) is { } rejection)
+        if (Validate(requested) is { } rejection)
         {
             Respond(request, rejection, now, effects);
             return;
@@ -279,12 +279,12 @@ public sealed class Coordinator : INodeMachine
 
         _inFlight.Add(origin.Id, request);
         if (request.IsOpen = requested is not ListRequest) Open++;
-        request.Limit(now, remaining);
+        request.SetDeadline(now, remaining);
         // With an outdated ring, reads would miss data and writes would go to former owners. Until the ring is
         // confirmed, client requests are held and forwarded ones are returned to their sender.
         if (View!.Rings is not { IsAsking: true }) request.Start(now, effects);
         else if (origin.ReplyTo.IsOwnClient) request.Hold(requested);
-        else Respond(request, new NotReady(AskingSentence), now, effects);
+        else Respond(request, new NotReady(RingUnconfirmedMessage), now, effects);
         Advance(request, now, effects);
     }
 
@@ -314,16 +314,16 @@ public sealed class Coordinator : INodeMachine
     private void StartHeld(Instant now, Effects effects)
     {
         if (View!.Rings is { IsAsking: true }) return;
-        foreach (var request in _inFlight.Values.Where(static r => r.Held is not null).OrderBy(static r => r.Origin.Id.Value).ToList())
+        foreach (var request in _inFlight.Values.Where(static r => r.HeldRequest is not null).OrderBy(static r => r.Origin.Id.Value).ToList())
         {
             var requested = request.Release(now);
-            if (Refuse(requested) is { } rejection)
+            if (Validate(requested) is { } rejection)
             {
                 Respond(request, rejection, now, effects);
             }
             else
             {
-                request.Limit(now, EnsurePositive(request.Ends - now));
+                request.SetDeadline(now, EnsurePositive(request.RequestDeadline - now));
                 request.Start(now, effects);
             }
 
@@ -332,17 +332,17 @@ public sealed class Coordinator : INodeMachine
     }
 
     // Returns the error for a request that can be rejected without reading or sending anything.
-    private Outcome? Refuse(ClientRequest request)
+    private Outcome? Validate(ClientRequest request)
     {
         if (View is null) return new NotReady("The node has not loaded its cluster membership yet.");
         if (View.Rings is { Absence: { Length: > 0 } absence }) return new NotReady(absence);
         if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
-        if ((BucketTypes.Refuse(request, View) ?? FindRequest.Refuse(request, View.Rings)
-            ?? Expiry.Refuse(request, View.Rings) ?? DataTypes.Refuse(request, View, _settings)) is { } rejection)
+        if ((BucketTypes.Reject(request, View) ?? FindRequest.Reject(request, View.Rings)
+            ?? Expiry.Reject(request, View.Rings) ?? DataTypes.Reject(request, View, _settings)) is { } rejection)
             return rejection;
-        if (request is MergeRequest merge) return MergeRequest.Refuse(merge, View, _settings);
+        if (request is MergeRequest merge) return MergeRequest.Reject(merge, View, _settings);
         if (request is not PutRequest { Value: { } value }) return null;
         if (value.Body.Length > _settings.MaxValueBytes)
             return new TooLarge($"The value has {value.Body.Length} bytes; at most {_settings.MaxValueBytes} are allowed.");
@@ -365,7 +365,7 @@ public sealed class Coordinator : INodeMachine
     private void OnForward(NodeId from, ForwardPut forward, Instant now, Effects effects)
     {
         var replyTo = new ReplyAddress(from, forward.Id);
-        switch (_forwards.Seen(replyTo, out var ended))
+        switch (_forwards.Register(replyTo, out var ended))
         {
             case RecentForwards.State.Ended:
                 effects.Send(from, new ForwardReply(forward.Id, ended!));
@@ -407,7 +407,7 @@ public sealed class Coordinator : INodeMachine
     /// <summary>Cancels a listing whose reader has gone. Does nothing if the listing has ended.</summary>
     public void Leave(RequestId listing, Instant now, Effects effects)
     {
-        if (Find(listing) is not InFlightListing { IsAnswered: false } list) return;
+        if (Find(listing) is not InFlightListing { HasResponded: false } list) return;
         // This counts as a success: the reader received every page that it requested.
         Respond(list, new Listing(null, [], Last: true), now, effects);
         Advance(list, now, effects);
@@ -428,9 +428,9 @@ public sealed class Coordinator : INodeMachine
         IncrementTicket ticket => ticket.Id,
         VersionReply reply => reply.Id,
         ForwardReply reply => reply.Id,
-        ListPageReply reply => ListCoordinator.ListingOf(reply.Id),
-        IndexPageReply reply => ListCoordinator.ListingOf(reply.Id),
-        OutlineGetReply reply => ListCoordinator.ListingOf(reply.Id),
+        ListPageReply reply => ListCoordinator.ParentRequestOf(reply.Id),
+        IndexPageReply reply => ListCoordinator.ParentRequestOf(reply.Id),
+        OutlineGetReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         _ => RequestId.None,
     };
 

@@ -101,7 +101,7 @@ public sealed class GetCoordinator
     {
         if (IsFinished || _responses.SlotOf(from) is not { Status: null } slot) return;
         slot.Digest = null;
-        slot.IsUnfilled = reply.IsUnfilled;
+        slot.IsRefilling = reply.IsUnfilled;
         _responses.Complete(slot, reply.Status, reply.Record);
         OnResponse(effects);
     }
@@ -238,7 +238,7 @@ public sealed class GetCoordinator
             if (!slot.Target.IsPrimary || slot.Status is null or StoreReadStatus.Failed) continue;
             if (slot.Record.HasSameVersions(merged)) continue;
             effects.Send(slot.Target.Node, new ReplicaPut(
-                RequestId.None, _targets.Partition, _get.Key, merged.LackingIn(slot.Record), IntendedFor: default,
+                RequestId.None, _targets.Partition, _get.Key, merged.MissingFrom(slot.Record), IntendedFor: default,
                 PutReason.ReadRepair));
             effects.Observe(new Observation.ReadRepaired(slot.Target.Node, _get.Key));
         }

@@ -31,7 +31,7 @@ internal sealed class IndexCoordinator
     private readonly SortedDictionary<NodeId, PendingQuery> _pending = [];
     private readonly List<Source> _sources = [];
     private readonly List<Candidate> _candidates = [];
-    private readonly SortedDictionary<NodeId, List<KeyIn>> _suspectedMismatches = [];
+    private readonly SortedDictionary<NodeId, List<PartitionedKey>> _suspectedMismatches = [];
     private ClusterView _view;
     private ListPlan _plan;
     private ImmutableArray<ImmutableArray<NodeId>> _owners = [];
@@ -74,13 +74,13 @@ internal sealed class IndexCoordinator
         _nextSurvey = Instant.Never;
         _isPlanned = false;
         _pending.Clear();
-        _plan.Lacking.Clear();
-        _plan.Unfilled.Clear();
+        _plan.WithPendingHints.Clear();
+        _plan.Refilling.Clear();
         _plan.IsSurveyed = true;
         foreach (var node in _view.Everybody)
         {
-            if (!_plan.Answers(node)) _plan.IsSurveyed = false;
-            else Ask(node, HintSurvey.Ask(NextId()), now, effects);
+            if (!_plan.IsAvailable(node)) _plan.IsSurveyed = false;
+            else Ask(node, HintSurvey.CreateRequest(NextId()), now, effects);
         }
     }
 
@@ -92,8 +92,8 @@ internal sealed class IndexCoordinator
         switch (message)
         {
             case ListPageReply { Failed: false } reply:
-                if (reply.IsUnfilled) _plan.Unfilled.Add(from);
-                _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.Lacking);
+                if (reply.IsUnfilled) _plan.Refilling.Add(from);
+                _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.WithPendingHints);
                 break;
             case IndexPageReply { KeysLeft: > 0 } reply:
                 Outcome = new NotReady(
@@ -104,7 +104,7 @@ internal sealed class IndexCoordinator
                 Outcome = new BadRequest(
                     "The regular expression timed out. Use smaller repetition counts or a narrower range of terms.");
                 return;
-            case IndexPageReply { Failed: false, IsUnfilled: true } when _plan.Unfilled.Add(from):
+            case IndexPageReply { Failed: false, IsUnfilled: true } when _plan.Refilling.Add(from):
                 // The owner has lost its disk since the survey, so the plan must be redone.
                 _isPlanned = false;
                 _pending.Clear();
@@ -160,7 +160,7 @@ internal sealed class IndexCoordinator
         _ => default,
     };
 
-    private RequestId NextId() => ListCoordinator.QuestionOf(_id, ++_queryCount);
+    private RequestId NextId() => ListCoordinator.SubqueryIdOf(_id, ++_queryCount);
 
     private void Ask(NodeId node, Message message, Instant now, Effects effects)
     {
@@ -171,7 +171,7 @@ internal sealed class IndexCoordinator
     // Excludes a node and forces a new plan. The hints that it holds now count as unknown.
     private void Replace(NodeId node)
     {
-        _plan.Silent.Add(node);
+        _plan.Unresponsive.Add(node);
         _plan.IsSurveyed = false;
         if (!_isPlanned) return;
         _isPlanned = false;
@@ -250,7 +250,7 @@ internal sealed class IndexCoordinator
             {
                 if (source.IsEmpty || !source.Head.Place.Equals(first.Place)) continue;
                 isAgreed &= source.Head.Versions == first.Versions;
-                isListed |= source.Head.Versions == IndexRow.IsListed;
+                isListed |= source.Head.Versions == IndexRow.LiveWithoutDigest;
                 reportedBy.Add(source.Node);
                 source.Skip();
             }
@@ -259,7 +259,7 @@ internal sealed class IndexCoordinator
             isAgreed &= reportedBy.Count == owners.Length;
             if (isAgreed && !isListed && first.Ends <= now.Microseconds) continue;
             if (!Key.TryIn(_range.Bucket, first.Place.Name.Span, out var key)) continue;
-            _candidates.Add(new Candidate(first.Place, new KeyIn(first.Partition, key), reportedBy, IsUnverified: !isAgreed && !isListed));
+            _candidates.Add(new Candidate(first.Place, new PartitionedKey(first.Partition, key), reportedBy, IsUnverified: !isAgreed && !isListed));
             _bytes += _candidates[^1].Bytes;
         }
     }
@@ -281,7 +281,7 @@ internal sealed class IndexCoordinator
     // Requests version metadata for unverified candidates. Returns false if none is missing.
     private bool RequestVersionMetadata(Instant now, Effects effects)
     {
-        var open = new SortedDictionary<NodeId, List<KeyIn>>();
+        var open = new SortedDictionary<NodeId, List<PartitionedKey>>();
         foreach (var candidate in _candidates)
         {
             if (!candidate.IsUnverified) continue;
@@ -300,9 +300,9 @@ internal sealed class IndexCoordinator
 
     private void OnVersionMetadata(NodeId from, OutlineGet sent, OutlineGetReply reply)
     {
-        for (var i = 0; i < Math.Min(reply.Outlines.Length, sent.Keys.Length); i++)
+        for (var i = 0; i < Math.Min(reply.Metadata.Length, sent.Keys.Length); i++)
             foreach (var candidate in _candidates)
-                if (candidate.IsUnverified && candidate.Key.Key.Equals(sent.Keys[i].Key)) candidate.OwnerRecords[from] = reply.Outlines[i];
+                if (candidate.IsUnverified && candidate.Key.Key.Equals(sent.Keys[i].Key)) candidate.OwnerRecords[from] = reply.Metadata[i];
     }
 
     // Returns whether a get would return a value with the candidate's term.
@@ -333,7 +333,7 @@ internal sealed class IndexCoordinator
     private readonly record struct PendingQuery(Message Message, Instant ExpiresAt);
 
     // A possible match. ReportedBy lists the owners whose index has the row.
-    private sealed record Candidate(IndexPlace Place, KeyIn Key, List<NodeId> ReportedBy, bool IsUnverified)
+    private sealed record Candidate(IndexPlace Place, PartitionedKey Key, List<NodeId> ReportedBy, bool IsUnverified)
     {
         public SortedDictionary<NodeId, Record> OwnerRecords { get; } = [];
 

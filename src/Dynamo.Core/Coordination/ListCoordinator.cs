@@ -5,7 +5,7 @@ namespace Dynamo.Core;
 /// <summary>The state machine of a key or bucket listing, which advances at the reader's pace.</summary>
 /// <remarks>
 /// It surveys pending hints (<see cref="HintSurvey"/>), chooses owners (<see cref="ListPlan"/>), then merges their
-/// pages (<see cref="ListShare"/>). If an owner times out, other owners continue from the last merged key.
+/// pages (<see cref="ListPartitionGroup"/>). If an owner times out, other owners continue from the last merged key.
 /// The listing either has every key that a get would find, or ends with an error. It holds one page per queried owner
 /// in memory. It scans every partition of the ring, so it is meant for administration, not for application queries.
 /// </remarks>
@@ -27,7 +27,7 @@ public sealed class ListCoordinator
     private readonly TimeSpan _pageTimeout;
     private readonly SortedDictionary<NodeId, PendingQuery> _pending = [];
     private readonly SortedSet<string> _buckets = new(StringComparer.Ordinal);
-    private readonly List<ListShare> _groups = [];
+    private readonly List<ListPartitionGroup> _groups = [];
     private readonly List<Listing> _pages = [];
     private Instant _deadline, _nextSurvey = Instant.Never, _unreadSince = Instant.Never;
     private Outcome? _planError;
@@ -62,22 +62,22 @@ public sealed class ListCoordinator
     }
 
     /// <summary>Returns the id of the listing or index query that a subquery belongs to.</summary>
-    internal static RequestId ListingOf(RequestId query) => new(query.Value & ((1UL << QueryShift) - 1));
+    internal static RequestId ParentRequestOf(RequestId query) => new(query.Value & ((1UL << QueryShift) - 1));
 
     /// <summary>Returns the id of a request's subquery with a given sequence number, counted from 1.</summary>
-    internal static RequestId QuestionOf(RequestId listing, ulong query) => new(listing.Value | ((query & QueryMask) << QueryShift));
+    internal static RequestId SubqueryIdOf(RequestId listing, ulong query) => new(listing.Value | ((query & QueryMask) << QueryShift));
 
     /// <summary>Starts the hint survey, which asks every node which owners it holds hints for.</summary>
     public void Start(Instant now, Effects effects)
     {
         _nextSurvey = Instant.Never;
-        _plan.Lacking.Clear();
-        _plan.Unfilled.Clear();
+        _plan.WithPendingHints.Clear();
+        _plan.Refilling.Clear();
         _plan.IsSurveyed = true;
         foreach (var node in _view.Everybody)
         {
-            if (!_plan.Answers(node)) _plan.IsSurveyed = false;
-            else Ask(node, null, HintSurvey.Ask(_id), now, effects);
+            if (!_plan.IsAvailable(node)) _plan.IsSurveyed = false;
+            else Ask(node, null, HintSurvey.CreateRequest(_id), now, effects);
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class ListCoordinator
         }
 
         _pending.Remove(from);
-        if (reply.IsUnfilled && _plan.Unfilled.Add(from) && query.Share is not null)
+        if (reply.IsUnfilled && _plan.Refilling.Add(from) && query.Share is not null)
         {
             Outcome = new NotReady(
                 $"{from} restarted with an empty store, so the listing would be incomplete. Retry the listing.");
@@ -102,7 +102,7 @@ public sealed class ListCoordinator
         }
 
         if (query.Share is { } partitionGroup) partitionGroup.Add(from, reply, _view.Ring.PartitionOf);
-        else if (!_isPlanned) _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.Lacking);
+        else if (!_isPlanned) _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.WithPendingHints);
         // An explicit timeout covers the whole listing. The default one restarts whenever there is progress.
         if (_request.Timeout is null) _deadline = now + DefaultTimeout;
         Advance(now, effects);
@@ -158,9 +158,9 @@ public sealed class ListCoordinator
         return taken;
     }
 
-    private void Ask(NodeId node, ListShare? partitionGroup, ListPage page, Instant now, Effects effects)
+    private void Ask(NodeId node, ListPartitionGroup? partitionGroup, ListPage page, Instant now, Effects effects)
     {
-        page = page with { Id = QuestionOf(_id, ++_queryCount) };
+        page = page with { Id = SubqueryIdOf(_id, ++_queryCount) };
         _pending.Add(node, new PendingQuery(partitionGroup, page, now + _pageTimeout));
         effects.Send(node, page);
     }
@@ -176,7 +176,7 @@ public sealed class ListCoordinator
     // Reassigns the rest of a node's partitions to other owners. Returns false if too few of them are available.
     private bool TryReplace(NodeId node)
     {
-        _plan.Silent.Add(node);
+        _plan.Unresponsive.Add(node);
         _plan.IsSurveyed = false;
         if (!_isPlanned)
         {
@@ -184,17 +184,17 @@ public sealed class ListCoordinator
             return true;
         }
 
-        var others = new List<ListShare>();
-        var abandoned = _groups.Where(partitionGroup => partitionGroup.Asks(node)).ToList();
+        var others = new List<ListPartitionGroup>();
+        var abandoned = _groups.Where(partitionGroup => partitionGroup.Queries(node)).ToList();
         foreach (var partitionGroup in abandoned)
         {
-            var left = partitionGroup.Left(_view.Ring.PartitionOf, out var after);
-            others.AddRange(_plan.Divide(left, after, out var rejection));
+            var left = partitionGroup.RemainingPartitions(_view.Ring.PartitionOf, out var after);
+            others.AddRange(_plan.GroupByOwners(left, after, out var rejection));
             if (rejection is not null) return false;
         }
 
         foreach (var partitionGroup in abandoned) partitionGroup.Abandon();
-        foreach (var (other, _) in _pending.Where(static a => a.Value.Share is { IsOver: true }).ToList()) _pending.Remove(other);
+        foreach (var (other, _) in _pending.Where(static a => a.Value.Share is { IsFinished: true }).ToList()) _pending.Remove(other);
         _groups.AddRange(others);
         return true;
     }
@@ -203,7 +203,7 @@ public sealed class ListCoordinator
     {
         if (!_isPlanned && !Plan(now)) return;
         while (_hasDemand && _groups.Find(static partitionGroup => partitionGroup.HasKeys) is { } ready) EmitPage(ready.Take());
-        _groups.RemoveAll(static partitionGroup => partitionGroup.IsOver && !partitionGroup.HasKeys);
+        _groups.RemoveAll(static partitionGroup => partitionGroup.IsFinished && !partitionGroup.HasKeys);
         if (_groups.Count == 0)
         {
             Outcome = new Listing(_request.Bucket, [], Last: true);
@@ -211,7 +211,7 @@ public sealed class ListCoordinator
         }
 
         foreach (var partitionGroup in _groups.Take(MaxActiveGroups).Where(static partitionGroup => !partitionGroup.HasKeys))
-        foreach (var node in partitionGroup.Missing.Where(node => !_pending.ContainsKey(node)))
+        foreach (var node in partitionGroup.NodesToQuery.Where(node => !_pending.ContainsKey(node)))
             Ask(node, partitionGroup, partitionGroup.PageOf(node, _id, _request.Bucket), now, effects);
         if (!_hasDemand && _pending.Count == 0 && _unreadSince == Instant.Never) _unreadSince = now;
     }
@@ -220,7 +220,7 @@ public sealed class ListCoordinator
     private bool Plan(Instant now)
     {
         if (_pending.Count > 0 || _nextSurvey != Instant.Never) return false;
-        _groups.AddRange(_plan.Divide(Enumerable.Range(0, _view.Ring.PartitionCount).Select(static p => new PartitionId(p)), null, out _planError));
+        _groups.AddRange(_plan.GroupByOwners(Enumerable.Range(0, _view.Ring.PartitionCount).Select(static p => new PartitionId(p)), null, out _planError));
         _isPlanned = _planError is null;
         // Hints for a reachable owner are usually delivered soon, so repeat the survey instead of failing.
         if (_planError is NotReady) _nextSurvey = now + SurveyRetryDelay;
@@ -234,7 +234,7 @@ public sealed class ListCoordinator
         foreach (var key in keys)
         {
             if (_request.Bucket is { } bucket && !TypedBucket.IsType(bucket)) names.Add(key.UserName.ToArray());
-            else if (_buckets.Add(DataBucket.Bare(key.Bucket))) names.Add(TypedBucket.BucketPart(key.ToPlain().BucketUtf8).ToArray());
+            else if (_buckets.Add(DataBucket.WithoutMarker(key.Bucket))) names.Add(TypedBucket.BucketPart(key.ToPlain().BucketUtf8).ToArray());
         }
 
         if (names.Count == 0) return;
@@ -243,7 +243,7 @@ public sealed class ListCoordinator
     }
 
     // A query awaiting its response. Share is null for the hint survey.
-    private readonly record struct PendingQuery(ListShare? Share, ListPage Page, Instant ExpiresAt);
+    private readonly record struct PendingQuery(ListPartitionGroup? Share, ListPage Page, Instant ExpiresAt);
 
     // The overloads below serve callers that track only the final deadline, so they never replace unresponsive nodes.
     private static readonly TimeSpan NoTimeout = TimeSpan.FromDays(36_500);
@@ -273,7 +273,7 @@ public sealed class ListCoordinator
 /// <param name="owners">The nodes that are queried for all of these partitions.</param>
 /// <param name="partitions">The partitions, in order.</param>
 /// <param name="after">The key after which the first partition resumes, or null to start at its beginning.</param>
-internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<PartitionId> partitions, Key? after)
+internal sealed class ListPartitionGroup(ImmutableArray<NodeId> owners, ImmutableArray<PartitionId> partitions, Key? after)
 {
     private readonly Source[] _sources = [.. owners.Select(owner => new Source(owner, partitions, after))];
     private ImmutableArray<Key>.Builder _merged = ImmutableArray.CreateBuilder<Key>();
@@ -282,12 +282,12 @@ internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<Pa
     public bool HasKeys => _merged.Count > 0;
 
     /// <summary>Whether no more keys will be merged. <see cref="Take"/> may still return some.</summary>
-    public bool IsOver { get; private set; }
+    public bool IsFinished { get; private set; }
 
-    public bool Asks(NodeId node) => !IsOver && owners.Contains(node);
+    public bool Queries(NodeId node) => !IsFinished && owners.Contains(node);
 
     /// <summary>The nodes whose next page is needed before the merge can continue.</summary>
-    public IEnumerable<NodeId> Missing => _sources.Where(static s => s.IsEmpty && !s.IsDone).Select(static s => s.Node);
+    public IEnumerable<NodeId> NodesToQuery => _sources.Where(static s => s.IsEmpty && !s.IsDone).Select(static s => s.Node);
 
     /// <summary>Returns the request for a node's next page.</summary>
     public ListPage PageOf(NodeId node, RequestId id, string? bucket)
@@ -302,7 +302,7 @@ internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<Pa
         SourceOf(node).Take(reply);
         if (_sources.Length == 1) _merged.AddRange(_sources[0].TakeAll());
         else Merge(partitionOf);
-        IsOver = Array.TrueForAll(_sources, static s => s.IsEmpty && s.IsDone);
+        IsFinished = Array.TrueForAll(_sources, static s => s.IsEmpty && s.IsDone);
         if (_merged.Count > 0) _last = _merged[^1];
     }
 
@@ -315,14 +315,14 @@ internal sealed class ListShare(ImmutableArray<NodeId> owners, ImmutableArray<Pa
     }
 
     /// <summary>Returns the unfinished partitions, and the key after which the first of them resumes.</summary>
-    public ImmutableArray<PartitionId> Left(Func<Key, PartitionId> partitionOf, out Key? resumeAfter)
+    public ImmutableArray<PartitionId> RemainingPartitions(Func<Key, PartitionId> partitionOf, out Key? resumeAfter)
     {
         resumeAfter = _last;
         return _last is null ? partitions : partitions[Math.Max(0, partitions.IndexOf(partitionOf(_last)))..];
     }
 
     /// <summary>Stops merging. Keys that are already merged can still be taken.</summary>
-    public void Abandon() => IsOver = true;
+    public void Abandon() => IsFinished = true;
 
     // A k-way merge: it pauses as soon as an unfinished source runs out of keys, since its next may be the lowest.
     private void Merge(Func<Key, PartitionId> partitionOf)

@@ -26,18 +26,18 @@ internal sealed class ListPlan
     }
 
     /// <summary>The owners for which some node holds undelivered hints.</summary>
-    public SortedSet<NodeId> Lacking { get; } = [];
+    public SortedSet<NodeId> WithPendingHints { get; } = [];
 
     /// <summary>The owners that are refilling an empty store; see <see cref="RingState.IsUnfilled"/>.</summary>
-    public SortedSet<NodeId> Unfilled { get; } = [];
+    public SortedSet<NodeId> Refilling { get; } = [];
 
     /// <summary>The nodes that have timed out or failed during this listing.</summary>
-    public SortedSet<NodeId> Silent { get; } = [];
+    public SortedSet<NodeId> Unresponsive { get; } = [];
 
     /// <summary>Whether every node has responded to the <see cref="HintSurvey"/>.</summary>
     public bool IsSurveyed { get; set; }
 
-    public bool Answers(NodeId node) => _view.IsReachable(node) && !Silent.Contains(node);
+    public bool IsAvailable(NodeId node) => _view.IsReachable(node) && !Unresponsive.Contains(node);
 
     /// <summary>Returns the owners to query, indexed by partition, or null if the result would be incomplete.</summary>
     public ImmutableArray<ImmutableArray<NodeId>>? OwnersOfAll(out Outcome? rejection)
@@ -57,7 +57,7 @@ internal sealed class ListPlan
     /// <param name="partitions">The partitions still to list, in order.</param>
     /// <param name="after">The key after which the first partition resumes, or null to start at its beginning.</param>
     /// <param name="rejection">The error if the listing would be incomplete, otherwise null.</param>
-    public IReadOnlyList<ListShare> Divide(IEnumerable<PartitionId> partitions, Key? after, out Outcome? rejection)
+    public IReadOnlyList<ListPartitionGroup> GroupByOwners(IEnumerable<PartitionId> partitions, Key? after, out Outcome? rejection)
     {
         rejection = null;
         var shares = new List<(ImmutableArray<NodeId> Owners, ImmutableArray<PartitionId>.Builder Partitions, Key? After)>();
@@ -76,7 +76,7 @@ internal sealed class ListPlan
             shares[i].Partitions.Add(partition);
         }
 
-        return [.. shares.Select(static s => new ListShare(s.Owners, s.Partitions.ToImmutable(), s.After))];
+        return [.. shares.Select(static s => new ListPartitionGroup(s.Owners, s.Partitions.ToImmutable(), s.After))];
     }
 
     private ImmutableArray<NodeId>? OwnersOf(PartitionId partition, out Outcome? rejection)
@@ -87,14 +87,14 @@ internal sealed class ListPlan
         // Lowest N first: its owners are a prefix of the owners for every higher N.
         foreach (var (n, r) in _quorums)
         {
-            var owners = list.Take(n).Where(Answers).OrderBy(MayBeIncomplete).ToList();
+            var owners = list.Take(n).Where(IsAvailable).OrderBy(MayBeIncomplete).ToList();
             if (owners.Count == 0 || (!IsSurveyed && owners.Count < r))
             {
                 rejection = new Unavailable(QuorumKind.R, IsSurveyed ? 1 : r, owners.Count);
                 return null;
             }
 
-            if (owners.Count == n && owners.TrueForAll(owner => Unfilled.Contains(owner) && !Lacking.Contains(owner)))
+            if (owners.Count == n && owners.TrueForAll(owner => Refilling.Contains(owner) && !WithPendingHints.Contains(owner)))
             {
                 chosen.AddRange(owners.Except(chosen).ToList());
                 continue;
@@ -102,7 +102,7 @@ internal sealed class ListPlan
 
             if (MayBeIncomplete(owners[0]))
             {
-                rejection = new NotReady(owners.Find(Lacking.Contains) is { IsNone: false } lacking
+                rejection = new NotReady(owners.Find(WithPendingHints.Contains) is { IsNone: false } lacking
                     ? $"{lacking} is still receiving writes that it missed, so the listing would be incomplete."
                     : $"{owners[0]} started with an empty store and no owner that could refill it is reachable, "
                         + "so the listing would be incomplete.");
@@ -117,7 +117,7 @@ internal sealed class ListPlan
         return [.. chosen.Order()];
     }
 
-    private bool MayBeIncomplete(NodeId owner) => Lacking.Contains(owner) || Unfilled.Contains(owner);
+    private bool MayBeIncomplete(NodeId owner) => WithPendingHints.Contains(owner) || Refilling.Contains(owner);
 
     private (int N, int R) QuorumOf(BucketProperties properties)
     {
@@ -136,11 +136,11 @@ internal static class HintSurvey
     private const string Owners = "hints";
     private static readonly Key SupportMarker = Key.Of("answers", "hints");
 
-    public static ListPage Ask(RequestId id) => new(id, [], Bucket: null, After: null);
+    public static ListPage CreateRequest(RequestId id) => new(id, [], Bucket: null, After: null);
 
-    public static bool IsAsked(ListPage page) => page.Partitions.IsEmpty;
+    public static bool IsSurvey(ListPage page) => page.Partitions.IsEmpty;
 
-    public static ListPageReply Answer(INodeStore store, ListPage page) => new(
+    public static ListPageReply Respond(INodeStore store, ListPage page) => new(
         page.Id, [SupportMarker, .. store.HintOwners().Select(static owner => Key.Of(Owners, owner.Name))], [], null, Failed: false);
 
     /// <summary>Adds the owners that have pending hints. Returns false if the node is too old for the survey.</summary>

@@ -25,7 +25,7 @@ public sealed record Found(ImmutableArray<Sibling> Siblings, ReadOnlyMemory<byte
     /// <remarks>An owner that lost its disk counts only once it is refilled, or if all owners responded.</remarks>
     public bool IsWithoutOwners { get; init; }
 
-    /// <summary>The key's full record if <see cref="GetOptions.ShowsRecord"/> is set, otherwise null.</summary>
+    /// <summary>The key's full record if <see cref="GetOptions.IncludeRecord"/> is set, otherwise null.</summary>
     internal Record? Record { get; init; }
 
     public override bool IsSuccess => true;
@@ -45,7 +45,7 @@ public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : O
     /// <remarks>If true, the key may exist. Retry later before creating a value because it seems absent.</remarks>
     public bool IsWithoutOwners { get; init; }
 
-    /// <summary>The tombstones and expired values, if <see cref="GetOptions.ShowsRecord"/> is set; else null.</summary>
+    /// <summary>The tombstones and expired values, if <see cref="GetOptions.IncludeRecord"/> is set; else null.</summary>
     internal Record? Record { get; init; }
 
     public override bool IsSuccess => true;

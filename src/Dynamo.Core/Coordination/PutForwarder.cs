@@ -201,7 +201,7 @@ internal sealed class RecentForwards
     }
 
     /// <summary>Records a forwarded put and returns its previous state.</summary>
-    public State Seen(ReplyAddress address, out Outcome? outcome)
+    public State Register(ReplyAddress address, out Outcome? outcome)
     {
         if (_seen.TryGetValue(address, out outcome)) return outcome is null ? State.InFlight : State.Ended;
         if (_order.Count == Limit) _seen.Remove(_order.Dequeue());
@@ -211,7 +211,7 @@ internal sealed class RecentForwards
     }
 
     /// <summary>Records the outcome, which is returned for later duplicates.</summary>
-    public void Ended(ReplyAddress address, Outcome outcome)
+    public void Complete(ReplyAddress address, Outcome outcome)
     {
         if (_seen.ContainsKey(address)) _seen[address] = outcome;
     }

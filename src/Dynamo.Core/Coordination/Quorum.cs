@@ -67,7 +67,7 @@ public readonly record struct QuorumSize
     public static readonly QuorumSize One = Of(1);
 
     /// <summary>The keyword "one". It equals <see cref="One"/>, but is printed as the user wrote it.</summary>
-    internal static readonly QuorumSize WordOne = new(OneKeywordCode);
+    internal static readonly QuorumSize OneKeyword = new(OneKeywordCode);
 
     /// <summary>No replicas, which disables the requirement. Valid for PR, PW and DW.</summary>
     public static readonly QuorumSize Zero = Of(0);
@@ -76,10 +76,10 @@ public readonly record struct QuorumSize
     public bool IsDefault => _code == 0;
 
     /// <summary>The fixed number of replicas, or null for the default, a majority or all.</summary>
-    public int? Number => _code > 0 ? _code - 1 : IsWordOne ? 1 : null;
+    public int? Number => _code > 0 ? _code - 1 : IsOneKeyword ? 1 : null;
 
     /// <summary>Whether this is the keyword "one" rather than the number 1.</summary>
-    internal bool IsWordOne => _code == OneKeywordCode;
+    internal bool IsOneKeyword => _code == OneKeywordCode;
 
     /// <summary>The largest count that <see cref="Of"/> accepts.</summary>
     public const int MaxNumber = 255;
@@ -109,7 +109,7 @@ public readonly record struct QuorumSize
     public static bool TryParse(string? text, out QuorumSize size)
     {
         text = text?.ToLowerInvariant();
-        size = text switch { "quorum" => Quorum, "all" => All, "one" => WordOne, _ => Default };
+        size = text switch { "quorum" => Quorum, "all" => All, "one" => OneKeyword, _ => Default };
         if (!size.IsDefault || text == "default") return true;
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)) return false;
         size = Of(number);
@@ -120,7 +120,7 @@ public readonly record struct QuorumSize
     public bool Equals(QuorumSize other) => _code == other._code || (Number == 1 && other.Number == 1);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => IsWordOne ? One._code : _code;
+    public override int GetHashCode() => IsOneKeyword ? One._code : _code;
 
     /// <summary>Returns the keyword or number, in the form that <see cref="TryParse"/> accepts.</summary>
     public override string ToString() => _code switch

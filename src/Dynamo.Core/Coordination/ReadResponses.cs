@@ -58,16 +58,16 @@ internal sealed class ReadResponses(ReadQuorum quorum, int owners, bool isDataTy
         {
             var primary = slot.Target.IsPrimary;
             // A refilling owner is no better than a fallback, unless no other owner could know more.
-            var isAuthoritative = primary && (!slot.IsUnfilled || responded == owners);
+            var isAuthoritative = primary && (!slot.IsRefilling || responded == owners);
             var mayBecomeAuthoritative = primary && responded + outstanding == owners;
-            if (slot.Status == StoreReadStatus.Missing && (!slot.IsUnfilled || ownersSettled)) notFound++;
+            if (slot.Status == StoreReadStatus.Missing && (!slot.IsRefilling || ownersSettled)) notFound++;
             switch (slot.Status)
             {
                 case null:
                     possible++;
                     if (primary) possiblePrimaries++;
                     break;
-                case StoreReadStatus.Found when !slot.IsUnfilled || ownersSettled:
+                case StoreReadStatus.Found when !slot.IsRefilling || ownersSettled:
                 case StoreReadStatus.Missing when quorum.NotFoundOk && (isAuthoritative || ownersSettled):
                     got++;
                     if (isAuthoritative) gotPrimaries++;
@@ -98,7 +98,7 @@ internal sealed class ReadResponses(ReadQuorum quorum, int owners, bool isDataTy
         foreach (var slot in Slots)
         {
             if (!slot.Target.IsPrimary) continue;
-            if (slot is { IsUnfilled: false, Status: StoreReadStatus.Found or StoreReadStatus.Missing }
+            if (slot is { IsRefilling: false, Status: StoreReadStatus.Found or StoreReadStatus.Missing }
                 or { Status: null, HasTimedOut: false }) return false;
         }
 
@@ -132,7 +132,7 @@ internal sealed class ReadSlot(ReplicaTarget target)
     public bool HasTimedOut { get; set; }
 
     /// <summary>Whether the replica is refilling an empty store; see <see cref="RingState.IsUnfilled"/>.</summary>
-    public bool IsUnfilled { get; set; }
+    public bool IsRefilling { get; set; }
 
     /// <summary>The digest of the replica's record, as reported by the replica or computed on demand.</summary>
     public ulong? Digest { get; set; }

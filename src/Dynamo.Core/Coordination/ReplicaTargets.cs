@@ -68,7 +68,7 @@ public sealed class ReplicaTargets
             if (_view.Ways.IsEmpty) return farthest;
             foreach (var target in Targets)
                 if (_view.WayTo(target.Node) is var distance && distance > farthest) farthest = distance;
-            return farthest * Way.TimeoutFactor;
+            return farthest * RoundTripEstimator.TimeoutFactor;
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class ReplicaTargets
         if (!view.Ways.IsEmpty)
         {
             var near = targets.ToArray();
-            Way.Sort(near, target => view.WayTo(target.Node));
+            RoundTripEstimator.Sort(near, target => view.WayTo(target.Node));
             targets.Clear();
             targets.AddRange(near);
         }

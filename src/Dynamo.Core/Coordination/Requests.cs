@@ -36,8 +36,8 @@ public sealed record PutRequest(Key Key, ReadOnlyMemory<byte> Context, Value? Va
 /// <param name="Context">The causal context from a read, or empty to apply removes to the current contents.</param>
 /// <param name="Update">The changes.</param>
 /// <param name="Options">Overrides of the bucket's properties.</param>
-/// <param name="Wrong">The error message if the update could not be decoded, otherwise empty.</param>
-internal sealed record UpdateRequest(Key Key, ReadOnlyMemory<byte> Context, DataUpdate Update, PutOptions Options, string Wrong) : ClientRequest
+/// <param name="DecodeError">The error message if the update could not be decoded, otherwise empty.</param>
+internal sealed record UpdateRequest(Key Key, ReadOnlyMemory<byte> Context, DataUpdate Update, PutOptions Options, string DecodeError) : ClientRequest
 {
     /// <summary>Decodes a request that carries a CRDT update, and returns any other request unchanged.</summary>
     public static ClientRequest Read(ClientRequest request) => request switch
@@ -105,10 +105,10 @@ internal enum ListingStep
     Begin = 0,
 
     /// <summary>Requests the next page, from the node that served the previous one.</summary>
-    GoOn = 1,
+    Continue = 1,
 
     /// <summary>Cancels the listing.</summary>
-    Leave = 2,
+    Cancel = 2,
 }
 
 /// <summary>The options of a get. Quorum options that are not set use the bucket's properties.</summary>
@@ -140,7 +140,7 @@ public sealed record GetOptions
     public bool PlainContext { get; init; }
 
     /// <summary>Whether to return the full <see cref="Found.Record"/>, for migration. Not serialized.</summary>
-    internal bool ShowsRecord { get; init; }
+    internal bool IncludeRecord { get; init; }
 }
 
 /// <summary>The options of a write. Quorum options that are not set use the bucket's properties.</summary>

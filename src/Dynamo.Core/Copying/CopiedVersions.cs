@@ -11,35 +11,35 @@ namespace Dynamo.Core;
 internal static class CopiedVersions
 {
     /// <summary>Returns what to remember of copied versions: the live dots, with values only for counters.</summary>
-    public static Record Outline(Record found)
+    public static Record ToCheckpoint(Record found)
     {
         if (found.Rows is { } rows)
-            return Record.Of(DataRows.Of([.. rows.Items.Where(static row => Lives(row.Record))
-                .Select(static row => row with { Record = Outline(row.Record) })]));
+            return Record.Of(DataRows.Of([.. rows.Items.Where(static row => HasLiveValue(row.Record))
+                .Select(static row => row with { Record = ToCheckpoint(row.Record) })]));
         var siblings = found.Siblings.RemoveAll(static sibling => sibling.IsTombstone);
         return Of(DotsOf(siblings), [.. siblings.Select(static sibling => CounterEntry.TryRead(sibling.Value, out _)
             ? sibling : sibling with { Value = null, ExpiresAt = 0 })]);
     }
 
     /// <summary>Returns what to remember until a change is confirmed: the dots of both states.</summary>
-    public static Record Both(Record before, Record after)
+    public static Record CombineCheckpoints(Record before, Record after)
     {
         if (before.IsEmpty) return after;
         if (after.IsEmpty) return before;
         if (before.Rows is null && after.Rows is null) return Of(before.Clock.Merge(after.Clock), after.Siblings);
-        return Each(before, after, Both);
+        return CombineRows(before, after, CombineCheckpoints);
     }
 
     /// <summary>Returns the record to merge into the target; empty if everything has been copied.</summary>
-    /// <param name="before">The checkpointed result of <see cref="Outline"/> or <see cref="Both"/>, or empty.</param>
+    /// <param name="before">The checkpointed result of <see cref="ToCheckpoint"/> or <see cref="CombineCheckpoints"/>, or empty.</param>
     /// <param name="found">The source's current record, or empty if the key is gone.</param>
     /// <param name="tombstoneDot">An unused dot for tombstones that delete what the source no longer has.</param>
     /// <param name="resend">Whether <paramref name="before"/> is unconfirmed, so that it may not have arrived.</param>
-    public static Record Changed(Record before, Record found, Dot tombstoneDot, bool resend = false)
+    public static Record ChangesSince(Record before, Record found, Dot tombstoneDot, bool resend = false)
     {
         if (before.Rows is not null || found.Rows is not null)
-            return Each(before, found, (was, now) => Changed(was, now, tombstoneDot, resend));
-        if (!Lives(found))
+            return CombineRows(before, found, (was, now) => ChangesSince(was, now, tombstoneDot, resend));
+        if (!HasLiveValue(found))
         {
             // For last-write-wins, the tombstone is later than the copied versions but earlier than their successors.
             return before.IsEmpty ? Record.Empty
@@ -58,7 +58,7 @@ internal static class CopiedVersions
     /// </remarks>
     public static bool IsOutdated(Record change, Record before, Record target)
     {
-        if (change.Rows is not null || !Lives(change) || !Lives(target)) return false;
+        if (change.Rows is not null || !HasLiveValue(change) || !HasLiveValue(target)) return false;
         var merged = target.Merge(change);
         var values = change.Siblings.RemoveAll(static sibling => sibling.IsTombstone);
         return !values.Any(value => HasSibling(merged, value.Dot))
@@ -88,12 +88,12 @@ internal static class CopiedVersions
         Pair(checkpoint, target).All(static row => row.Mine.Siblings.All(sibling => row.Theirs.Clock.Covers(sibling.Dot)));
 
     /// <summary>Returns whether a record has any value besides tombstones.</summary>
-    public static bool Lives(Record record) =>
-        record.Rows is { } rows ? rows.Items.Any(static row => Lives(row.Record))
+    public static bool HasLiveValue(Record record) =>
+        record.Rows is { } rows ? rows.Items.Any(static row => HasLiveValue(row.Record))
             : !record.IsEmpty && !record.IsDeleted;
 
     /// <summary>Combines two data types row by row, dropping empty results. A missing row is passed as empty.</summary>
-    public static Record Each(Record before, Record found, Func<Record, Record, Record> row)
+    public static Record CombineRows(Record before, Record found, Func<Record, Record, Record> row)
     {
         var (was, now) = (before.Rows ?? DataRows.Empty, found.Rows ?? DataRows.Empty);
         var rows = ImmutableArray.CreateBuilder<DataRow>();

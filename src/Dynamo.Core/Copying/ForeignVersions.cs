@@ -20,7 +20,7 @@ internal sealed class ForeignVersions(string source, ulong stamp)
     private readonly ReplicaId _source = Writer(StableHash.Of(source));
 
     /// <summary>The dot for tombstones of keys that the source no longer has.</summary>
-    public Dot End => new(_source, stamp);
+    public Dot TombstoneDot => new(_source, stamp);
 
     /// <summary>Returns the record of a set of siblings.</summary>
     public static Record Of(IEnumerable<(string Tag, long Timestamp, Value Value)> values)
@@ -34,14 +34,14 @@ internal sealed class ForeignVersions(string source, ulong stamp)
 
     /// <summary>Returns the record of a counter.</summary>
     /// <param name="entry">Its value.</param>
-    /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.Outline"/>.</param>
+    /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.ToCheckpoint"/>.</param>
     /// <param name="timestamp">The time of the last modification.</param>
     public Record Of(CounterEntry entry, Record before, long timestamp) =>
         Row(entry.ToValue(), _source, before, timestamp);
 
     /// <summary>Returns the record of a set or a map.</summary>
     /// <param name="whole">An update that creates its content.</param>
-    /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.Outline"/>.</param>
+    /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.ToCheckpoint"/>.</param>
     /// <param name="timestamp">The time of the last modification.</param>
     public Record Of(DataUpdate whole, Record before, long timestamp)
     {
@@ -83,7 +83,7 @@ internal sealed class ForeignVersions(string source, ulong stamp)
     public static Record? ReplaceCounters(Record change, Record held, IEnumerable<string> aliases)
     {
         var isKnown = true;
-        var result = change.Rows is null ? Replace(change, held) : CopiedVersions.Each(change, held, Replace);
+        var result = change.Rows is null ? Replace(change, held) : CopiedVersions.CombineRows(change, held, Replace);
         return isKnown ? result : null;
 
         Record Replace(Record sent, Record stored)
@@ -109,7 +109,7 @@ internal sealed class ForeignVersions(string source, ulong stamp)
     private Record Row(DataChange change, Record before, long timestamp)
     {
         var held = before.Rows?.Find(change.Path.Bytes) ?? Record.Empty;
-        if (change.Action == DataAction.Count)
+        if (change.Action == DataAction.Increment)
         {
             CounterEntry.Zero.TryAdd(change.Delta, out var entry);
             return Row(entry.ToValue(), _source, held, timestamp);

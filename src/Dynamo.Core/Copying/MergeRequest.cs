@@ -10,7 +10,7 @@ namespace Dynamo.Core;
 internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
 {
     /// <summary>Validates the request. Returns the rejection, or null if it is valid.</summary>
-    internal static Outcome? Refuse(MergeRequest merge, ClusterView view, NodeSettings settings)
+    internal static Outcome? Reject(MergeRequest merge, ClusterView view, NodeSettings settings)
     {
         var (key, record) = (merge.Key, merge.Record);
         if (record.IsEmpty || key.IsData != record.Rows is not null || (key.IsData && key.Path.Length > 0))
@@ -18,12 +18,12 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
         if (record.BodyBytes > settings.MaxRecordBytes)
             return new TooLarge($"All versions together have {record.BodyBytes} bytes; at most {settings.MaxRecordBytes} are allowed.");
         var bucket = view.PropertiesOf(key.Bucket);
-        return record.Rows is { } rows ? Refuse(key, rows, bucket, view) : Refuse(record, bucket, view, settings);
+        return record.Rows is { } rows ? Reject(key, rows, bucket, view) : Reject(record, bucket, view, settings);
     }
 
-    private static Outcome? Refuse(Key key, DataRows rows, BucketProperties bucket, ClusterView view)
+    private static Outcome? Reject(Key key, DataRows rows, BucketProperties bucket, ClusterView view)
     {
-        if (DataTypes.NotYet(view.Rings) is { } reason) return new NotReady(reason);
+        if (DataTypes.UnsupportedReason(view.Rings) is { } reason) return new NotReady(reason);
         if (bucket.IsLastWriteWins) return new BadRequest(DataTypes.NeedsSiblings);
         foreach (var (path, _) in rows.Items)
         {
@@ -35,11 +35,11 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
         return null;
     }
 
-    private static Outcome? Refuse(Record record, BucketProperties bucket, ClusterView view, NodeSettings settings)
+    private static Outcome? Reject(Record record, BucketProperties bucket, ClusterView view, NodeSettings settings)
     {
         foreach (var sibling in record.Siblings)
         {
-            if (sibling.ExpiresAt != 0 && Expiry.NotYet(view.Rings) is { } reason) return new NotReady(reason);
+            if (sibling.ExpiresAt != 0 && Expiry.UnsupportedReason(view.Rings) is { } reason) return new NotReady(reason);
             if (sibling.Value is not { } value) continue;
             if (value.Body.Length > settings.MaxValueBytes)
                 return new TooLarge($"The value has {value.Body.Length} bytes; at most {settings.MaxValueBytes} are allowed.");

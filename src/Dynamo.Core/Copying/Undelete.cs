@@ -19,7 +19,7 @@ internal sealed class Undelete(ulong stamp, Instant now)
     /// <param name="isVisible">Whether readers of the cluster find the key.</param>
     public Record Change(Record backup, Record held, bool isVisible) => backup.Rows is null
         ? Restore(backup, held, isVisible)
-        : CopiedVersions.Each(backup, held, (saved, row) => Restore(saved, row, CopiedVersions.Lives(row)));
+        : CopiedVersions.CombineRows(backup, held, (saved, row) => Restore(saved, row, CopiedVersions.HasLiveValue(row)));
 
     private Record Restore(Record backup, Record held, bool isVisible)
     {

@@ -27,7 +27,7 @@ internal sealed class DataContext
     }
 
     /// <summary>Returns the observed versions of a row, or an empty vector if the row was not observed.</summary>
-    public VersionVector Of(DataPath path)
+    public VersionVector VersionsAt(DataPath path)
     {
         var at = IndexOf(path.Bytes);
         var isSeen = at < _rows.Count && _rows[at].Path.AsSpan().SequenceEqual(path.Bytes);
@@ -35,7 +35,7 @@ internal sealed class DataContext
     }
 
     /// <summary>Returns the observed rows at or below a path, with their versions.</summary>
-    public IEnumerable<(byte[] Path, VersionVector Seen)> In(DataPath path)
+    public IEnumerable<(byte[] Path, VersionVector Seen)> RowsUnder(DataPath path)
     {
         for (var at = IndexOf(path.Bytes); at < _rows.Count && _rows[at].Path.AsSpan().StartsWith(path.Bytes); at++)
             yield return _rows[at];
@@ -84,7 +84,7 @@ internal sealed class DataContext
     private static (List<(Range Path, int End)> Rows, List<DotRange> Ranges) ScanLiveRows(byte[] bytes)
     {
         var from = new WireReader(bytes);
-        var count = RecordCodec.ReadRowsHead(ref from);
+        var count = RecordCodec.ReadRowsHeader(ref from);
         var rows = new List<(Range, int)>(count);
         var ranges = new List<DotRange>(count);
         for (; count > 0; count--)

@@ -170,7 +170,7 @@ internal static class DataBucket
     public static string Of(string bucket) => Mark + bucket;
 
     /// <summary>Returns the user-visible bucket name, without the marker.</summary>
-    public static string Bare(string name) => Is(name) ? name[1..] : name;
+    public static string WithoutMarker(string name) => Is(name) ? name[1..] : name;
 }
 
 /// <summary>The kinds of CRDT. The numeric values are part of the storage and wire formats.</summary>

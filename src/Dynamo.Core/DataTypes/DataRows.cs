@@ -36,7 +36,7 @@ internal sealed class DataRows : IEquatable<DataRows>
     public long BodyBytes => Items.Sum(static row => row.Record.BodyBytes);
 
     /// <summary>The approximate encoded size in bytes.</summary>
-    public long Weight =>
+    public long EstimatedSize =>
         Items.Sum(static row => row.Path.Length + (row.Record.Bytes?.Length ?? 100 + row.Record.BodyBytes));
 
     /// <summary>Wraps rows that are sorted and distinct.</summary>
@@ -47,7 +47,7 @@ internal sealed class DataRows : IEquatable<DataRows>
     public static DataRows OfBytes(byte[] bytes) => new(default, bytes);
 
     /// <summary>Returns whether rows are sorted and distinct, and each is a plain, non-empty record.</summary>
-    public static bool AreSound(ImmutableArray<DataRow> rows)
+    public static bool AreValid(ImmutableArray<DataRow> rows)
     {
         for (var i = 0; i < rows.Length; i++)
             if (rows[i].Record.Rows is not null || rows[i].Record.IsEmpty
@@ -111,7 +111,7 @@ internal sealed class DataRows : IEquatable<DataRows>
     }
 
     /// <summary>Returns the rows that are missing from <paramref name="held"/> or differ there.</summary>
-    public DataRows LackingIn(DataRows held)
+    public DataRows MissingFrom(DataRows held)
     {
         var lacking = ImmutableArray.CreateBuilder<DataRow>();
         var j = 0;

@@ -11,14 +11,14 @@ public static class DataTypes
         "Data types require bucket property 'allow_mult=true' and 'last_write_wins=false'.";
 
     /// <summary>The error message for an attempt to set the data type of a single bucket.</summary>
-    internal const string IsOfTypes = "A datatype can be set only when a bucket type is created. Create a new type.";
+    internal const string RequiresBucketTypeMessage = "A datatype can be set only when a bucket type is created. Create a new type.";
 
     /// <summary>Returns the rejection for an invalid CRDT request, otherwise null.</summary>
-    internal static Outcome? Refuse(ClientRequest request, ClusterView view, NodeSettings settings) => request switch
+    internal static Outcome? Reject(ClientRequest request, ClusterView view, NodeSettings settings) => request switch
     {
-        GetRequest get => Refuse(get.Key, view),
+        GetRequest get => Reject(get.Key, view),
         OwnerReadRequest { Key.IsData: true } => new BadRequest("Client-coordinated gets do not support data types."),
-        UpdateRequest update => Refuse(update.Key, view) ?? Refuse(update, view, settings),
+        UpdateRequest update => Reject(update.Key, view) ?? Reject(update, view, settings),
         DeleteRequest { Key.IsData: true } =>
             new BadRequest("To delete a data type, send an update that removes its root."),
         IncrementRequest { Key.IsData: true } => new BadRequest("A counter outside a map requires a plain key."),
@@ -28,18 +28,18 @@ public static class DataTypes
     };
 
     /// <summary>Returns an error message if some member is too old to support CRDTs, otherwise null.</summary>
-    internal static string? NotYet(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
-        : $"Data types cannot be used until every member runs a version that supports them{rings.UnsaidSuffix}";
+    internal static string? UnsupportedReason(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
+        : $"Data types cannot be used until every member runs a version that supports them{rings.PendingUpgradeSuffix}";
 
-    private static NotReady? Refuse(Key key, ClusterView view) =>
-        key.IsData && NotYet(view.Rings) is { } reason ? new NotReady(reason) : null;
+    private static NotReady? Reject(Key key, ClusterView view) =>
+        key.IsData && UnsupportedReason(view.Rings) is { } reason ? new NotReady(reason) : null;
 
-    private static Outcome? Refuse(UpdateRequest request, ClusterView view, NodeSettings settings)
+    private static Outcome? Reject(UpdateRequest request, ClusterView view, NodeSettings settings)
     {
         var (bucket, update) = (view.PropertiesOf(request.Key.Bucket), request.Update);
         if (request.Options.Ttl is not null) return new BadRequest("A data type cannot have a time to live.");
         if (bucket.IsLastWriteWins) return new BadRequest(NeedsSiblings);
-        if (request.Wrong.Length > 0) return new BadRequest(request.Wrong);
+        if (request.DecodeError.Length > 0) return new BadRequest(request.DecodeError);
         if (update.Bytes > settings.MaxValueBytes)
             return new TooLarge($"The update has {update.Bytes} bytes; at most {settings.MaxValueBytes} are allowed.");
         var longest = request.Key.Row([]).Name.Length

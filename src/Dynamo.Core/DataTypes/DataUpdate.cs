@@ -37,8 +37,8 @@ public sealed class DataUpdate
         .Sum(static change => (long)change.Path.Bytes.Length + change.Bytes.Length);
 
     /// <summary>Whether the update changes a counter, and is therefore not idempotent.</summary>
-    internal bool Counts =>
-        _changes.Values.Any(static change => change.Action is DataAction.Count or DataAction.Recount);
+    internal bool ChangesCounter =>
+        _changes.Values.Any(static change => change.Action is DataAction.Increment or DataAction.ResetAndIncrement);
 
     /// <summary>Ensures that a set or map exists, even if it is empty.</summary>
     public DataUpdate Create(DataPath path) => With(new DataChange(DataAction.Put, path));
@@ -51,7 +51,7 @@ public sealed class DataUpdate
         var (block, register, rank) = HyperLogLog.Of(element);
         var path = set.OfBlock(block);
         var before = _changes.TryGetValue(path, out var change) ? change.Bytes : default;
-        return With(new DataChange(DataAction.Raise, path, HyperLogLog.Merge(before.Span, [register, rank])));
+        return With(new DataChange(DataAction.MergeRegisters, path, HyperLogLog.Merge(before.Span, [register, rank])));
     }
 
     /// <summary>Removes an element from a set. The set still exists if it becomes empty.</summary>
@@ -79,7 +79,7 @@ public sealed class DataUpdate
     public DataUpdate Increment(DataPath counter, long delta)
     {
         _changes.TryGetValue(counter, out var before);
-        var action = before?.Action is DataAction.Remove or DataAction.Recount ? DataAction.Recount : DataAction.Count;
+        var action = before?.Action is DataAction.Remove or DataAction.ResetAndIncrement ? DataAction.ResetAndIncrement : DataAction.Increment;
         return With(new DataChange(action, counter, Delta: checked((before?.Delta ?? 0) + delta)));
     }
 
@@ -99,7 +99,7 @@ public sealed class DataUpdate
         new(key, context, ToValue(), options ?? PutOptions.None);
 
     /// <summary>Returns the versions that this update removes at a path, or null if there are none.</summary>
-    internal VersionVector? Gone(DataPath path) => _changes.GetValueOrDefault(path)?.Seen;
+    internal VersionVector? RemovedVersionsAt(DataPath path) => _changes.GetValueOrDefault(path)?.Seen;
 
     internal bool Has(DataPath path) => _changes.ContainsKey(path);
 
@@ -170,10 +170,10 @@ public sealed class DataUpdate
     private static bool IsValid(DataChange change) => change.Action switch
     {
         DataAction.Put => change.Path.Kind is not DataKind.Counter and not (DataKind)DataPath.Block,
-        DataAction.Count or DataAction.Recount => change.Path.Kind == DataKind.Counter,
+        DataAction.Increment or DataAction.ResetAndIncrement => change.Path.Kind == DataKind.Counter,
         DataAction.Remove => change.Path.Kind != (DataKind)DataPath.Block || change.Seen is not null,
         DataAction.Disable => change.Path.Kind == DataKind.Flag,
-        DataAction.Raise => change.Path.Kind == (DataKind)DataPath.Block,
+        DataAction.MergeRegisters => change.Path.Kind == (DataKind)DataPath.Block,
         _ => false,
     };
 }
@@ -188,7 +188,7 @@ internal sealed record DataChange(
     DataAction Action, DataPath Path, ReadOnlyMemory<byte> Bytes = default, long Delta = 0, VersionVector? Seen = null)
 {
     /// <summary>Whether the change removes versions that have not been determined yet.</summary>
-    public bool IsOpen => Action is DataAction.Remove or DataAction.Disable or DataAction.Recount && Seen is null;
+    public bool IsUnresolved => Action is DataAction.Remove or DataAction.Disable or DataAction.ResetAndIncrement && Seen is null;
 }
 
 /// <summary>The kinds of <see cref="DataChange"/>. The numeric values are part of the wire format.</summary>
@@ -198,7 +198,7 @@ internal enum DataAction : byte
     Put = 1,
 
     /// <summary>Increments a counter, starting from zero if the change also removes versions.</summary>
-    Count = 2,
+    Increment = 2,
 
     /// <summary>Removes the observed versions of all rows at or below the path.</summary>
     Remove = 3,
@@ -207,10 +207,10 @@ internal enum DataAction : byte
     Disable = 4,
 
     /// <summary>Merges a block of HyperLogLog registers.</summary>
-    Raise = 5,
+    MergeRegisters = 5,
 
     /// <summary>Removes the observed versions of a counter, then increments it from zero.</summary>
-    Recount = 6,
+    ResetAndIncrement = 6,
 }
 
 /// <summary>Expands the removes of an update into per-row removes of specific versions.</summary>
@@ -221,7 +221,7 @@ internal enum DataAction : byte
 internal static class DataRemoves
 {
     /// <summary>Returns whether rows must be read to determine which versions a change removes.</summary>
-    public static bool NeedsRows(DataChange change, DataContext? context) => change.IsOpen && context is null;
+    public static bool NeedsRows(DataChange change, DataContext? context) => change.IsUnresolved && context is null;
 
     /// <summary>Returns the longest common ancestor of the paths.</summary>
     public static DataPath CommonPath(IReadOnlyList<DataPath> paths)
@@ -236,23 +236,23 @@ internal static class DataRemoves
     /// <param name="update">The update.</param>
     /// <param name="context">The client's context, or null to remove the stored versions.</param>
     /// <param name="stored">The stored rows, which are needed only without a context.</param>
-    public static DataUpdate Close(DataUpdate update, DataContext? context, DataRows stored)
+    public static DataUpdate Resolve(DataUpdate update, DataContext? context, DataRows stored)
     {
         var resolved = new DataUpdate(update.Root.Kind);
         foreach (var change in update.Changes)
         {
             // A write to a path that this update also removes inherits the removed versions. A forwarded update is
             // already resolved, and carries them in Seen.
-            if (!change.IsOpen) resolved.With(change with { Seen = resolved.Gone(change.Path) ?? change.Seen });
+            if (!change.IsUnresolved) resolved.With(change with { Seen = resolved.RemovedVersionsAt(change.Path) ?? change.Seen });
             else if (DataPath.HasRows(change.Path.Bytes)) RemoveAll(change.Path);
-            else ResolveRow(change, context?.Of(change.Path) ?? Versions(stored.Find(change.Path.Bytes)));
+            else ResolveRow(change, context?.VersionsAt(change.Path) ?? Versions(stored.Find(change.Path.Bytes)));
         }
 
         return resolved;
 
         void RemoveAll(DataPath path)
         {
-            foreach (var (below, seen) in context?.In(path) ?? StoredRows(path))
+            foreach (var (below, seen) in context?.RowsUnder(path) ?? StoredRows(path))
                 if (DataPath.TryRead(below, out var row))
                     resolved.With(new DataChange(DataAction.Remove, row, Seen: seen));
 
@@ -265,7 +265,7 @@ internal static class DataRemoves
 
         void ResolveRow(DataChange change, VersionVector seen)
         {
-            if (change.Action == DataAction.Recount) change = change with { Action = DataAction.Count };
+            if (change.Action == DataAction.ResetAndIncrement) change = change with { Action = DataAction.Increment };
             if (change.Action == DataAction.Remove && seen.IsEmpty) return;
             resolved.With(change with { Seen = seen });
             if (change.Action == DataAction.Remove) KeepParent(change.Path);

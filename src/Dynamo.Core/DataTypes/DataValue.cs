@@ -138,7 +138,7 @@ internal static class DataView
     {
         var bytes = rows.ToBytes();
         var from = new WireReader(bytes);
-        var count = RecordCodec.ReadRowsHead(ref from);
+        var count = RecordCodec.ReadRowsHeader(ref from);
         var to = new WireWriter(64 + (32 * count));
         to.Byte(Version);
         var latest = 0L;

@@ -74,9 +74,9 @@ public sealed class ClockWatch
         if (message is not ClockIs response || response.Asked > now || !_members.TryGetValue(from, out var member))
             return;
         var (roundTrip, ahead) = (now - response.Asked, response.Shown - now);
-        if (member.Distance.OnAnswer(roundTrip))
-            Ways = member.Distance.Length == TimeSpan.Zero ? Ways.Remove(from)
-                : Ways.SetItem(from, member.Distance.Length);
+        if (member.Distance.AddSample(roundTrip))
+            Ways = member.Distance.RoundTrip == TimeSpan.Zero ? Ways.Remove(from)
+                : Ways.SetItem(from, member.Distance.RoundTrip);
         // A slow response is too imprecise to use; the member will be queried again.
         if (roundTrip > _maxSkew / 2) return;
         var wasSkewed = member.IsOff;
@@ -146,7 +146,7 @@ public sealed class ClockWatch
     private sealed class Member
     {
         public TimeSpan? Ahead { get; set; }
-        public Way Distance { get; } = new();
+        public RoundTripEstimator Distance { get; } = new();
         public bool IsOff { get; set; }
         public int QueryCount { get; set; }
         public long NextQueryRound { get; set; }
@@ -174,7 +174,7 @@ public sealed record ClockVerdict(bool IsTrusted, bool IsWrong, string Doubt)
 /// A response time includes processing delays, so the estimate is the minimum of the recent samples. Small changes are
 /// ignored, so that jitter does not shift requests back and forth between nodes.
 /// </remarks>
-internal sealed class Way
+internal sealed class RoundTripEstimator
 {
     /// <summary>The number of round trips to add to a timeout; a retransmission takes more than one.</summary>
     public const int TimeoutFactor = 4;
@@ -188,26 +188,26 @@ internal sealed class Way
     private readonly Queue<TimeSpan> _samples = [];
 
     /// <summary>The round-trip time, or zero if the node is nearby or there are too few samples.</summary>
-    public TimeSpan Length { get; private set; }
+    public TimeSpan RoundTrip { get; private set; }
 
     /// <summary>Whether there are enough samples.</summary>
     public bool IsKnown => _samples.Count >= MinSamples;
 
-    /// <summary>Adds a sample; returns whether <see cref="Length"/> changed.</summary>
-    public bool OnAnswer(TimeSpan responseTime)
+    /// <summary>Adds a sample; returns whether <see cref="RoundTrip"/> changed.</summary>
+    public bool AddSample(TimeSpan responseTime)
     {
         _samples.Enqueue(responseTime);
         if (_samples.Count > MaxSamples) _samples.Dequeue();
         if (!IsKnown) return false;
         var min = _samples.Min() is var shortest && shortest < MaxRoundTrip ? shortest : MaxRoundTrip;
-        if (Length == TimeSpan.Zero ? min <= Near : min >= Length / Hysteresis && min <= Length * Hysteresis)
+        if (RoundTrip == TimeSpan.Zero ? min <= Near : min >= RoundTrip / Hysteresis && min <= RoundTrip * Hysteresis)
             return false;
-        Length = min <= Near ? TimeSpan.Zero : min;
+        RoundTrip = min <= Near ? TimeSpan.Zero : min;
         return true;
     }
 
     /// <summary>Returns the longest round-trip time that counts as equivalent to the given one.</summary>
-    public static TimeSpan LimitOf(TimeSpan length) => (length * EquivalenceFactor) + Near;
+    public static TimeSpan EquivalenceLimit(TimeSpan length) => (length * EquivalenceFactor) + Near;
 
     /// <summary>Sorts nodes nearest first; nodes at about the same distance keep their order.</summary>
     public static void Sort<T>(Span<T> nodes, Func<T, TimeSpan> lengthOf)
@@ -217,7 +217,7 @@ internal sealed class Way
             var min = TimeSpan.MaxValue;
             foreach (var node in nodes[done..])
                 if (lengthOf(node) is var length && length < min) min = length;
-            var limit = LimitOf(min);
+            var limit = EquivalenceLimit(min);
             for (var i = done; i < nodes.Length; i++)
             {
                 var node = nodes[i];

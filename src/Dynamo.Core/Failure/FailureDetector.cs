@@ -93,7 +93,7 @@ public sealed class FailureDetector
         var mayBeIsolated = !_hasHeard && _peers.Count > 1;
         _hasHeard = false;
         if (mayBeIsolated && !HearsNobody)
-            _isolatedAt = now + (_settings.PingEvery / 2) + (_peers.Keys.Min(WayTo) * Way.TimeoutFactor);
+            _isolatedAt = now + (_settings.PingEvery / 2) + (_peers.Keys.Min(WayTo) * RoundTripEstimator.TimeoutFactor);
 
         var rounds = Math.Max(1, (_peers.Count + MaxPingsPerInterval - 1) / MaxPingsPerInterval);
         var at = 0;
@@ -127,7 +127,7 @@ public sealed class FailureDetector
 
     private void EndInterval(NodeId node, Peer peer, bool mayBeIsolated, Instant now, Effects effects)
     {
-        if (!peer.Heard && peer.Pinged && now - peer.PingedSince >= WayTo(node) * Way.TimeoutFactor)
+        if (!peer.Heard && peer.Pinged && now - peer.PingedSince >= WayTo(node) * RoundTripEstimator.TimeoutFactor)
             peer.Missed = Math.Min(peer.Missed + 1, _settings.SuspectAfter);
         if (!peer.Heard) peer.SilentIntervals = Math.Min(peer.SilentIntervals + 1, RecentIntervals);
         if (!peer.Pinged || peer.Heard) peer.PingedSince = now;

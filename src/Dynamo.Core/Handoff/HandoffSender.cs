@@ -215,7 +215,7 @@ public sealed class HandoffSender : INodeMachine
         for (; sent < count && _bytesInFlight < NodeSettings.BackgroundBytes; sent++)
         {
             var hint = _page.Dequeue();
-            var (id, bytes) = (++_nextId, hint.Stored.Record.Weight);
+            var (id, bytes) = (++_nextId, hint.Stored.Record.EstimatedSize);
             _inFlight.Add(id, new Sent(hint.Key, hint.Stamp, bytes, now));
             _bytesInFlight += bytes;
             effects.Send(Owner, new ReplicaPut(

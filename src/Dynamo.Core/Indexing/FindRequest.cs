@@ -26,13 +26,13 @@ public sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>Returns the rejection for an invalid or unsupported index query, otherwise null.</summary>
-    internal static Outcome? Refuse(ClientRequest request, RingState? rings) => request switch
+    internal static Outcome? Reject(ClientRequest request, RingState? rings) => request switch
     {
         not FindRequest => null,
         FindRequest find when find.Check() is { Length: > 0 } error => new BadRequest(error),
         _ when rings is not null and { FormatLevel: < Level } =>
             new NotReady(
-                $"Indexes cannot be queried until every member runs a version that supports them{rings.UnsaidSuffix}"),
+                $"Indexes cannot be queried until every member runs a version that supports them{rings.PendingUpgradeSuffix}"),
         _ => null,
     };
 

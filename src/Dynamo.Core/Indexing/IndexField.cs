@@ -66,7 +66,7 @@ public static class IndexField
     }
 
     /// <summary>Returns the error message for a term that <see cref="TryRead"/> has rejected.</summary>
-    internal static string NoNumber(string field, string written) => written.Length > MaxDigits
+    internal static string InvalidIntegerMessage(string field, string written) => written.Length > MaxDigits
         ? $"A number in '{field}' has {written.Length} characters; at most {MaxDigits} are allowed."
         : $"Could not parse field '{field}', value '{written}'.";
 

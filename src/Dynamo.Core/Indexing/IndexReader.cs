@@ -10,7 +10,7 @@ internal static class IndexReader
     private const int MaxPageBytes = 256 << 10, MaxRowsScanned = 8192, ScanBatchSize = 256;
 
     /// <summary>Returns one page of index rows.</summary>
-    public static IndexPageReply Answer(INodeStore store, IndexPage page)
+    public static IndexPageReply Respond(INodeStore store, IndexPage page)
     {
         try
         {
@@ -26,7 +26,7 @@ internal static class IndexReader
     }
 
     /// <summary>Returns the version metadata of the requested keys, or of as many as fit in one response.</summary>
-    public static OutlineGetReply Answer(INodeStore store, OutlineGet get)
+    public static OutlineGetReply Respond(INodeStore store, OutlineGet get)
     {
         var results = ImmutableArray.CreateBuilder<Record>(get.Keys.Length);
         var bytes = 0L;
@@ -36,7 +36,7 @@ internal static class IndexReader
             if (read.Status is StoreReadStatus.Failed or StoreReadStatus.Corrupt) return new OutlineGetReply(get.Id, [], Failed: true);
             var metadata = read.Stored is not { } stored ? Record.Empty : read.IsOutline ? stored.Record : RecordCodec.OutlineOf(stored.Record);
             results.Add(metadata);
-            bytes += metadata.Weight;
+            bytes += metadata.EstimatedSize;
             if (bytes > MaxPageBytes) break;
         }
 
@@ -44,7 +44,7 @@ internal static class IndexReader
     }
 
     /// <summary>Checks the index rows of some keys against their records, and repairs any mismatch.</summary>
-    public static void Mend(INodeStore store, IndexDoubt request, Effects effects)
+    public static void Repair(INodeStore store, IndexDoubt request, Effects effects)
     {
         foreach (var (partition, key) in request.Keys)
             if (store.MendIndex(partition, key)) effects.Observe(new Observation.IndexMended(partition, key));

@@ -41,7 +41,7 @@ public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemo
 public readonly record struct IndexRow(IndexPlace Place, PartitionId Partition, ulong Versions, long Ends)
 {
     /// <summary>The <see cref="Versions"/> of a live set or map, which has no single record to digest.</summary>
-    internal const ulong IsListed = 1;
+    internal const ulong LiveWithoutDigest = 1;
 }
 
 /// <summary>A range of terms in a secondary index.</summary>
@@ -79,10 +79,10 @@ public static class IndexRows
     /// <param name="record">The encoded record or its version metadata.</param>
     public static ulong VersionsOf(ReadOnlySpan<byte> record)
     {
-        if (RecordCodec.SiblingsOf(record) > 1) return 0;
+        if (RecordCodec.CountSiblings(record) > 1) return 0;
         var from = new WireReader(record);
         // The values 0 and 1 are reserved.
-        return Math.Max(IndexRow.IsListed + 1, RecordCodec.DigestOfNext(ref from));
+        return Math.Max(IndexRow.LiveWithoutDigest + 1, RecordCodec.DigestOfNext(ref from));
     }
 
     /// <summary>Returns a record's index row for a term, or null if the record does not have the term.</summary>
@@ -91,7 +91,7 @@ public static class IndexRows
     /// <param name="place">The term, and the record's key.</param>
     /// <param name="partition">The key's partition.</param>
     public static IndexRow? At(ReadOnlySpan<byte> record, string field, IndexPlace place, PartitionId partition) =>
-        RecordCodec.EndOfTerm(record, field, place.Term.Span) is { } ends ? new IndexRow(place, partition, VersionsOf(record), ends) : null;
+        RecordCodec.ExpiryOfTerm(record, field, place.Term.Span) is { } ends ? new IndexRow(place, partition, VersionsOf(record), ends) : null;
 
     /// <summary>Returns a record's index rows within a range.</summary>
     public static IEnumerable<IndexRow> Of(IndexRange range, PartitionId partition, Key key, Record record)

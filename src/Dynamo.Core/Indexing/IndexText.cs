@@ -40,7 +40,7 @@ internal static class IndexText
         var all = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
         foreach (var written in terms)
         {
-            if (!IndexField.TryRead(field, written, out var term)) return IndexField.NoNumber(field, Encoding.UTF8.GetString(written));
+            if (!IndexField.TryRead(field, written, out var term)) return IndexField.InvalidIntegerMessage(field, Encoding.UTF8.GetString(written));
             all.Add(term);
         }
 

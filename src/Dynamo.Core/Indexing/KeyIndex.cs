@@ -30,7 +30,7 @@ internal static class KeyIndex
             // A value and a set may have the same name.
             if (heads.TryPeek(out var other, out var next) && next.Equals(place))
             {
-                row = row with { Versions = IndexRow.IsListed, Ends = long.MaxValue };
+                row = row with { Versions = IndexRow.LiveWithoutDigest, Ends = long.MaxValue };
                 heads.Dequeue();
                 Next(other);
             }
@@ -102,10 +102,10 @@ internal static class KeyIndex
                 if (key.UserName.Length != length || key.UserName.SequenceCompareTo(range.To.Span) > 0) yield break;
                 if (live is not null && key.IsRowOf(live)) continue;
                 live = isDeleted ? null : key.Row([]);
-                after = live?.BehindRows() ?? key;
+                after = live?.AfterRows() ?? key;
                 var name = key.UserName.ToArray();
                 if (live is not null && range.Contains(new IndexPlace(name, name)))
-                    yield return new IndexRow(new IndexPlace(name, name), partition, IndexRow.IsListed, long.MaxValue);
+                    yield return new IndexRow(new IndexPlace(name, name), partition, IndexRow.LiveWithoutDigest, long.MaxValue);
             }
         }
     }

@@ -41,7 +41,7 @@ internal sealed class LinkBarrier
 
         NodeId Counterpart(PartitionId partition, int nVal, Instant _)
         {
-            var remote = peers.Abroad!.Ring.PreferenceList(partition, nVal);
+            var remote = peers.Remote!.Ring.PreferenceList(partition, nVal);
             return remote[view.Ring.PreferenceList(partition, nVal).IndexOf(view.Self) % remote.Length];
         }
     }
@@ -57,7 +57,7 @@ internal sealed class LinkBarrier
     public bool IsComplete => _phase == Phase.Complete;
 
     /// <summary>The number of Merkle trees that remain to be compared.</summary>
-    public int TreesLeft => _comparisons.Sum(static comparisons => comparisons.Behind);
+    public int TreesLeft => _comparisons.Sum(static comparisons => comparisons.TreesLeft);
 
     /// <summary>The time at which <see cref="Advance"/> must be called.</summary>
     public Instant Deadline =>
@@ -82,7 +82,7 @@ internal sealed class LinkBarrier
     /// <summary>Completes the barrier if its keys have been delivered. Takes time linear in the send queue.</summary>
     public void Check()
     {
-        if (_phase == Phase.Draining && _sender.Since > _drainUpTo) _phase = Phase.Complete;
+        if (_phase == Phase.Draining && _sender.OldestChange > _drainUpTo) _phase = Phase.Complete;
     }
 }
 

@@ -19,7 +19,7 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     private Instant _timeoutAt;
 
     /// <summary>The number of trees that must be compared before the send queue is known to be complete.</summary>
-    public int Behind => _behind.Count;
+    public int TreesLeft => _behind.Count;
 
     /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
     public Instant Deadline => _exchange is not null ? _timeoutAt : _byDueTime.Count > 0 ? _byDueTime.Min.Due : Instant.Never;
@@ -44,20 +44,20 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     public void Assign(SortedSet<(int Partition, int NVal)> trees, Instant now)
     {
         foreach (var pair in _due.Keys.Where(pair => !trees.Contains(pair)).ToList()) Unassign(pair);
-        foreach (var pair in trees.Where(pair => !_due.ContainsKey(pair))) Hurry(pair, now);
+        foreach (var pair in trees.Where(pair => !_due.ContainsKey(pair))) Expedite(pair, now);
     }
 
     /// <summary>Schedules all trees for immediate comparison.</summary>
-    public void HurryAll(Instant now)
+    public void ExpediteAll(Instant now)
     {
-        foreach (var pair in _due.Keys.ToList()) Hurry(pair, now);
+        foreach (var pair in _due.Keys.ToList()) Expedite(pair, now);
     }
 
     /// <summary>Schedules a partition for comparison, after the sender's full queue rejected one of its keys.</summary>
-    public void Hurry(PartitionId partition, Instant now)
+    public void Expedite(PartitionId partition, Instant now)
     {
         for (var nVal = 1; nVal <= BucketProperties.MaxNVal; nVal++)
-            if (_due.ContainsKey((partition.Index, nVal))) Hurry((partition.Index, nVal), now + LinkPeers.Again);
+            if (_due.ContainsKey((partition.Index, nVal))) Expedite((partition.Index, nVal), now + LinkPeers.RetryDelay);
     }
 
     /// <summary>Handles a response from a local or remote replica.</summary>
@@ -75,9 +75,9 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
         while (_exchange is null && _byDueTime.Count > 0 && _byDueTime.Min is var (due, partition, nVal) && due <= now)
         {
             var peer = ChoosePeer(new PartitionId(partition), nVal, now);
-            Schedule((partition, nVal), peer.IsNone ? now + LinkPeers.Again : Instant.Never);
+            Schedule((partition, nVal), peer.IsNone ? now + LinkPeers.RetryDelay : Instant.Never);
             if (peer.IsNone) continue;
-            _exchange = new SyncExchange(self, new SyncPair(new PartitionId(partition), nVal + ReplicaTrees.OfLinked, peer), nextId);
+            _exchange = new SyncExchange(self, new SyncPair(new PartitionId(partition), nVal + ReplicaTrees.LinkedOffset, peer), nextId);
             _timeoutAt = now + LinkPeers.Timeout;
             _exchange.Start(effects);
         }
@@ -101,11 +101,11 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
         {
             // A key that exists only in the remote cluster is found by that cluster's own comparison.
             if (exchange.TakeNext(effects) is not { } key) continue;
-            if (sender.TryAdd(new KeyIn(exchange.Pair.Partition, key), now, SendsUnconditionally)) hasQueued = true;
-            else Hurry(exchange.Pair.Partition, now);
+            if (sender.TryAdd(new PartitionedKey(exchange.Pair.Partition, key), now, SendsUnconditionally)) hasQueued = true;
+            else Expedite(exchange.Pair.Partition, now);
         }
 
-        if (now >= _timeoutAt || peers.IsAway(exchange.Pair.Peer)) exchange.TimeOut();
+        if (now >= _timeoutAt || peers.IsUnreachable(exchange.Pair.Peer)) exchange.TimeOut();
         if (exchange.End is { } end) OnExchangeEnded(exchange.Pair, end, now);
         return hasQueued;
     }
@@ -113,15 +113,15 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     private void OnExchangeEnded(SyncPair compared, SyncEnd end, Instant now)
     {
         _exchange = null;
-        if (end == SyncEnd.Failed) peers.OnSilent(compared.Peer, now);
-        var pair = (compared.Partition.Index, compared.NVal - ReplicaTrees.OfLinked);
+        if (end == SyncEnd.Failed) peers.MarkUnresponsive(compared.Peer, now);
+        var pair = (compared.Partition.Index, compared.NVal - ReplicaTrees.LinkedOffset);
         // The tree has been reassigned to another node, or rescheduled in the meantime.
         if (!_due.TryGetValue(pair, out var due) || due != Instant.Never) return;
-        Schedule(pair, end != SyncEnd.Done ? now + LinkPeers.Again : every > TimeSpan.Zero ? now + every : Instant.Never);
+        Schedule(pair, end != SyncEnd.Done ? now + LinkPeers.RetryDelay : every > TimeSpan.Zero ? now + every : Instant.Never);
         if (end == SyncEnd.Done) _behind.Remove(pair);
     }
 
-    private void Hurry((int Partition, int NVal) pair, Instant due)
+    private void Expedite((int Partition, int NVal) pair, Instant due)
     {
         Schedule(pair, Instant.Min(due, _due.GetValueOrDefault(pair, Instant.Never)));
         _behind.Add(pair);

@@ -7,23 +7,23 @@ internal sealed class LinkPeers
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The delay before a failed operation is retried.</summary>
-    public static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The time for which a failed node is avoided and the remote cluster's status is valid.</summary>
-    public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan SuspicionTime = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MinFailoverTimeout = TimeSpan.FromMilliseconds(250);
     private readonly SortedDictionary<NodeId, Instant> _silent = [];
     private TimeSpan? _roundTrip;
 
     /// <summary>The remote cluster's latest status, or null if no node has reported it recently.</summary>
-    public Abroad? Abroad { get; set; }
+    public RemoteCluster? Remote { get; set; }
 
     /// <summary>The wait for a response before the request is retried at another owner.</summary>
     public TimeSpan FailoverTimeout => MinFailoverTimeout + ((_roundTrip ?? TimeSpan.Zero) * 2);
 
     /// <summary>Records a response and its round-trip time.</summary>
-    public void OnHeard(NodeId node, TimeSpan roundTrip)
+    public void OnResponse(NodeId node, TimeSpan roundTrip)
     {
         _silent.Remove(node);
         if (roundTrip < TimeSpan.Zero) return;
@@ -33,20 +33,20 @@ internal sealed class LinkPeers
     }
 
     /// <summary>Records that a node failed a request or did not respond.</summary>
-    public void OnSilent(NodeId node, Instant now) => _silent[node] = now + Silence;
+    public void MarkUnresponsive(NodeId node, Instant now) => _silent[node] = now + SuspicionTime;
 
     /// <summary>Returns whether a node has recently failed a request or not responded.</summary>
-    public bool IsSilent(NodeId node, Instant now) => _silent.GetValueOrDefault(node) > now;
+    public bool IsUnresponsive(NodeId node, Instant now) => _silent.GetValueOrDefault(node) > now;
 
     /// <summary>Returns whether the remote cluster reports a node as unreachable or no longer a member.</summary>
-    public bool IsAway(NodeId node) =>
-        Abroad is { } abroad && (abroad.Away.Contains(node) || !abroad.Ring.Nodes.Contains(node));
+    public bool IsUnreachable(NodeId node) =>
+        Remote is { } abroad && (abroad.Unreachable.Contains(node) || !abroad.Ring.Nodes.Contains(node));
 
     /// <summary>Returns a random responsive node, or null if none is known.</summary>
     public NodeId? Any(Prng random, Instant now)
     {
-        if (Abroad is null) return null;
-        List<NodeId> nodes = [.. Abroad.Ring.Nodes.ToArray().Where(node => !IsAway(node) && !IsSilent(node, now))];
+        if (Remote is null) return null;
+        List<NodeId> nodes = [.. Remote.Ring.Nodes.ToArray().Where(node => !IsUnreachable(node) && !IsUnresponsive(node, now))];
         return nodes.Count == 0 ? null : nodes[random.Below(nodes.Count)];
     }
 
@@ -54,10 +54,10 @@ internal sealed class LinkPeers
     public NodeId Owner(PartitionId partition, int nVal, Instant now)
     {
         NodeId first = default;
-        foreach (var node in Abroad!.Ring.PreferenceList(partition, nVal))
+        foreach (var node in Remote!.Ring.PreferenceList(partition, nVal))
         {
-            if (Abroad.Away.Contains(node)) continue;
-            if (!IsSilent(node, now)) return node;
+            if (Remote.Unreachable.Contains(node)) continue;
+            if (!IsUnresponsive(node, now)) return node;
             if (first.IsNone) first = node;
         }
 

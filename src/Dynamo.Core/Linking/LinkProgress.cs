@@ -44,7 +44,7 @@ public sealed record LinkStanding(ImmutableArray<string> Addresses)
         {
             Progress = progress,
             Behind = behind,
-            Buckets = Agreement.Of(view.Buckets),
-            RemoteUnreachable = view.Abroad is { } remote ? [.. remote.Away.Select(Abroad.OwnNameOf)] : [],
+            Buckets = LinkCompatibility.Of(view.Buckets),
+            RemoteUnreachable = view.RemoteCluster is { } remote ? [.. remote.Unreachable.Select(RemoteCluster.UnqualifiedNameOf)] : [],
         };
 }

@@ -51,7 +51,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     public int Queued => _queued.Count;
 
     /// <summary>The time of the oldest unreplicated change, or <see cref="Instant.Never"/> if there is none.</summary>
-    public Instant Since => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
+    public Instant OldestChange => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
 
     /// <summary>A sentence fragment about a key that was rejected or keeps failing, or "" if there is none.</summary>
     public string Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
@@ -68,7 +68,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <param name="key">The key.</param>
     /// <param name="now">The current time.</param>
     /// <param name="unconditionally">Whether to send the record even if the remote owner reports having it.</param>
-    public bool TryAdd(KeyIn key, Instant now, bool unconditionally = false)
+    public bool TryAdd(PartitionedKey key, Instant now, bool unconditionally = false)
     {
         if (now > LastAdded) LastAdded = now;
         if (_keys.TryGetValue(key.Key, out var known))
@@ -87,17 +87,17 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     }
 
     /// <summary>Returns true, once, when a skipped bucket has become compatible and must be compared again.</summary>
-    public bool TakeAgreed(ClusterView view) => _skippedBuckets.RemoveWhere(bucket => peers.Abroad!.Agrees(view, bucket)) > 0;
+    public bool TakeCompatibleBuckets(ClusterView view) => _skippedBuckets.RemoveWhere(bucket => peers.Remote!.IsCompatible(view, bucket)) > 0;
 
     /// <summary>Handles a remote owner's version metadata, which may cover only some of the queried keys.</summary>
-    public void OnOutlines(OutlineGetReply reply, Instant now)
+    public void OnVersionMetadata(OutlineGetReply reply, Instant now)
     {
         if (!_queries.Remove(reply.Id, out var query)) return;
-        if (reply.Failed) peers.OnSilent(query.Owner, now);
+        if (reply.Failed) peers.MarkUnresponsive(query.Owner, now);
         for (var i = 0; i < query.Keys.Count; i++)
         {
             if (reply.Failed) Failed(query.Keys[i], $"{query.Owner} cannot read its store.", isRejected: false, now);
-            else if (i < reply.Outlines.Length) _ready.Enqueue((query.Keys[i], query.Owner, reply.Outlines[i]));
+            else if (i < reply.Metadata.Length) _ready.Enqueue((query.Keys[i], query.Owner, reply.Metadata[i]));
             else Queue(query.Keys[i]);
         }
     }
@@ -114,12 +114,12 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>Requeues the keys of requests that timed out or whose destination is unreachable.</summary>
     public void RetryTimedOut(Instant now)
     {
-        var queries = _queries.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
-        var records = _sent.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsAway(pair.Value.Owner)).ToList();
+        var queries = _queries.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsUnreachable(pair.Value.Owner)).ToList();
+        var records = _sent.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsUnreachable(pair.Value.Owner)).ToList();
         foreach (var (id, query) in queries)
         {
             _queries.Remove(id);
-            peers.OnSilent(query.Owner, now);
+            peers.MarkUnresponsive(query.Owner, now);
             query.Keys.ForEach(Queue);
         }
 
@@ -127,7 +127,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         {
             _sent.Remove(id);
             _bytesInFlight -= sent.Bytes;
-            peers.OnSilent(sent.Owner, now);
+            peers.MarkUnresponsive(sent.Owner, now);
             Queue(sent.Key);
         }
 
@@ -180,7 +180,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     private void Failed(PendingKey key, string error, bool isRejected, Instant now)
     {
         (key.Failure, key.IsRejected) = (error, isRejected);
-        var pause = LinkPeers.Again * Math.Min(++key.Failures, MaxBackoffFactor);
+        var pause = LinkPeers.RetryDelay * Math.Min(++key.Failures, MaxBackoffFactor);
         Delay(key, now + (isRejected && key.ChangedAt == Instant.Never ? RetryAfterRejection : pause));
     }
 
@@ -203,14 +203,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         {
             if (DropIfNotReplicable(key, view)) continue;
             var owner = peers.Owner(key.Target.Partition, view.PropertiesOf(key.Target.Key.Bucket).NVal, now);
-            if (owner.IsNone) Delay(key, now + LinkPeers.Again);
+            if (owner.IsNone) Delay(key, now + LinkPeers.RetryDelay);
             else if (!groups.TryAdd(owner, [key])) groups[owner].Add(key);
         }
 
         foreach (var (owner, keys) in groups)
         {
             var id = nextId();
-            var query = new Query(owner, keys, now, CanFailOver: !peers.IsSilent(owner, now));
+            var query = new Query(owner, keys, now, CanFailOver: !peers.IsUnresponsive(owner, now));
             _queries.Add(id, query);
             _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(query));
             effects.Send(owner, new OutlineGet(id, keys.Select(static key => key.Target).ToImmutableArray()));
@@ -221,7 +221,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     {
         var bucket = key.Target.Key.Bucket;
         var isLocalOnly = !view.PropertiesOf(bucket).Replicate;
-        if (!isLocalOnly && peers.Abroad!.Agrees(view, bucket)) return false;
+        if (!isLocalOnly && peers.Remote!.IsCompatible(view, bucket)) return false;
         if (!isLocalOnly) _skippedBuckets.Add(bucket);
         return _keys.Remove(key.Target.Key);
     }
@@ -232,7 +232,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         key.ChangedAt = Instant.Never;
         var read = Read(key.Target, key.IsUnconditional ? Record.Empty : remote, out var isUpToDate);
         if (isUpToDate) Done(key);
-        else if (read.Stored is not { Record: var record }) Delay(key, now + LinkPeers.Again);
+        else if (read.Stored is not { Record: var record }) Delay(key, now + LinkPeers.RetryDelay);
         // A version that is not durable could be lost, and its dot issued again.
         else if (read.Queued) Delay(key, now + DurabilityPollDelay);
         else Send(key, Destination(key, to, view, now), record, now, effects);
@@ -241,14 +241,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     // The owner that returned the version metadata may have failed since.
     private NodeId Destination(PendingKey key, NodeId owner, ClusterView view, Instant now)
     {
-        if (!peers.IsSilent(owner, now)) return owner;
+        if (!peers.IsUnresponsive(owner, now)) return owner;
         var other = peers.Owner(key.Target.Partition, view.PropertiesOf(key.Target.Key.Bucket).NVal, now);
         return other.IsNone ? owner : other;
     }
 
     // Large values are read only if the remote owner lacks them. A store failure must not abort the step: the other
     // keys would remain marked as sent, while their messages would be discarded.
-    private StoreRead Read(KeyIn key, Record remote, out bool isUpToDate)
+    private StoreRead Read(PartitionedKey key, Record remote, out bool isUpToDate)
     {
         isUpToDate = false;
         try
@@ -273,7 +273,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
 
         var id = nextId();
-        var sent = new Sent(key, to, record.Weight, now, CanFailOver: !peers.IsSilent(to, now));
+        var sent = new Sent(key, to, record.EstimatedSize, now, CanFailOver: !peers.IsUnresponsive(to, now));
         _sent.Add(id, sent);
         _bytesInFlight += sent.Bytes;
         _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(sent));
@@ -293,9 +293,9 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
 
     private readonly record struct Sent(PendingKey Key, NodeId Owner, long Bytes, Instant At, bool CanFailOver);
 
-    private sealed class PendingKey(KeyIn key)
+    private sealed class PendingKey(PartitionedKey key)
     {
-        public KeyIn Target { get; } = key;
+        public PartitionedKey Target { get; } = key;
 
         /// <summary>The time of the first change that the remote cluster may lack.</summary>
         public Instant Since { get; set; }

@@ -13,7 +13,7 @@ namespace Dynamo.Core;
 /// <param name="nextId">Generates request ids.</param>
 /// <param name="send">Queues a key that the local node must replicate itself.</param>
 internal sealed class LinkStandby(
-    NodeId self, NodeSettings settings, INodeStore store, Func<RequestId> nextId, Action<KeyIn, Instant> send)
+    NodeId self, NodeSettings settings, INodeStore store, Func<RequestId> nextId, Action<PartitionedKey, Instant> send)
 {
     // Keys that are dropped early are still found by the Merkle tree comparison that follows a failure.
     private const int MaxKeysPerSender = 50_000;
@@ -29,7 +29,7 @@ internal sealed class LinkStandby(
     public Instant Deadline { get; private set; } = Instant.Never;
 
     /// <summary>Queues a locally written key if this node is its sender, and holds it on standby otherwise.</summary>
-    public void Add(KeyIn key, ClusterView view, Instant now)
+    public void Add(PartitionedKey key, ClusterView view, Instant now)
     {
         var sender = SenderOf(key, view, now);
         if (sender == self)
@@ -50,7 +50,7 @@ internal sealed class LinkStandby(
     {
         if (!_watches.TryGetValue(from, out var watch) || watch.InFlight is not { } probe || probe.Id != reply.Id)
             return false;
-        if (reply.Failed || (reply.Outlines is [var outline] && !outline.Clock.Descends(probe.Expected)))
+        if (reply.Failed || (reply.Metadata is [var outline] && !outline.Clock.Descends(probe.Expected)))
         {
             Suspect(from, view, now);
             return true;
@@ -76,7 +76,7 @@ internal sealed class LinkStandby(
         Deadline = _watches.Count == 0 ? Instant.Never : _watches.Values.Min(static watch => watch.Due);
     }
 
-    private NodeId SenderOf(KeyIn key, ClusterView view, Instant now)
+    private NodeId SenderOf(PartitionedKey key, ClusterView view, Instant now)
     {
         foreach (var node in view.Ring.PreferenceList(key.Partition, view.PropertiesOf(key.Key.Bucket).NVal))
             if (view.IsReachable(node) && _suspectedUntil.GetValueOrDefault(node) <= now) return node;
@@ -97,12 +97,12 @@ internal sealed class LinkStandby(
         var probe = new Probe(nextId(), now, watch.Sample?.Clock ?? VersionVector.Empty);
         effects.Send(node, new OutlineGet(probe.Id, watch.Sample is { } sample ? [sample.Key] : []));
         watch.InFlight = probe;
-        watch.Due = now + (settings.ReplicaTimeout / 2) + (view.WayTo(node) * Way.TimeoutFactor);
+        watch.Due = now + (settings.ReplicaTimeout / 2) + (view.WayTo(node) * RoundTripEstimator.TimeoutFactor);
         watch.Sample = watch.Unsampled is { } key ? (key, LocalClock(key)) : null;
         watch.Unsampled = null;
     }
 
-    private VersionVector LocalClock(KeyIn key)
+    private VersionVector LocalClock(PartitionedKey key)
     {
         try
         {
@@ -119,7 +119,7 @@ internal sealed class LinkStandby(
     private sealed class Watch
     {
         /// <summary>The keys held for one sender, oldest first.</summary>
-        public Queue<(KeyIn Key, Instant At)> Keys { get; } = new();
+        public Queue<(PartitionedKey Key, Instant At)> Keys { get; } = new();
 
         /// <summary>The probe that awaits its response, if any.</summary>
         public Probe? InFlight { get; set; }
@@ -128,9 +128,9 @@ internal sealed class LinkStandby(
         public Instant Due { get; set; }
 
         /// <summary>The latest key added since the last probe.</summary>
-        public KeyIn? Unsampled { get; set; }
+        public PartitionedKey? Unsampled { get; set; }
 
         /// <summary>The write that the next probe expects the sender to have.</summary>
-        public (KeyIn Key, VersionVector Clock)? Sample { get; set; }
+        public (PartitionedKey Key, VersionVector Clock)? Sample { get; set; }
     }
 }

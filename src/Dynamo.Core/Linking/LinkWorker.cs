@@ -47,16 +47,16 @@ internal sealed class LinkWorker
     /// <summary>This node's replication backlog, or null if there is no link.</summary>
     public LinkProgress? Progress => _link is null ? null : new LinkProgress(_link.Name)
     {
-        Problem = _peers.Abroad is not { } remote ? $"No node of {_link.Name} is responding."
+        Problem = _peers.Remote is not { } remote ? $"No node of {_link.Name} is responding."
             : remote.Problem.Length > 0 ? remote.Problem
             : _sender.Failure is { Length: > 0 } failure ? $"{_link.Name} does not accept {failure}"
             : "",
         Keys = _sender.Count,
-        Pairs = _comparisons.Behind,
-        Since = _sender.Since,
+        Pairs = _comparisons.TreesLeft,
+        Since = _sender.OldestChange,
     };
 
-    private bool IsOpen => _peers.Abroad is { IsOpen: true };
+    private bool IsOpen => _peers.Remote is { IsOpen: true };
 
     private Instant SendingDeadline => !IsOpen ? Instant.Never
         : Instant.Min(Instant.Min(_sender.Deadline, _comparisons.Deadline), _barrier?.Deadline ?? Instant.Never);
@@ -102,7 +102,7 @@ internal sealed class LinkWorker
 
                 break;
             case OutlineGetReply reply when IsOwn(reply.Id):
-                if (_view is not null && !_standby.OnReply(from, reply, _view, now)) _sender.OnOutlines(reply, now);
+                if (_view is not null && !_standby.OnReply(from, reply, _view, now)) _sender.OnVersionMetadata(reply, now);
                 break;
             case ForwardReply reply when IsOwn(reply.Id):
                 _sender.OnMerged(reply, now);
@@ -128,9 +128,9 @@ internal sealed class LinkWorker
         if (now >= _pollAt)
         {
             _pollAt = now + _settings.GossipEvery;
-            if (now > _heardAt + LinkPeers.Silence) SetRemoteCluster(null, effects);
-            var target = _peers.Any(_random, now) ?? Abroad.Anybody(_link);
-            effects.Send(target, new AbroadAsk(NextId(), _peers.Abroad?.RingDigest ?? 0, SettingsDigestOf(_view), now));
+            if (now > _heardAt + LinkPeers.SuspicionTime) SetRemoteCluster(null, effects);
+            var target = _peers.Any(_random, now) ?? RemoteCluster.AnyNode(_link);
+            effects.Send(target, new AbroadAsk(NextId(), _peers.Remote?.RingDigest ?? 0, SettingsDigestOf(_view), now));
             _sender.RetryTimedOut(now);
         }
 
@@ -159,18 +159,18 @@ internal sealed class LinkWorker
 
     private static bool HasMovedKeys(ClusterView before, ClusterView after) =>
         !ReferenceEquals(before.Ring, after.Ring) || (!ReferenceEquals(before.Buckets, after.Buckets)
-            && after.Buckets.MovedSince(before.Buckets)?.Any() != false);
+            && after.Buckets.TreeChangesSince(before.Buckets)?.Any() != false);
 
     private string? BarrierObstacle()
     {
         if (_link is null || _view is not { } view)
             return "The cluster is not linked, or not every node knows of the latest change to the link.";
-        if (_peers.Abroad is not { Problem.Length: 0 } remote) return Progress!.Problem;
+        if (_peers.Remote is not { Problem.Length: 0 } remote) return Progress!.Problem;
         if (view.Everybody.FirstOrDefault(node => !view.IsReachable(node)) is { IsNone: false } unreachable)
             return $"{unreachable} is unreachable, and may hold writes that no other node has.";
         if (!IsSettled(view)) return "A membership change is in progress.";
-        if (remote.Away is [var unreachableRemote, ..]) return $"{Abroad.OwnNameOf(unreachableRemote)} of {_link.Name} is unreachable.";
-        if (!remote.IsAtRest) return $"A membership change is in progress in {_link.Name}.";
+        if (remote.Unreachable is [var unreachableRemote, ..]) return $"{RemoteCluster.UnqualifiedNameOf(unreachableRemote)} of {_link.Name} is unreachable.";
+        if (!remote.IsStable) return $"A membership change is in progress in {_link.Name}.";
         return _sender.HasSkippedKeys ? $"The properties of a bucket differ in {_link.Name}." : null;
     }
 
@@ -186,9 +186,9 @@ internal sealed class LinkWorker
 
     private RequestId NextId() => new(++_nextId);
 
-    private void Enqueue(KeyIn key, Instant now)
+    private void Enqueue(PartitionedKey key, Instant now)
     {
-        if (!_sender.TryAdd(key, now)) _comparisons.Hurry(key.Partition, now);
+        if (!_sender.TryAdd(key, now)) _comparisons.Expedite(key.Partition, now);
     }
 
     private void OnComparisonReply(NodeId from, RequestId id, Message reply, Instant now, Effects effects)
@@ -214,7 +214,7 @@ internal sealed class LinkWorker
 
     private ulong SettingsDigestOf(ClusterView view)
     {
-        if (!ReferenceEquals(_digestedBuckets, view.Buckets)) (_digestedBuckets, _settingsDigest) = (view.Buckets, Agreement.DigestOf(view));
+        if (!ReferenceEquals(_digestedBuckets, view.Buckets)) (_digestedBuckets, _settingsDigest) = (view.Buckets, LinkCompatibility.DigestOf(view));
         return _settingsDigest;
     }
 
@@ -228,48 +228,48 @@ internal sealed class LinkWorker
         {
             IsSettled = IsSettled(view),
             Partitions = view.Ring.PartitionCount,
-            Properties = ask.Agreement == SettingsDigestOf(view) ? null : view.Properties,
+            Properties = ask.SettingsDigest == SettingsDigestOf(view) ? null : view.Properties,
             ContextKeys = _contexts().Keys(),
-            Asked = ask.Shown,
-            Shown = now,
+            RequestedAt = ask.SentAt,
+            RespondedAt = now,
         };
     }
 
     private void OnStatus(NodeId from, AbroadIs status, Instant now, Effects effects)
     {
         if (_link is not { } link || _view is not { } view) return;
-        if (!from.Name.StartsWith(Abroad.Anybody(link).Name, StringComparison.Ordinal)) return;
+        if (!from.Name.StartsWith(RemoteCluster.AnyNode(link).Name, StringComparison.Ordinal)) return;
         _heardAt = now;
-        _peers.OnHeard(from, now - status.Asked);
-        var known = _peers.Abroad;
+        _peers.OnResponse(from, now - status.RequestedAt);
+        var known = _peers.Remote;
         var ring = known?.RingDigest == status.RingDigest ? known.Ring : RingOf(link, status);
         // The ring is invalid, or was omitted because the request named a ring that is no longer cached.
         if (ring is null) return;
         var buckets = status.Properties is { } entries ? PropertyTable.Of(entries) : view.Buckets;
         var obstacle = link.IsPaused ? $"The link is paused: run 'dynamo link resume {link.Name}' to resume it."
-            : Agreement.ComparePartitions(view.Ring.PartitionCount, link.Name, status.Partitions) is { Length: > 0 } mismatch ? mismatch
+            : LinkCompatibility.ComparePartitions(view.Ring.PartitionCount, link.Name, status.Partitions) is { Length: > 0 } mismatch ? mismatch
             : CheckClockSkew(status, now);
-        var remote = new Abroad(link, ring, status.RingDigest, buckets)
+        var remote = new RemoteCluster(link, ring, status.RingDigest, buckets)
         {
-            IsAtRest = status.IsSettled && status.Away.IsEmpty,
-            Away = [.. status.Away.Select(node => Abroad.NameOf(link, node))],
+            IsStable = status.IsSettled && status.Unreachable.IsEmpty,
+            Unreachable = [.. status.Unreachable.Select(node => RemoteCluster.QualifiedNameOf(link, node))],
             ContextKeys = status.ContextKeys,
             IsOpen = obstacle.Length == 0,
-            Problem = obstacle.Length > 0 ? obstacle : Agreement.Compare(view.Buckets, link.Name, buckets),
+            Problem = obstacle.Length > 0 ? obstacle : LinkCompatibility.Compare(view.Buckets, link.Name, buckets),
         };
         if (known?.ContextKeys.Span.SequenceEqual(status.ContextKeys.Span) != true)
-            effects.Write(new WriteId(++_nextId), [ContextsAbroad.Keep(link, status.ContextKeys)]);
+            effects.Write(new WriteId(++_nextId), [RemoteContextKeys.Save(link, status.ContextKeys)]);
         SetRemoteCluster(remote, effects);
-        if (!_sender.TakeAgreed(view) && known?.RingDigest == status.RingDigest) return;
-        _comparisons.HurryAll(now);
+        if (!_sender.TakeCompatibleBuckets(view) && known?.RingDigest == status.RingDigest) return;
+        _comparisons.ExpediteAll(now);
         _barrier = null;
     }
 
     private string CheckClockSkew(AbroadIs status, Instant now)
     {
         // The estimate can be off by half the round-trip time.
-        var oneWay = (now - status.Asked) / 2;
-        var difference = (status.Shown - status.Asked - oneWay).Duration();
+        var oneWay = (now - status.RequestedAt) / 2;
+        var difference = (status.RespondedAt - status.RequestedAt - oneWay).Duration();
         return difference <= _settings.MaxClockSkew + oneWay ? ""
             : $"The clocks of the two clusters differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} s are allowed.";
     }
@@ -278,14 +278,14 @@ internal sealed class LinkWorker
     {
         if (status.Owners.IsEmpty || !PartitionId.IsValidCount(status.Owners.Length)) return null;
         if (status.Owners.Any(owner => owner >= status.Members.Length)) return null;
-        ImmutableArray<NodeId> names = [.. status.Members.Select(node => Abroad.NameOf(link, node))];
+        ImmutableArray<NodeId> names = [.. status.Members.Select(node => RemoteCluster.QualifiedNameOf(link, node))];
         return new Ring(names.Select(static node => new RingMember(node)), [.. status.Owners.Select(owner => names[owner])]);
     }
 
-    private void SetRemoteCluster(Abroad? remote, Effects effects)
+    private void SetRemoteCluster(RemoteCluster? remote, Effects effects)
     {
-        var isSame = Equals(remote, _peers.Abroad);
-        _peers.Abroad = remote;
+        var isSame = Equals(remote, _peers.Remote);
+        _peers.Remote = remote;
         if (!isSame) effects.Send(_self, new AbroadSeen(remote));
     }
 }

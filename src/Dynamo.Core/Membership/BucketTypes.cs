@@ -43,7 +43,7 @@ public static class BucketTypes
         new(TypedBucket.Default, propertiesOf(TypedBucket.OfType(TypedBucket.Default)), IsActive: true);
 
     /// <summary>Returns the error message for a type that does not exist or is not active.</summary>
-    internal static string Unknown(string type) => $"Unknown bucket type: {type}";
+    internal static string UnknownTypeMessage(string type) => $"Unknown bucket type: {type}";
 
     /// <summary>Returns why a type cannot be created, or "" if it can. An inactive type may be recreated.</summary>
     /// <param name="type">The unvalidated name.</param>
@@ -55,11 +55,11 @@ public static class BucketTypes
         : "";
 
     /// <summary>Returns a rejection if the request names a type that is not active, or null otherwise.</summary>
-    internal static Outcome? Refuse(ClientRequest request, ClusterView view)
+    internal static Outcome? Reject(ClientRequest request, ClusterView view)
     {
-        var bucket = DataBucket.Bare(BucketOf(request));
+        var bucket = DataBucket.WithoutMarker(BucketOf(request));
         return TypedBucket.IsTyped(bucket) && !IsActive(bucket, view.Properties)
-            ? new BadRequest(Unknown(TypedBucket.TypeOf(bucket)))
+            ? new BadRequest(UnknownTypeMessage(TypedBucket.TypeOf(bucket)))
             : null;
     }
 
@@ -81,17 +81,17 @@ public static class BucketTypes
 
     /// <summary>Returns why the properties of a bucket, type or activation cannot be set, or null.</summary>
     /// <remarks>Null <paramref name="properties"/> request a reset.</remarks>
-    internal static string? Refuse(
+    internal static string? Reject(
         string bucket, BucketProperties? properties, RingState rings, ImmutableSortedDictionary<string, PropertyEntry> known)
     {
-        if (!TypedBucket.IsTyped(bucket)) return properties?.DataType is null ? null : DataTypes.IsOfTypes;
+        if (!TypedBucket.IsTyped(bucket)) return properties?.DataType is null ? null : DataTypes.RequiresBucketTypeMessage;
         if (rings.FormatLevel < Level)
-            return $"Bucket types cannot be created until every member runs a version that supports them{rings.UnsaidSuffix}";
+            return $"Bucket types cannot be created until every member runs a version that supports them{rings.PendingUpgradeSuffix}";
         var type = TypedBucket.TypeOf(bucket);
         if (type == TypedBucket.Default)
         {
-            return rings.FormatLevel < DataTypes.Level ? $"The default bucket type cannot be changed until every member runs a version that supports this{rings.UnsaidSuffix}"
-                : properties?.DataType is not null ? DataTypes.IsOfTypes : null;
+            return rings.FormatLevel < DataTypes.Level ? $"The default bucket type cannot be changed until every member runs a version that supports this{rings.PendingUpgradeSuffix}"
+                : properties?.DataType is not null ? DataTypes.RequiresBucketTypeMessage : null;
         }
 
         if (TypedBucket.IsActivation(bucket))
@@ -100,13 +100,13 @@ public static class BucketTypes
         {
             return properties is null
                 ? $"The bucket type {type} cannot be reset or deleted; change its properties instead."
-                : properties.DataType is not null && DataTypes.NotYet(rings) is { } notYet ? notYet
+                : properties.DataType is not null && DataTypes.UnsupportedReason(rings) is { } notYet ? notYet
                 : IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType
                     ? $"The data type of {type} cannot be changed after activation."
                 : null;
         }
 
-        return IsActive(bucket, known) ? null : Unknown(type);
+        return IsActive(bucket, known) ? null : UnknownTypeMessage(type);
     }
 
     private static bool IsActive(string bucket, ImmutableSortedDictionary<string, PropertyEntry> known) =>

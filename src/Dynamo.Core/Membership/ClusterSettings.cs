@@ -27,9 +27,9 @@ internal static class ClusterSettings
     private const int Level = 1;
 
     /// <summary>Returns an error if this is the settings bucket and the protocol level is too low, or null.</summary>
-    public static string? Refuse(string bucket, RingState rings) =>
+    public static string? Reject(string bucket, RingState rings) =>
         bucket != Bucket || rings.FormatLevel >= Level ? null
-        : $"Cluster settings cannot be changed until every member runs a version that supports them{rings.UnsaidSuffix}";
+        : $"Cluster settings cannot be changed until every member runs a version that supports them{rings.PendingUpgradeSuffix}";
 
     /// <summary>Decodes the meaning of '+' from the properties of the settings bucket.</summary>
     public static PlusInKeys PlusOf(BucketProperties properties) =>

@@ -9,20 +9,20 @@ namespace Dynamo.Core;
 ///   digest:  bits 0..15 supported level   16..31 active level   32 wants a reply   33..63 history
 /// </code>
 /// </remarks>
-/// <param name="Known">The highest level that the sender supports.</param>
-/// <param name="Begun">The active level: one that every member has announced support for.</param>
+/// <param name="Supported">The highest level that the sender supports.</param>
+/// <param name="Active">The active level: one that every member has announced support for.</param>
 /// <param name="WantsReply">Whether the sender requests the receiver's levels.</param>
-/// <param name="History">The <see cref="MarkOf"/> of the sender's history, which identifies its member set.</param>
-internal readonly record struct FormatLevel(int Known, int Begun, bool WantsReply, uint History)
+/// <param name="HistoryFingerprint">The <see cref="FingerprintOf"/> of the sender's history, which identifies its member set.</param>
+internal readonly record struct FormatLevel(int Supported, int Active, bool WantsReply, uint HistoryFingerprint)
 {
     /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 5;
 
     /// <summary>Returns a 31-bit fingerprint of a membership history.</summary>
-    public static uint MarkOf(MembershipHistory history) => (uint)(history.Digest >> 33);
+    public static uint FingerprintOf(MembershipHistory history) => (uint)(history.Digest >> 33);
 
     public MembershipDigest ToMessage() =>
-        new("", (uint)Known | ((ulong)Begun << 16) | (WantsReply ? 1UL << 32 : 0) | ((ulong)History << 33));
+        new("", (uint)Supported | ((ulong)Active << 16) | (WantsReply ? 1UL << 32 : 0) | ((ulong)HistoryFingerprint << 33));
 
     /// <summary>Attempts to decode an announcement; returns false for an ordinary membership digest.</summary>
     public static bool TryRead(MembershipDigest message, out FormatLevel announcement)

@@ -37,7 +37,7 @@ public sealed record Founding
     public string ClusterId { get; }
 
     /// <summary><see cref="TargetNVal"/>, capped at <see cref="Placement.MaxTargetN"/>.</summary>
-    internal int Spread => Math.Min(TargetNVal, Placement.MaxTargetN);
+    internal int PlacementNVal => Math.Min(TargetNVal, Placement.MaxTargetN);
 
     /// <summary>Attempts to create a configuration; on failure, <paramref name="error"/> gives the reason.</summary>
     public static bool TryCreate(
@@ -70,7 +70,7 @@ public sealed record Founding
     }
 
     /// <summary>Computes the initial ring, which is the same on every node.</summary>
-    public Ring ToRing() => new(Members, Placement.Assign(Members, PartitionCount, Spread, []).Owners);
+    public Ring ToRing() => new(Members, Placement.Assign(Members, PartitionCount, PlacementNVal, []).Owners);
 
     /// <inheritdoc/>
     public bool Equals(Founding? other) => other is not null && ClusterId == other.ClusterId;
@@ -132,7 +132,7 @@ internal sealed record PlacedRing(Ring Ring, ImmutableArray<PlacementViolation> 
 /// <param name="Members">The members of the ring; at least one.</param>
 /// <param name="Replaced">The replacements, in the order in which they apply.</param>
 /// <param name="SharesChanged">Whether shares must be recomputed; false if there were only replacements.</param>
-internal sealed record RingRecipe(
+internal sealed record RingDefinition(
     Founding Founding, ImmutableSortedDictionary<NodeId, RingMember> Members,
     ImmutableArray<(NodeId Old, NodeId New)> Replaced, bool SharesChanged)
 {
@@ -140,7 +140,7 @@ internal sealed record RingRecipe(
     public ClusterLink? Link { get; init; }
 
     /// <summary>Returns the inputs for the initial ring.</summary>
-    public static RingRecipe Of(Founding founding) =>
+    public static RingDefinition Of(Founding founding) =>
         new(founding, founding.Members.ToImmutableSortedDictionary(static m => m.Node, static m => m), [],
             SharesChanged: true);
 
@@ -151,12 +151,12 @@ internal sealed record RingRecipe(
         var owners = before is null ? [] : Owners(before);
         if (SharesChanged)
         {
-            var placed = Placement.Assign(members, Founding.PartitionCount, Founding.Spread, owners);
+            var placed = Placement.Assign(members, Founding.PartitionCount, Founding.PlacementNVal, owners);
             return new PlacedRing(new Ring(members, placed.Owners), placed.Violations);
         }
 
         // Skipping placement guarantees that a replacement moves no other partition.
-        var kept = new PlacementProblem(members, Founding.PartitionCount, Founding.Spread, owners);
+        var kept = new PlacementProblem(members, Founding.PartitionCount, Founding.PlacementNVal, owners);
         return new PlacedRing(new Ring(members, [.. owners]), PlacementAudit.Violations(kept, kept.Previous));
     }
 

@@ -60,28 +60,28 @@ public sealed class Gossip
     public Instant Deadline { get; private set; }
 
     /// <summary>The earliest time for the next broadcast of pending changes.</summary>
-    internal Instant TellsFrom { get; private set; }
+    internal Instant NextBroadcastAt { get; private set; }
 
     /// <summary>Sets a bucket's properties (null resets them); the request completes once locally durable.</summary>
     public RequestId Set(string bucket, BucketProperties? properties, Effects effects)
     {
         Change(bucket, properties);
-        return TellChanges(default, effects);
+        return BroadcastChanges(default, effects);
     }
 
     /// <summary>Queues a change (null resets) for the next broadcast; returns an error, or "" on success.</summary>
     internal string TryChange(string bucket, BucketProperties? properties, RingState rings)
     {
         if (rings.Absence.Length > 0) return rings.Absence;
-        if (PropertyChange.Refuse(bucket, properties, rings, Buckets) is { } error) return error;
-        Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithoutWords() : properties);
+        if (PropertyChange.Reject(bucket, properties, rings, Buckets) is { } error) return error;
+        Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
         return "";
     }
 
     /// <summary>Stores and broadcasts the pending changes; the request completes once locally durable.</summary>
-    internal RequestId TellChanges(Instant now, Effects effects)
+    internal RequestId BroadcastChanges(Instant now, Effects effects)
     {
-        TellsFrom = now + BroadcastInterval;
+        NextBroadcastAt = now + BroadcastInterval;
         var request = new RequestId(++_nextRequest);
         Persist([request], effects);
         SendEntries(_peers, _pendingBroadcast, effects);
@@ -147,7 +147,7 @@ public sealed class Gossip
 
     private void Change(string bucket, BucketProperties? properties)
     {
-        Put(bucket, new PropertyEntry(++_lamport, _self, properties) { Own = OverridesOf(bucket, properties) });
+        Put(bucket, new PropertyEntry(++_lamport, _self, properties) { Overrides = OverridesOf(bucket, properties) });
         _pendingBroadcast.Add(bucket);
     }
 
@@ -158,13 +158,13 @@ public sealed class Gossip
     }
 
     // A change carries all properties, so the overrides are the earlier ones plus those whose value it changes.
-    private OwnProperties OverridesOf(string bucket, BucketProperties? properties)
+    private PropertyOverrides OverridesOf(string bucket, BucketProperties? properties)
     {
-        if (!TypedBucket.IsTyped(bucket) || TypedBucket.IsType(bucket) || properties is null) return OwnProperties.All;
+        if (!TypedBucket.IsTyped(bucket) || TypedBucket.IsType(bucket) || properties is null) return PropertyOverrides.All;
         var type = Properties.GetValueOrDefault(TypedBucket.OfType(TypedBucket.TypeOf(bucket)))?.Properties
             ?? BucketProperties.Standard;
         var before = Properties.GetValueOrDefault(bucket);
-        return (before?.Properties is null ? OwnProperties.None : before.Own)
+        return (before?.Properties is null ? PropertyOverrides.None : before.Overrides)
             | Inheritance.Differing(properties, Inheritance.Of(before, type));
     }
 

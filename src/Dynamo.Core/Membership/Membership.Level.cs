@@ -41,20 +41,20 @@ public sealed partial class Membership
         _isSelfOutdated = _level > _settings.FormatLevel;
         _wireLevel = _level;
         // After a disk loss, the node may have stored the rings and crashed before it learned the level.
-        var beganEmpty = _isUnfilled && (_epoch.IsNew || _store.Cell(UnfilledCell) is not null);
+        var beganEmpty = _isUnfilled && (_epoch.IsNew || _store.Cell(UnfilledMetadataName) is not null);
         _knowsLevel = (_knowsMembership && !beganEmpty) || _level > 0 || _settings.FormatLevel == 0;
     }
 
     private bool OnLevel(NodeId from, FormatLevel announcement, Effects effects)
     {
         if (!AcceptsFrom(from) || _settings.FormatLevel == 0) return false;
-        var isChanged = !_levels.TryGetValue(from, out var before) || before.Announcement.Known != announcement.Known;
+        var isChanged = !_levels.TryGetValue(from, out var before) || before.Announcement.Supported != announcement.Supported;
         _levels[from] = (announcement, _round);
         if (announcement.WantsReply) effects.Send(from, LevelAnnouncement(wantsReply: false));
-        _isSelfOutdated |= announcement.Begun > _settings.FormatLevel;
-        if (announcement.Begun > _level) Activate(announcement.Begun, effects);
+        _isSelfOutdated |= announcement.Active > _settings.FormatLevel;
+        if (announcement.Active > _level) Activate(announcement.Active, effects);
         // Level 0 proves nothing, because the sender may have lost its disk too.
-        var isFirst = !_knowsLevel && announcement.Begun > 0;
+        var isFirst = !_knowsLevel && announcement.Active > 0;
         _knowsLevel |= isFirst;
         return CheckLevels(effects) | ((isFirst || isChanged || _isSelfOutdated || State.SpokenLevel < WireLevel)
             && Advance(effects));
@@ -72,7 +72,7 @@ public sealed partial class Membership
     // Only recent announcements count, because a node may have been downgraded.
     private ImmutableArray<NodeId> PeersSupportingVersionAsk() =>
         WireLevel >= VersionAsk.Level || _settings.FormatLevel < VersionAsk.Level
-        ? [] : [.. _levels.Where(node => node.Value.Announcement.Known >= VersionAsk.Level
+        ? [] : [.. _levels.Where(node => node.Value.Announcement.Supported >= VersionAsk.Level
             && _round - node.Value.Round <= RecentRounds).Select(static node => node.Key)];
 
     private int WireLevel => Math.Min(_wireLevel, _settings.FormatLevel);
@@ -136,13 +136,13 @@ public sealed partial class Membership
     private bool IsOutdated(NodeId node) => State.Newcomers.Contains(node) && !Supports(node, _level);
 
     private bool Supports(NodeId node, int level) =>
-        level == 0 || (_levels.TryGetValue(node, out var latest) && latest.Announcement.Known >= level);
+        level == 0 || (_levels.TryGetValue(node, out var latest) && latest.Announcement.Supported >= level);
 
     private int RecentLevelOf(NodeId node) =>
         _levels.TryGetValue(node, out var latest) && _round - latest.Round <= RecentRounds
-            && latest.Announcement.History == FormatLevel.MarkOf(History)
-            ? latest.Announcement.Known : 0;
+            && latest.Announcement.HistoryFingerprint == FormatLevel.FingerprintOf(History)
+            ? latest.Announcement.Supported : 0;
 
     private MembershipDigest LevelAnnouncement(bool wantsReply) =>
-        new FormatLevel(_settings.FormatLevel, _level, wantsReply, FormatLevel.MarkOf(History)).ToMessage();
+        new FormatLevel(_settings.FormatLevel, _level, wantsReply, FormatLevel.FingerprintOf(History)).ToMessage();
 }

@@ -55,7 +55,7 @@ public sealed partial class Membership
     {
         // Fast path: a member receives gossip every second and has no orphaned commits.
         if (State.Settled.HasMember(_self)) return history;
-        var progress = new MembershipLedger(history, _statuses);
+        var progress = new MembershipProgress(history, _statuses);
         var settled = _statuses.Values.Max(status => progress.IndexOf(status.Settled));
         var version = progress.Versions[settled];
         if (settled == 0 || version.HasMember(_self)
@@ -89,7 +89,7 @@ public sealed partial class Membership
         // No node waits for a departed one, and a status published now would be trusted if it rejoined.
         if (State.HasDeparted) return HasStateChanged(before);
         if (TakesPart(_self) && _epoch.Begin(fold, settled) is { } epoch) PersistEpoch(epoch, effects);
-        var progress = new MembershipLedger(History, _statuses);
+        var progress = new MembershipProgress(History, _statuses);
         var nVals = _statuses.Values.Aggregate(_ownStatus.NVals | NVals(), static (all, status) => all | status.NVals);
         var mine = _ownStatus with
         {
@@ -97,7 +97,7 @@ public sealed partial class Membership
             // An earlier confirmation does not cover the replicas of a new n_val.
             Confirmed = _ownStatus.NVals.Covers(nVals) ? _ownStatus.Confirmed : 0,
         };
-        var leftAt = progress.LostAt(_self, settled);
+        var leftAt = progress.LeftAt(_self, settled);
         var isHandingOver = State.Leaving.Contains(_self);
         if (!isHandingOver) mine = mine with { Acked = DigestOf(State.Next ?? State.Settled) };
         else if (State.IsSealed && _store.HintOwners().Count == 0 && _store.Partitions().Count == 0)
@@ -106,7 +106,7 @@ public sealed partial class Membership
         {
             if (_completedTransfers?.Digest == next.Digest && _completedTransfers.NVals.Covers(nVals))
                 mine = mine with { Confirmed = next.Digest };
-            if (progress.Gainers(next.Number, nVals).All(node => progress.HasConfirmed(node, next.Number, nVals)))
+            if (progress.ReceivingNodes(next.Number, nVals).All(node => progress.HasConfirmed(node, next.Number, nVals)))
                 mine = mine with { Switched = next.Digest };
         }
 
@@ -135,7 +135,7 @@ public sealed partial class Membership
 
     private RingState ComputeState()
     {
-        var progress = new MembershipLedger(History, _statuses);
+        var progress = new MembershipProgress(History, _statuses);
         var settled = progress.IndexOf(_ownStatus.Settled);
         // A node settles only after all participants have switched, so another node's settled ring can be adopted.
         foreach (var status in _statuses.Values) settled = Math.Max(settled, progress.IndexOf(status.Settled));
@@ -144,9 +144,9 @@ public sealed partial class Membership
             settled++;
         var version = settled + 1;
         var next = version < progress.Versions.Length ? progress.Versions[version] : null;
-        var dead = next is null ? [] : progress.GoneWith(version);
+        var dead = next is null ? [] : progress.DeclaredDeadFrom(version);
         var leaving = progress.LeavingAt(settled);
-        var leftAt = progress.LostAt(_self, settled);
+        var leftAt = progress.LeftAt(_self, settled);
         var mayReturn = next?.HasMember(_self) == true && !leaving.Contains(_self);
         var state = new RingState(
             progress.Versions[settled], next,
@@ -159,12 +159,12 @@ public sealed partial class Membership
             _ownStatus.Stamp, _ownStatus.NVals);
         var takesPart = ParticipantsOf(state).Contains(_self);
         // A node that rejoins right after leaving must first finish handing over its old data.
-        var isOver = takesPart && !leaving.Contains(_self) && _epoch.IsOver(History.Fold(), settled);
+        var isOver = takesPart && !leaving.Contains(_self) && _epoch.HasEnded(History.Fold(), settled);
         return state with
         {
             Newcomers = [.. ParticipantsOf(state)
                 .Where(node => !state.Settled.HasMember(node) && !leaving.Contains(node)
-                && !progress.HasAcked(node, progress.NextWith(node, settled)))],
+                && !progress.HasAcked(node, progress.NextVersionWith(node, settled)))],
             IsOver = isOver,
             IsAsking = !(_knowsMembership && (_knowsLevel || _round > RecentRounds)) && !_queryTimedOut
                 && ParticipantsOf(state).Any(node => node != _self),
@@ -175,7 +175,7 @@ public sealed partial class Membership
             KnowsLevel = _knowsLevel,
             NamesVersions = PeersSupportingVersionAsk(),
             Unsaid = _blockingNodes,
-            HasDeparted = isOver || (!takesPart && (History.Fold().Knows(_self) || _epoch.Begun != 0)),
+            HasDeparted = isOver || (!takesPart && (History.Fold().Knows(_self) || _epoch.StartCommit != 0)),
             Absence = isOver ? $"{_self} is rejoining the cluster and must first discard its old data."
                 : _isSelfOutdated
                     ? $"{_self} runs an older version than its cluster and cannot read its data: upgrade it."

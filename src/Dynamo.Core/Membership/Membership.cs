@@ -26,7 +26,7 @@ public sealed partial class Membership
     private readonly INodeStore _store;
     private readonly NodeSettings _settings;
     private readonly Prng _random;
-    private readonly StoreStay _epoch;
+    private readonly StoreEpoch _epoch;
     private readonly Dictionary<WriteId, Standing> _writing = [];
     private ImmutableSortedDictionary<NodeId, Standing> _statuses = ImmutableSortedDictionary<NodeId, Standing>.Empty;
     private Standing _ownStatus;
@@ -54,7 +54,7 @@ public sealed partial class Membership
     {
         _self = self;
         _store = store;
-        _epoch = new StoreStay(self, store);
+        _epoch = new StoreEpoch(self, store);
         _isUnfilled = IsUnfilled(store);
         _settings = settings;
         _random = new Prng(entropy);
@@ -107,7 +107,7 @@ public sealed partial class Membership
     }
 
     /// <summary>Returns whether a write id is in the range reserved for this state machine.</summary>
-    internal static bool IsWriteOf(WriteId id) => (id.Value & WriteIdBit) != 0;
+    internal static bool OwnsWrite(WriteId id) => (id.Value & WriteIdBit) != 0;
 
     /// <summary>Starts the state machine, resuming any change that was in progress before a restart.</summary>
     public void Start(Effects effects)
@@ -139,7 +139,7 @@ public sealed partial class Membership
         }
 
         if (change is MembershipChange.Link or MembershipChange.Unlink && State.FormatLevel < ClusterLink.Level)
-            return $"Clusters cannot be linked until every member runs a version that supports links{State.UnsaidSuffix}";
+            return $"Clusters cannot be linked until every member runs a version that supports links{State.PendingUpgradeSuffix}";
         return Staged.TryStage(change, History, reachable, force, out var error) ? "" : error;
     }
 
@@ -260,7 +260,7 @@ public sealed partial class Membership
         // No peer may be running, as when the first node of a new cluster is started alone.
         _queryTimedOut |= now >= _queryDeadline;
         if (_fillStateWriteDue && (_isUnfilled || _knowsLevel)) PersistFillState(effects);
-        if (_epochWriteFailed) PersistEpoch(StoreStay.Change(_epoch.Begun), effects);
+        if (_epochWriteFailed) PersistEpoch(StoreEpoch.Change(_epoch.StartCommit), effects);
         if (_stateWriteFailed) Persist(effects);
         QueryPeers(effects);
         QueryLevels(effects);
@@ -389,20 +389,20 @@ public sealed partial class Membership
     // or it is a restored backup. It is compared once, and the result is recorded.
 
     /// <summary>The name of the metadata entry that records whether the store is unfilled.</summary>
-    internal const string UnfilledCell = "unfilled";
+    internal const string UnfilledMetadataName = "unfilled";
 
     private static readonly byte[] Unfilled = [1];
     private bool _isUnfilled, _fillStateWriteDue;
     private WriteId _fillStateWrite;
 
     /// <summary>Returns true unless the store records that it has been compared with the other owners.</summary>
-    internal static bool IsUnfilled(INodeStore store) => store.Cell(UnfilledCell) is not { Length: 0 };
+    internal static bool IsUnfilled(INodeStore store) => store.Cell(UnfilledMetadataName) is not { Length: 0 };
 
     /// <summary>The marker of a fully synchronized store, for a new cluster in which no node has data.</summary>
     public static StoreChange.PutCell Filled => FillStateChange(isUnfilled: false);
 
     private static StoreChange.PutCell FillStateChange(bool isUnfilled) =>
-        new(UnfilledCell, isUnfilled ? Unfilled : ReadOnlyMemory<byte>.Empty);
+        new(UnfilledMetadataName, isUnfilled ? Unfilled : ReadOnlyMemory<byte>.Empty);
 
     private void PersistFillState(Effects effects)
     {

@@ -20,7 +20,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
     public abstract ImmutableArray<NodeId> Names { get; }
 
     /// <summary>The member that hands over its data and leaves, or <c>default</c>.</summary>
-    internal NodeId Leaver => this switch
+    internal NodeId LeavingNode => this switch
     {
         Leave leave => leave.Node,
         Replace { HandsOver: true } replace => replace.Old,
@@ -28,7 +28,7 @@ public abstract record MembershipChange(ChangeOrigin Origin)
     };
 
     /// <summary>The member that the change declares dead, or <c>default</c>.</summary>
-    internal NodeId Dead => this switch
+    internal NodeId DeadNode => this switch
     {
         Remove remove => remove.Node,
         Replace { HandsOver: false } replace => replace.Old,

@@ -318,18 +318,18 @@ public sealed class MembershipFold
     internal static MembershipFold Of(MembershipHistory history, MembershipFold? known)
     {
         var founding = history.Founding;
-        var founded = known?.Founded ?? new RingVersion(history.DigestOf(0), null, RingRecipe.Of(founding));
+        var founded = known?.Founded ?? new RingVersion(history.DigestOf(0), null, RingDefinition.Of(founding));
         var steps = ImmutableArray.CreateBuilder<MembershipStep>(history.Commits.Length);
         if (known is not null) steps.AddRange(known.Steps);
         var before = known?.Current ?? founded;
-        var roster = new MembershipRoll(founding, before.Members, LeaversOf(steps)) { Link = before.Link };
+        var roster = new MembershipRoster(founding, before.Members, LeaversOf(steps)) { Link = before.Link };
         while (steps.Count < history.Commits.Length)
         {
             var at = steps.Count;
             var commit = history.Commits[at];
             var ignored = roster.Apply(commit.Changes);
             if (ignored.Length < commit.Changes.Length)
-                before = new RingVersion(history.DigestOf(at + 1), before, roster.Recipe());
+                before = new RingVersion(history.DigestOf(at + 1), before, roster.NextDefinition());
             steps.Add(new MembershipStep(commit, before, ignored, commit.PlannedOn == history.DigestOf(at)));
         }
 
@@ -351,7 +351,7 @@ public sealed class MembershipFold
     }
 
     /// <summary>Lists a node's joins and departures, with the commit hash (0 for an initial member).</summary>
-    internal IEnumerable<(int Version, bool IsJoin, ulong Commit)> MovesOf(NodeId node)
+    internal IEnumerable<(int Version, bool IsJoin, ulong Commit)> JoinsAndDeparturesOf(NodeId node)
     {
         if (Founded.HasMember(node)) yield return (0, true, 0);
         foreach (var step in Steps)
@@ -379,7 +379,7 @@ public sealed class MembershipFold
                 if (!HasEffect(step, change)) continue;
                 if (change is MembershipChange.Join or MembershipChange.Remove or MembershipChange.Replace)
                     leavers.ExceptWith(change.Names);
-                if (change.Leaver is { IsNone: false } leaver) leavers.Add(leaver);
+                if (change.LeavingNode is { IsNone: false } leaver) leavers.Add(leaver);
             }
         }
 

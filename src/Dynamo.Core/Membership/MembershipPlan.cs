@@ -66,12 +66,12 @@ public sealed class MembershipPlan
         var founding = history.Founding;
         var fold = history.Fold();
         var before = fold.Current;
-        var roster = new MembershipRoll(founding, before.Members, fold.Leavers) { Link = before.Link };
+        var roster = new MembershipRoster(founding, before.Members, fold.Leavers) { Link = before.Link };
         var ignored = roster.Apply(staged);
         var changes = staged.RemoveAll(change => ignored.Any(i => ReferenceEquals(i.Change, change)));
         var (ring, violations) = changes.IsEmpty
             ? new PlacedRing(before.Ring, before.Violations)
-            : roster.Recipe().Place(before.Ring);
+            : roster.NextDefinition().Place(before.Ring);
         var transition = new RingTransition(before.Ring, ring, founding.TargetNVal);
         var nodes = PlanTable.Nodes(before.Ring, ring, changes);
         var replicas = PlanTable.ReplicaMoves(transition, changes, sizeOf);
@@ -115,7 +115,7 @@ public sealed class MembershipPlan
 
 /// <summary>A mutable member list that validates and applies membership changes one at a time.</summary>
 /// <remarks>Staging, planning and folding a history all use it, so that they cannot disagree.</remarks>
-internal sealed class MembershipRoll
+internal sealed class MembershipRoster
 {
     private readonly Founding _founding;
     private ImmutableSortedDictionary<NodeId, RingMember> _members;
@@ -125,7 +125,7 @@ internal sealed class MembershipRoll
     private ImmutableArray<(NodeId Old, NodeId New)> _replaced = [];
     private bool _sharesChanged;
 
-    public MembershipRoll(Founding founding, IEnumerable<RingMember> members, IEnumerable<NodeId> leavers)
+    public MembershipRoster(Founding founding, IEnumerable<RingMember> members, IEnumerable<NodeId> leavers)
     {
         _founding = founding;
         _members = members.ToImmutableSortedDictionary(static m => m.Node, static m => m);
@@ -193,9 +193,9 @@ internal sealed class MembershipRoll
     }
 
     /// <summary>Returns the inputs for the next ring, which cover the changes since the last call.</summary>
-    public RingRecipe Recipe()
+    public RingDefinition NextDefinition()
     {
-        var recipe = new RingRecipe(_founding, _members, _replaced, _sharesChanged) { Link = Link };
+        var recipe = new RingDefinition(_founding, _members, _replaced, _sharesChanged) { Link = Link };
         (_replaced, _sharesChanged) = ([], false);
         return recipe;
     }
@@ -306,13 +306,13 @@ internal static class PlanTable
         foreach (var change in changes)
         {
             if (isReachable is null) break;
-            if (change.Dead is { IsNone: false } dead && transition.From.IndexOf(dead) >= 0 && isReachable(dead))
+            if (change.DeadNode is { IsNone: false } dead && transition.From.IndexOf(dead) >= 0 && isReachable(dead))
                 warnings.Add(change is MembershipChange.Replace
                     ? $"{dead} will be replaced as dead but is reachable: data stored only on it will be lost. "
                         + "Stage the change again without force."
                     : $"{dead} will be removed as dead but is reachable: data stored only on it will be lost. "
                         + "Let it leave instead.");
-            if (change.Leaver is { IsNone: false } leaver && !isReachable(leaver))
+            if (change.LeavingNode is { IsNone: false } leaver && !isReachable(leaver))
                 warnings.Add($"{leaver} must hand over its data but is unreachable: "
                     + "the change will wait until it returns or is removed.");
         }
@@ -353,7 +353,7 @@ internal static class PlanTable
     }
 
     private static SortedSet<NodeId> Dead(ImmutableArray<MembershipChange> changes) =>
-        [.. changes.Select(static change => change.Dead)];
+        [.. changes.Select(static change => change.DeadNode)];
 
     private static string Count(int count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 }

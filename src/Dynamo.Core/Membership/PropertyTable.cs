@@ -35,7 +35,7 @@ internal sealed class PropertyTable
     public NValSet NVals { get; }
 
     /// <summary>Whether any bucket is excluded from cross-cluster replication.</summary>
-    public bool HasHome =>
+    public bool HasUnreplicatedBuckets =>
         _hasUnreplicated ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
 
     public static PropertyTable Of(ImmutableSortedDictionary<string, PropertyEntry> entries)
@@ -67,15 +67,15 @@ internal sealed class PropertyTable
     /// <summary>Returns a bucket's effective properties, including inherited ones.</summary>
     public BucketProperties PropertiesOf(string bucket) =>
         Entries.TryGetValue(bucket, out var entry) && entry.Properties is { } set
-            ? entry.Own == OwnProperties.All ? set : Inheritance.Of(entry, OfType(bucket))
-        : DataBucket.Is(bucket) ? PropertiesOf(DataBucket.Bare(bucket))
-        : OfType(bucket);
+            ? entry.Overrides == PropertyOverrides.All ? set : Inheritance.Of(entry, InheritedBy(bucket))
+        : DataBucket.Is(bucket) ? PropertiesOf(DataBucket.WithoutMarker(bucket))
+        : InheritedBy(bucket);
 
     /// <summary>Returns the buckets whose n_val or replicate flag changed since a table; null if unknown.</summary>
-    public ImmutableArray<string>? MovedSince(PropertyTable earlier) => _treeChanges.Since(earlier._treeChanges);
+    public ImmutableArray<string>? TreeChangesSince(PropertyTable earlier) => _treeChanges.Since(earlier._treeChanges);
 
     /// <summary>Returns the properties that a bucket inherits from its type.</summary>
-    public BucketProperties OfType(string bucket) =>
+    public BucketProperties InheritedBy(string bucket) =>
         !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _defaults
         : Entries.GetValueOrDefault(TypedBucket.TypePart(bucket).ToString())?.Properties ?? BucketProperties.Standard;
 
@@ -106,7 +106,7 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
     : IComparable<PropertyEntry>
 {
     /// <summary>The properties that override those of the type; all of them for an untyped bucket.</summary>
-    internal OwnProperties Own { get; init; } = OwnProperties.All;
+    internal PropertyOverrides Overrides { get; init; } = PropertyOverrides.All;
 
     /// <inheritdoc/>
     /// <remarks>The digest breaks ties: a node that crashes before storing an entry reuses its timestamp.</remarks>
@@ -130,10 +130,10 @@ internal static class PropertyChange
     private const int LevelOfRw = 1;
 
     /// <summary>Returns why the properties (null for a reset) cannot be set, or null if they can.</summary>
-    public static string? Refuse(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
-        Expiry.Refuse(properties, rings) ?? CheckReplicate(bucket, properties, rings, known)
-            ?? ClusterSettings.Refuse(bucket, rings)
-            ?? CheckRw(properties, rings) ?? BucketTypes.Refuse(bucket, properties, rings, known.Entries);
+    public static string? Reject(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
+        Expiry.Reject(properties, rings) ?? CheckReplicate(bucket, properties, rings, known)
+            ?? ClusterSettings.Reject(bucket, rings)
+            ?? CheckRw(properties, rings) ?? BucketTypes.Reject(bucket, properties, rings, known.Entries);
 
     /// <summary>Returns whether a rejection is permanent, so that a retry cannot succeed.</summary>
     public static bool IsFinal(string error) => error.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
@@ -143,17 +143,17 @@ internal static class PropertyChange
         string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
     {
         if (properties is { Replicate: false } && rings.FormatLevel < ClusterLink.Level)
-            return $"replicate cannot be set until every member runs a version that supports it{rings.UnsaidSuffix}";
+            return $"replicate cannot be set until every member runs a version that supports it{rings.PendingUpgradeSuffix}";
         if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate)
             return null;
-        var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.OfType(bucket));
+        var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.InheritedBy(bucket));
         return after.Replicate
             ? $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. {RemoveLinkFirst}" : null;
     }
 
     private static string? CheckRw(BucketProperties? properties, RingState rings) =>
         properties is null or { RW.IsDefault: true } || rings.FormatLevel >= LevelOfRw ? null
-            : $"rw cannot be set until every member runs a version that supports it{rings.UnsaidSuffix}";
+            : $"rw cannot be set until every member runs a version that supports it{rings.PendingUpgradeSuffix}";
 }
 
 /// <summary>The property map split into 256 parts by bucket hash, so that only changed parts are exchanged.</summary>
@@ -198,7 +198,7 @@ internal sealed class PropertyParts
 
 /// <summary>The properties that a typed bucket overrides. It inherits the others, including later changes.</summary>
 [Flags]
-internal enum OwnProperties : ushort
+internal enum PropertyOverrides : ushort
 {
     None = 0,
     NVal = 1,
@@ -222,38 +222,38 @@ internal enum OwnProperties : ushort
 internal static class Inheritance
 {
     /// <summary>Returns the properties whose values differ.</summary>
-    public static OwnProperties Differing(BucketProperties x, BucketProperties y) =>
-        (x.NVal != y.NVal ? OwnProperties.NVal : 0) | (x.R != y.R ? OwnProperties.R : 0) | (x.W != y.W ? OwnProperties.W : 0)
-        | (x.PR != y.PR ? OwnProperties.PR : 0) | (x.PW != y.PW ? OwnProperties.PW : 0) | (x.DW != y.DW ? OwnProperties.DW : 0)
-        | (x.NotFoundOk != y.NotFoundOk ? OwnProperties.NotFoundOk : 0) | (x.BasicQuorum != y.BasicQuorum ? OwnProperties.BasicQuorum : 0)
-        | (x.AllowMult != y.AllowMult ? OwnProperties.AllowMult : 0) | (x.LastWriteWins != y.LastWriteWins ? OwnProperties.LastWriteWins : 0)
-        | (x.Ttl != y.Ttl ? OwnProperties.Ttl : 0) | (x.RW != y.RW ? OwnProperties.RW : 0)
-        | (x.DataType != y.DataType ? OwnProperties.DataType : 0) | (x.Replicate != y.Replicate ? OwnProperties.Replicate : 0);
+    public static PropertyOverrides Differing(BucketProperties x, BucketProperties y) =>
+        (x.NVal != y.NVal ? PropertyOverrides.NVal : 0) | (x.R != y.R ? PropertyOverrides.R : 0) | (x.W != y.W ? PropertyOverrides.W : 0)
+        | (x.PR != y.PR ? PropertyOverrides.PR : 0) | (x.PW != y.PW ? PropertyOverrides.PW : 0) | (x.DW != y.DW ? PropertyOverrides.DW : 0)
+        | (x.NotFoundOk != y.NotFoundOk ? PropertyOverrides.NotFoundOk : 0) | (x.BasicQuorum != y.BasicQuorum ? PropertyOverrides.BasicQuorum : 0)
+        | (x.AllowMult != y.AllowMult ? PropertyOverrides.AllowMult : 0) | (x.LastWriteWins != y.LastWriteWins ? PropertyOverrides.LastWriteWins : 0)
+        | (x.Ttl != y.Ttl ? PropertyOverrides.Ttl : 0) | (x.RW != y.RW ? PropertyOverrides.RW : 0)
+        | (x.DataType != y.DataType ? PropertyOverrides.DataType : 0) | (x.Replicate != y.Replicate ? PropertyOverrides.Replicate : 0);
 
     /// <summary>Returns the effective properties of a bucket, whose entry is null if it has none.</summary>
     public static BucketProperties Of(PropertyEntry? bucket, BucketProperties type)
     {
         if (bucket?.Properties is not { } set) return type;
-        if (bucket.Own == OwnProperties.All) return set;
-        var n = Has(OwnProperties.NVal) ? set.NVal : type.NVal;
+        if (bucket.Overrides == PropertyOverrides.All) return set;
+        var n = Has(PropertyOverrides.NVal) ? set.NVal : type.NVal;
         return type with
         {
             NVal = n,
-            R = Clamp(Has(OwnProperties.R) ? set.R : type.R),
-            W = Clamp(Has(OwnProperties.W) ? set.W : type.W),
-            PR = Clamp(Has(OwnProperties.PR) ? set.PR : type.PR),
-            PW = Clamp(Has(OwnProperties.PW) ? set.PW : type.PW),
-            DW = Clamp(Has(OwnProperties.DW) ? set.DW : type.DW),
-            RW = Clamp(Has(OwnProperties.RW) ? set.RW : type.RW),
-            NotFoundOk = Has(OwnProperties.NotFoundOk) ? set.NotFoundOk : type.NotFoundOk,
-            BasicQuorum = Has(OwnProperties.BasicQuorum) ? set.BasicQuorum : type.BasicQuorum,
-            AllowMult = Has(OwnProperties.AllowMult) ? set.AllowMult : type.AllowMult,
-            LastWriteWins = Has(OwnProperties.LastWriteWins) ? set.LastWriteWins : type.LastWriteWins,
-            Ttl = Has(OwnProperties.Ttl) ? set.Ttl : type.Ttl,
-            Replicate = Has(OwnProperties.Replicate) ? set.Replicate : type.Replicate,
+            R = Clamp(Has(PropertyOverrides.R) ? set.R : type.R),
+            W = Clamp(Has(PropertyOverrides.W) ? set.W : type.W),
+            PR = Clamp(Has(PropertyOverrides.PR) ? set.PR : type.PR),
+            PW = Clamp(Has(PropertyOverrides.PW) ? set.PW : type.PW),
+            DW = Clamp(Has(PropertyOverrides.DW) ? set.DW : type.DW),
+            RW = Clamp(Has(PropertyOverrides.RW) ? set.RW : type.RW),
+            NotFoundOk = Has(PropertyOverrides.NotFoundOk) ? set.NotFoundOk : type.NotFoundOk,
+            BasicQuorum = Has(PropertyOverrides.BasicQuorum) ? set.BasicQuorum : type.BasicQuorum,
+            AllowMult = Has(PropertyOverrides.AllowMult) ? set.AllowMult : type.AllowMult,
+            LastWriteWins = Has(PropertyOverrides.LastWriteWins) ? set.LastWriteWins : type.LastWriteWins,
+            Ttl = Has(PropertyOverrides.Ttl) ? set.Ttl : type.Ttl,
+            Replicate = Has(PropertyOverrides.Replicate) ? set.Replicate : type.Replicate,
         };
 
-        bool Has(OwnProperties property) => (bucket.Own & property) != 0;
+        bool Has(PropertyOverrides property) => (bucket.Overrides & property) != 0;
 
         // A quorum from one source may exceed the n_val from the other; it then means all replicas.
         QuorumSize Clamp(QuorumSize size) => size.Number > n ? QuorumSize.All : size;

@@ -32,7 +32,7 @@ public sealed record RingState(
     public string Absence { get; init; } = "";
 
     /// <summary>Returns the state with the given reason for rejecting requests, unless it already has one.</summary>
-    internal RingState OrAbsent(string reason) =>
+    internal RingState WithNotServingReason(string reason) =>
         reason.Length == 0 || Absence.Length > 0 ? this : this with { Absence = reason };
 
     /// <summary>Returns a state that holds requests while a refilling member lacks the bucket properties.</summary>
@@ -82,7 +82,7 @@ public sealed record RingState(
     public ImmutableArray<NodeId> Unsaid { get; init; } = [];
 
     /// <summary>The ending of an error message about the protocol level, which lists <see cref="Unsaid"/>.</summary>
-    internal string UnsaidSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}.";
+    internal string PendingUpgradeSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}.";
 
     /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;

@@ -11,12 +11,12 @@ namespace Dynamo.Core;
 public sealed class RingVersion : IEquatable<RingVersion>
 {
     private readonly RingVersion? _before;
-    private readonly RingRecipe _recipe;
+    private readonly RingDefinition _recipe;
 
     // A single reference, so a race is harmless: both threads compute the same ring.
     private PlacedRing? _placed;
 
-    internal RingVersion(ulong digest, RingVersion? before, RingRecipe recipe)
+    internal RingVersion(ulong digest, RingVersion? before, RingDefinition recipe)
     {
         Number = before is null ? 0 : before.Number + 1;
         Digest = digest;

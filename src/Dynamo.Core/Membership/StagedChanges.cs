@@ -39,7 +39,7 @@ public sealed class StagedChanges
         if (error.Length == 0)
         {
             var fold = history.Fold();
-            var roster = new MembershipRoll(history.Founding, fold.Members, fold.Leavers) { Link = fold.Current.Link };
+            var roster = new MembershipRoster(history.Founding, fold.Members, fold.Leavers) { Link = fold.Current.Link };
             roster.Apply(Changes);
             error = roster.Apply(change);
         }

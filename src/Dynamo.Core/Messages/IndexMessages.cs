@@ -26,16 +26,16 @@ internal sealed record IndexPageReply(RequestId Id, ImmutableArray<IndexRow> Row
 }
 
 /// <summary>A key and its partition.</summary>
-internal readonly record struct KeyIn(PartitionId Partition, Key Key);
+internal readonly record struct PartitionedKey(PartitionId Partition, Key Key);
 
 /// <summary>A request for the version metadata of some keys: their records without the values.</summary>
-internal sealed record OutlineGet(RequestId Id, ImmutableArray<KeyIn> Keys) : Message;
+internal sealed record OutlineGet(RequestId Id, ImmutableArray<PartitionedKey> Keys) : Message;
 
 /// <summary>The response to <see cref="OutlineGet"/>, for as many leading keys as fit (at least one).</summary>
 /// <param name="Id">The request id.</param>
-/// <param name="Outlines">Each key's <see cref="RecordCodec.OutlineOf"/>, or an empty record if it is missing.</param>
+/// <param name="Metadata">Each key's <see cref="RecordCodec.OutlineOf"/>, or an empty record if it is missing.</param>
 /// <param name="Failed">Whether the store could not be read.</param>
-internal sealed record OutlineGetReply(RequestId Id, ImmutableArray<Record> Outlines, bool Failed) : Message;
+internal sealed record OutlineGetReply(RequestId Id, ImmutableArray<Record> Metadata, bool Failed) : Message;
 
 /// <summary>A request to check some keys' index entries against their records and repair any mismatch.</summary>
-internal sealed record IndexDoubt(ImmutableArray<KeyIn> Keys) : Message;
+internal sealed record IndexDoubt(ImmutableArray<PartitionedKey> Keys) : Message;

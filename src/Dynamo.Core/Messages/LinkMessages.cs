@@ -5,18 +5,18 @@ namespace Dynamo.Core;
 /// <summary>A request for the remote cluster's status.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="RingDigest">The digest of the remote ring that the sender already has, or 0.</param>
-/// <param name="Agreement">The digest of the settings that must match (<see cref="Core.Agreement"/>).</param>
-/// <param name="Shown">The time on the sender's clock.</param>
-internal sealed record AbroadAsk(RequestId Id, ulong RingDigest, ulong Agreement, Instant Shown) : Message;
+/// <param name="SettingsDigest">The digest of the settings that must match (<see cref="Core.LinkCompatibility"/>).</param>
+/// <param name="SentAt">The time on the sender's clock.</param>
+internal sealed record AbroadAsk(RequestId Id, ulong RingDigest, ulong SettingsDigest, Instant SentAt) : Message;
 
 /// <summary>The response to <see cref="AbroadAsk"/>: the sender's view of its own cluster.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="RingDigest">The digest of the sender's current ring.</param>
 /// <param name="Members">The members, in order.</param>
 /// <param name="Owners">Each partition's owner as a member index. Empty if the requester already has this ring.</param>
-/// <param name="Away">The members that the sender cannot reach.</param>
+/// <param name="Unreachable">The members that the sender cannot reach.</param>
 internal sealed record AbroadIs(
-    RequestId Id, ulong RingDigest, ImmutableArray<NodeId> Members, ImmutableArray<ushort> Owners, ImmutableArray<NodeId> Away) : Message
+    RequestId Id, ulong RingDigest, ImmutableArray<NodeId> Members, ImmutableArray<ushort> Owners, ImmutableArray<NodeId> Unreachable) : Message
 {
     /// <summary>Whether no membership change is in progress.</summary>
     public bool IsSettled { get; init; }
@@ -31,14 +31,14 @@ internal sealed record AbroadIs(
     public ReadOnlyMemory<byte> ContextKeys { get; init; }
 
     /// <summary>The requester's time, echoed from the request.</summary>
-    public Instant Asked { get; init; }
+    public Instant RequestedAt { get; init; }
 
     /// <summary>The time on the responder's clock.</summary>
-    public Instant Shown { get; init; }
+    public Instant RespondedAt { get; init; }
 }
 
 /// <summary>A notification to a <see cref="LinkWorker"/> that these keys may differ in the remote cluster.</summary>
-internal sealed record LinkKeys(ImmutableArray<KeyIn> Keys) : Message;
+internal sealed record LinkKeys(ImmutableArray<PartitionedKey> Keys) : Message;
 
 /// <summary>A record for the remote cluster's owners to merge. The response is a <see cref="ForwardReply"/>.</summary>
 /// <param name="Id">The request id.</param>
@@ -48,4 +48,4 @@ internal sealed record LinkKeys(ImmutableArray<KeyIn> Keys) : Message;
 internal sealed record ForwardMerge(RequestId Id, Key Key, Record Record, Fence Fence = default) : Message;
 
 /// <summary>A node-local notification of the remote cluster's status, which is null if it is unreachable.</summary>
-internal sealed record AbroadSeen(Abroad? Abroad) : Message;
+internal sealed record AbroadSeen(RemoteCluster? Remote) : Message;

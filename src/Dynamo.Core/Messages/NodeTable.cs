@@ -61,16 +61,16 @@ internal struct NodeTable
 /// reference. All threads share the table without a lock: entries are immutable, a slot is a single reference, and a
 /// lost write only costs a cache miss. No result depends on a hit.
 /// </remarks>
-internal sealed class KnownName
+internal sealed class InternedName
 {
     private const int Slots = 1024;
 
     // Longer names are rare. The limit bounds the cache at 1,024 entries of about 300 bytes.
     private const int MaxCachedBytes = 64;
 
-    private static readonly KnownName?[] Recent = new KnownName?[Slots];
+    private static readonly InternedName?[] Recent = new InternedName?[Slots];
 
-    private KnownName(byte[] utf8, string text)
+    private InternedName(byte[] utf8, string text)
     {
         Utf8 = utf8;
         Text = text;
@@ -86,7 +86,7 @@ internal sealed class KnownName
     public bool IsNode { get; }
 
     /// <summary>Returns the name with these bytes, or null if they are not valid UTF-8.</summary>
-    public static KnownName? Of(ReadOnlySpan<byte> utf8)
+    public static InternedName? Of(ReadOnlySpan<byte> utf8)
     {
         if (utf8.Length > MaxCachedBytes || utf8 is [>= DataBucket.MarkByte, ..]) return Create(utf8);
         ref var slot = ref Recent[Slot(utf8)];
@@ -98,19 +98,19 @@ internal sealed class KnownName
     }
 
     /// <summary>Returns the bucket name, possibly a <see cref="TypedBucket"/>, or null if it is invalid.</summary>
-    public static KnownName? OfBucket(ReadOnlySpan<byte> utf8)
+    public static InternedName? OfBucket(ReadOnlySpan<byte> utf8)
     {
         if (utf8 is not [>= DataBucket.MarkByte, ..]) return Of(utf8);
         ref var slot = ref Recent[Slot(utf8)];
         if (slot is { } known && utf8.SequenceEqual(known.Utf8)) return known;
         if (TypedBucket.Read(utf8) is not { } text) return null;
-        known = new KnownName(utf8.ToArray(), text);
+        known = new InternedName(utf8.ToArray(), text);
         if (utf8.Length <= MaxCachedBytes) slot = known;
         return known;
     }
 
-    private static KnownName? Create(ReadOnlySpan<byte> utf8) =>
-        Utf8Encoding.IsValid(utf8) ? new KnownName(utf8.ToArray(), Encoding.UTF8.GetString(utf8)) : null;
+    private static InternedName? Create(ReadOnlySpan<byte> utf8) =>
+        Utf8Encoding.IsValid(utf8) ? new InternedName(utf8.ToArray(), Encoding.UTF8.GetString(utf8)) : null;
 
     private static int Slot(ReadOnlySpan<byte> utf8) => (int)(QuickHash.Of(utf8) >> (64 - 10));
 }

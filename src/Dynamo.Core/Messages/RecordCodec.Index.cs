@@ -28,7 +28,7 @@ public static partial class RecordCodec
     }
 
     /// <summary>Returns one term's <see cref="IndexedTerm.Ends"/>, or null if no live sibling has the term.</summary>
-    internal static long? EndOfTerm(ReadOnlySpan<byte> record, string field, ReadOnlySpan<byte> term)
+    internal static long? ExpiryOfTerm(ReadOnlySpan<byte> record, string field, ReadOnlySpan<byte> term)
     {
         if (IsRowSet(record)) return null;
         var from = new WireReader(record);
@@ -47,7 +47,7 @@ public static partial class RecordCodec
     }
 
     /// <summary>Returns the number of siblings, including tombstones.</summary>
-    internal static int SiblingsOf(ReadOnlySpan<byte> record)
+    internal static int CountSiblings(ReadOnlySpan<byte> record)
     {
         var from = new WireReader(record);
         SkipRanges(ref from);
@@ -98,7 +98,7 @@ public static partial class RecordCodec
     }
 
     // Consumes a value and writes a copy that has only its index fields.
-    private static void WriteOutline(WireWriter to, ref WireReader from)
+    private static void WriteIndexFieldsOnly(WireWriter to, ref WireReader from)
     {
         if (ReadIndexEntries(ref from) is not { } entries)
         {

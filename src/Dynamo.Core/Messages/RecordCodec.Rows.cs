@@ -11,7 +11,7 @@ public static partial class RecordCodec
 
     internal static void WriteRows(WireWriter to, ImmutableArray<DataRow> rows)
     {
-        WriteRowsHead(to, rows.Length);
+        WriteRowsHeader(to, rows.Length);
         foreach (var (path, record) in rows)
         {
             to.Bytes(path);
@@ -20,7 +20,7 @@ public static partial class RecordCodec
     }
 
     /// <summary>Reads the header of a row set and returns the row count.</summary>
-    internal static int ReadRowsHead(ref WireReader from)
+    internal static int ReadRowsHeader(ref WireReader from)
     {
         from.Number();
         return from.Count(MaxBodyBytes);
@@ -30,7 +30,7 @@ public static partial class RecordCodec
     internal static byte[] JoinRows(int count, List<byte[]> parts, ReadOnlySpan<byte> last)
     {
         var head = new WireWriter(8);
-        WriteRowsHead(head, count);
+        WriteRowsHeader(head, count);
         var all = GC.AllocateUninitializedArray<byte>(head.Length + parts.Sum(static part => part.Length) + last.Length);
         head.Written.CopyTo(all);
         var at = head.Length;
@@ -48,7 +48,7 @@ public static partial class RecordCodec
     internal static ImmutableArray<DataRow> RowsOf(byte[] bytes)
     {
         var from = new WireReader(bytes);
-        var rows = ImmutableArray.CreateBuilder<DataRow>(ReadRowsHead(ref from));
+        var rows = ImmutableArray.CreateBuilder<DataRow>(ReadRowsHeader(ref from));
         while (rows.Count < rows.Capacity)
         {
             var path = from.Bytes(Key.MaxNameBytes).ToArray();
@@ -100,7 +100,7 @@ public static partial class RecordCodec
 
     private static bool IsRowSet(ReadOnlySpan<byte> bytes) => bytes is [(RowSetMarker & 0x7F) | 0x80, RowSetMarker >> 7, ..];
 
-    private static void WriteRowsHead(WireWriter to, int count)
+    private static void WriteRowsHeader(WireWriter to, int count)
     {
         to.Count(RowSetMarker);
         to.Count(count);
@@ -108,7 +108,7 @@ public static partial class RecordCodec
 
     private static void SkipRows(ref WireReader from)
     {
-        for (var rows = ReadRowsHead(ref from); rows > 0 && !from.Failed; rows--)
+        for (var rows = ReadRowsHeader(ref from); rows > 0 && !from.Failed; rows--)
         {
             from.Bytes(Key.MaxNameBytes);
             if (IsRowSet(from.Rest)) from.Fail("A CRDT row contains nested rows.");
@@ -119,7 +119,7 @@ public static partial class RecordCodec
     private static bool TryReadRows(byte[] bytes, out Record record, out string error)
     {
         var from = new WireReader(bytes);
-        var count = ReadRowsHead(ref from);
+        var count = ReadRowsHeader(ref from);
         var rows = from.HasRoomFor(count, MinRowBytes)
             ? ImmutableArray.CreateBuilder<DataRow>(count) : ImmutableArray.CreateBuilder<DataRow>();
         for (; count > 0 && !from.Failed; count--)
@@ -132,7 +132,7 @@ public static partial class RecordCodec
 
         from.End();
         var read = rows.DrainToImmutable();
-        if (!from.Failed && !DataRows.AreSound(read)) from.Fail("Rows of a data type are out of order.");
+        if (!from.Failed && !DataRows.AreValid(read)) from.Fail("Rows of a data type are out of order.");
         error = from.Error ?? "";
         record = from.Failed ? Record.Empty : Record.Of(DataRows.Of(read, bytes));
         return !from.Failed;
@@ -140,7 +140,7 @@ public static partial class RecordCodec
 
     private static ulong DigestOfRows(ref WireReader from)
     {
-        var count = ReadRowsHead(ref from);
+        var count = ReadRowsHeader(ref from);
         var digest = (ulong)count;
         for (; count > 0; count--) digest = AddToDigest(digest, from.Bytes(Key.MaxNameBytes), DigestOfNext(ref from));
         return digest;

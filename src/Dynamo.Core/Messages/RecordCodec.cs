@@ -134,7 +134,7 @@ public static partial class RecordCodec
     // If the record retains its source bytes anyway, the body is a slice of them instead of a copy.
     private static ReadOnlyMemory<byte> ReadBody(ref WireReader from, byte[]? source)
     {
-        if (source is null) return from.Kept(MaxBodyBytes);
+        if (source is null) return from.RetainedBytes(MaxBodyBytes);
         var body = from.Bytes(MaxBodyBytes);
         return source.AsMemory(from.Position - body.Length, body.Length);
     }
@@ -182,7 +182,7 @@ public static partial class RecordCodec
     }
 
     /// <summary>Returns whether a valid encoded record has an empty clock.</summary>
-    internal static bool IsOfNothing(byte[]? bytes) => new WireReader(bytes).Number() == 0;
+    internal static bool IsEmptyRecord(byte[]? bytes) => new WireReader(bytes).Number() == 0;
 
     private static void Read(ref WireReader from, byte[] source, out VersionVector clock, out ImmutableArray<Sibling> siblings)
     {
@@ -380,7 +380,7 @@ public static partial class RecordCodec
             from.Number();
             var isValue = ReadKind(ref from, out _) is Plain or Expiring;
             to.Raw(bytes.AsSpan(begin, from.Position - begin));
-            if (isValue) WriteOutline(to, ref from);
+            if (isValue) WriteIndexFieldsOnly(to, ref from);
         }
 
         return OfBytes(to.ToArray());

@@ -36,8 +36,8 @@ public static partial class WireCodec
                 break;
             case OutlineGetReply m:
                 Header(to, MessageTag.OutlineGetReply, m.Id);
-                to.Count(m.Outlines.Length);
-                foreach (var outline in m.Outlines) RecordCodec.Write(to, outline);
+                to.Count(m.Metadata.Length);
+                foreach (var outline in m.Metadata) RecordCodec.Write(to, outline);
                 to.Bool(m.Failed);
                 break;
             case IndexDoubt m:
@@ -126,7 +126,7 @@ public static partial class WireCodec
         return rows.DrainToImmutable();
     }
 
-    private static void KeysIn(WireWriter to, ImmutableArray<KeyIn> keys)
+    private static void KeysIn(WireWriter to, ImmutableArray<PartitionedKey> keys)
     {
         to.Count(keys.Length);
         foreach (var (partition, key) in keys)
@@ -136,12 +136,12 @@ public static partial class WireCodec
         }
     }
 
-    private static ImmutableArray<KeyIn> KeysIn(ref WireReader from)
+    private static ImmutableArray<PartitionedKey> KeysIn(ref WireReader from)
     {
         var count = from.Count(MaxListed);
         if (count == 0 || !from.HasRoomFor(count, MinKeyBytes + 1)) return [];
-        var keys = ImmutableArray.CreateBuilder<KeyIn>(count);
-        for (var i = 0; i < count && !from.Failed; i++) keys.Add(new KeyIn(Partition(ref from), Key(ref from)));
+        var keys = ImmutableArray.CreateBuilder<PartitionedKey>(count);
+        for (var i = 0; i < count && !from.Failed; i++) keys.Add(new PartitionedKey(Partition(ref from), Key(ref from)));
         return keys.DrainToImmutable();
     }
 

@@ -13,8 +13,8 @@ public static partial class WireCodec
             case AbroadAsk m:
                 Header(to, MessageTag.AbroadAsk, m.Id);
                 to.Fixed64(m.RingDigest);
-                to.Fixed64(m.Agreement);
-                Time(to, m.Shown);
+                to.Fixed64(m.SettingsDigest);
+                Time(to, m.SentAt);
                 break;
             case AbroadIs m:
                 Header(to, MessageTag.AbroadIs, m.Id);
@@ -22,14 +22,14 @@ public static partial class WireCodec
                 Nodes(to, m.Members);
                 to.Count(m.Owners.Length);
                 foreach (var owner in m.Owners) to.Count(owner);
-                Nodes(to, m.Away);
+                Nodes(to, m.Unreachable);
                 to.Bool(m.IsSettled);
                 to.Count(m.Partitions);
                 to.Bool(m.Properties is not null);
                 if (m.Properties is not null) Properties(to, m.Properties);
                 to.Bytes(m.ContextKeys.Span);
-                Time(to, m.Asked);
-                Time(to, m.Shown);
+                Time(to, m.RequestedAt);
+                Time(to, m.RespondedAt);
                 break;
             case LinkKeys m:
                 to.Byte((byte)MessageTag.LinkKeys);
@@ -59,8 +59,8 @@ public static partial class WireCodec
                     Partitions = from.Count(PartitionId.MaxCount),
                     Properties = from.Bool() ? Properties(ref from) : null,
                     ContextKeys = from.Bytes(ContextCodec.MaxKeysBytes).ToArray(),
-                    Asked = Time(ref from),
-                    Shown = Time(ref from),
+                    RequestedAt = Time(ref from),
+                    RespondedAt = Time(ref from),
                 };
             case MessageTag.LinkKeys:
                 return new LinkKeys(KeysIn(ref from));

@@ -69,12 +69,12 @@ public static partial class WireCodec
         var name = from.Bytes(Core.Key.MaxNameBytes);
         var position = new Token(new UInt128(from.Fixed64(), from.Fixed64()));
         if (!from.Failed && !IsKey(bucket!, name)) from.Fail("A bucket or key is empty.");
-        return from.Failed ? null! : Core.Key.OfPlaced(bucket!, name, position);
+        return from.Failed ? null! : Core.Key.WithPosition(bucket!, name, position);
     }
 
     // A name that ends with the marker byte denotes a bucket type, which has no keys.
-    private static bool IsKey(KnownName bucket, ReadOnlySpan<byte> name) =>
-        bucket.Utf8 is not ([] or [.., TypedBucket.MarkByte]) && Core.Key.IsName(bucket.Utf8, name);
+    private static bool IsKey(InternedName bucket, ReadOnlySpan<byte> name) =>
+        bucket.Utf8 is not ([] or [.., TypedBucket.MarkByte]) && Core.Key.IsValidName(bucket.Utf8, name);
 
     private static void OptionalKey(WireWriter to, Key? key)
     {
@@ -184,7 +184,7 @@ public static partial class WireCodec
             to.Number(entry.Lamport);
             to.Text(entry.Author.Name);
             to.Bool(entry.Properties is not null);
-            if (entry.Properties is not null) Properties(to, entry.Properties, entry.Own);
+            if (entry.Properties is not null) Properties(to, entry.Properties, entry.Overrides);
         }
     }
 
@@ -197,8 +197,8 @@ public static partial class WireCodec
         {
             var bucket = from.Bucket()?.Text ?? "";
             if (bucket.Length == 0) from.Fail("A bucket with properties has no name.");
-            var own = OwnProperties.All;
-            var entry = new PropertyEntry(from.Number(), from.Node(), from.Bool() ? BucketProperties(ref from, out own) : null) { Own = own };
+            var own = PropertyOverrides.All;
+            var entry = new PropertyEntry(from.Number(), from.Node(), from.Bool() ? BucketProperties(ref from, out own) : null) { Overrides = own };
             if (!properties.TryAdd(bucket, entry)) from.Fail("A bucket's properties occur twice.");
         }
 
@@ -210,11 +210,11 @@ public static partial class WireCodec
     {
         if (entry.Properties is null) return 0;
         var writer = new WireWriter();
-        Properties(writer, entry.Properties, entry.Own);
+        Properties(writer, entry.Properties, entry.Overrides);
         return StableHash.Of(writer.Written);
     }
 
-    private static void Properties(WireWriter to, BucketProperties properties, OwnProperties own)
+    private static void Properties(WireWriter to, BucketProperties properties, PropertyOverrides own)
     {
         to.Count(properties.NVal);
         Size(to, properties.R);
@@ -229,27 +229,27 @@ public static partial class WireCodec
         // properties follows. Level 2: 16 = data type follows, 32 = mask of "one" follows. Level 5: 64 = local only.
         var oneMask = SymbolicOneMask(properties);
         to.Byte((byte)((properties.LastWriteWins ? 1 : 0) | (properties.Ttl is null ? 0 : 2) | (properties.RW.IsDefault ? 0 : 4)
-            | (own == OwnProperties.All ? 0 : 8) | (properties.DataType is null ? 0 : 16) | (oneMask == 0 ? 0 : 32)
+            | (own == PropertyOverrides.All ? 0 : 8) | (properties.DataType is null ? 0 : 16) | (oneMask == 0 ? 0 : 32)
             | (properties.Replicate ? 0 : 64)));
         if (properties.Ttl is { } ttl) to.Signed(ttl.Ticks);
         if (!properties.RW.IsDefault) Size(to, properties.RW);
-        if (own != OwnProperties.All) to.Count((int)own);
+        if (own != PropertyOverrides.All) to.Count((int)own);
         if (properties.DataType is { } kind) to.Byte((byte)kind);
         if (oneMask != 0) to.Byte(oneMask);
     }
 
-    private static byte SymbolicOneMask(BucketProperties properties) => (byte)((properties.R.IsWordOne ? 1 : 0) | (properties.W.IsWordOne ? 2 : 0)
-        | (properties.PR.IsWordOne ? 4 : 0) | (properties.PW.IsWordOne ? 8 : 0) | (properties.DW.IsWordOne ? 16 : 0) | (properties.RW.IsWordOne ? 32 : 0));
+    private static byte SymbolicOneMask(BucketProperties properties) => (byte)((properties.R.IsOneKeyword ? 1 : 0) | (properties.W.IsOneKeyword ? 2 : 0)
+        | (properties.PR.IsOneKeyword ? 4 : 0) | (properties.PW.IsOneKeyword ? 8 : 0) | (properties.DW.IsOneKeyword ? 16 : 0) | (properties.RW.IsOneKeyword ? 32 : 0));
 
     // Restores the symbolic "one" for the quorum sizes in the mask, which were encoded as the number 1.
     private static BucketProperties WithSymbolicOnes(BucketProperties properties, byte oneMask)
     {
         return properties with { R = At(properties.R, 1), W = At(properties.W, 2), PR = At(properties.PR, 4), PW = At(properties.PW, 8), DW = At(properties.DW, 16), RW = At(properties.RW, 32) };
 
-        QuorumSize At(QuorumSize size, int bit) => (oneMask & bit) != 0 && size == QuorumSize.One ? QuorumSize.WordOne : size;
+        QuorumSize At(QuorumSize size, int bit) => (oneMask & bit) != 0 && size == QuorumSize.One ? QuorumSize.OneKeyword : size;
     }
 
-    private static BucketProperties BucketProperties(ref WireReader from, out OwnProperties own)
+    private static BucketProperties BucketProperties(ref WireReader from, out PropertyOverrides own)
     {
         var properties = new BucketProperties
         {
@@ -267,7 +267,7 @@ public static partial class WireCodec
         if (flags > 127) from.Fail("A bucket has unknown properties.");
         properties = properties with { LastWriteWins = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? Span(ref from) : null, Replicate = (flags & 64) == 0 };
         if ((flags & 4) != 0) properties = properties with { RW = Size(ref from) };
-        own = (flags & 8) != 0 ? (OwnProperties)from.Count((int)OwnProperties.All) : OwnProperties.All;
+        own = (flags & 8) != 0 ? (PropertyOverrides)from.Count((int)PropertyOverrides.All) : PropertyOverrides.All;
         if ((flags & 16) != 0) properties = properties with { DataType = (DataKind)from.Byte() };
         if ((flags & 32) != 0) properties = WithSymbolicOnes(properties, from.Byte());
         var error = properties.Check();

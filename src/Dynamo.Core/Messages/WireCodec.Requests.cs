@@ -86,7 +86,7 @@ public static partial class WireCodec
             RequestTag.IncrementRequest => Increment(ref from),
             RequestTag.OwnerReadRequest => new OwnerReadRequest(
                 Key(ref from), from.Number(), from.Count(int.MaxValue), GetOptions(ref from)),
-            RequestTag.ReadListing => new ReadListing(from.Fixed64(), Enum(ref from, ListingStep.Leave), OptionalBucket(ref from)),
+            RequestTag.ReadListing => new ReadListing(from.Fixed64(), Enum(ref from, ListingStep.Cancel), OptionalBucket(ref from)),
             RequestTag.FindRequest => new FindRequest(Range(ref from), from.Count(Core.FindRequest.MostOnPage))
             {
                 Pattern = from.Text(Core.FindRequest.MaxTermBytes), Timeout = OptionalSpan(ref from),

@@ -264,12 +264,12 @@ public static partial class WireCodec
             MessageTag.VersionAsk => ReadVersionAsk(ref from),
             MessageTag.VersionReply => ReadVersionReply(ref from),
             MessageTag.TreeGet => new TreeGet(
-                Id(ref from), Partition(ref from), from.Count(ReplicaTrees.OfLinked + Core.BucketProperties.MaxNVal),
+                Id(ref from), Partition(ref from), from.Count(ReplicaTrees.LinkedOffset + Core.BucketProperties.MaxNVal),
                 from.Count(MerkleTree.Levels - 1), Indexes(ref from)),
             MessageTag.TreeGetReply => new TreeGetReply(
                 Id(ref from, out var isUnfilled), Enum(ref from, TreeStatus.Failed), Hashes(ref from)) { IsUnfilled = isUnfilled },
             MessageTag.LeafGet => new LeafGet(
-                Id(ref from), Partition(ref from), from.Count(ReplicaTrees.OfLinked + Core.BucketProperties.MaxNVal), Indexes(ref from),
+                Id(ref from), Partition(ref from), from.Count(ReplicaTrees.LinkedOffset + Core.BucketProperties.MaxNVal), Indexes(ref from),
                 OptionalKey(ref from), from.Count(ReplicaTrees.MaxPage)),
             MessageTag.LeafGetReply => new LeafGetReply(
                 Id(ref from), Enum(ref from, TreeStatus.Failed), Entries(ref from), from.Bool()),

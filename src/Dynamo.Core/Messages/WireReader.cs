@@ -105,7 +105,7 @@ public ref struct WireReader
     public ReadOnlySpan<byte> Bytes(int max) => Raw(Count(max));
 
     /// <summary>Reads bytes to retain: a slice if they are over half of an owned input, otherwise a copy.</summary>
-    internal ReadOnlyMemory<byte> Kept(int max)
+    internal ReadOnlyMemory<byte> RetainedBytes(int max)
     {
         var value = Bytes(max);
         return value.Length > _owned.Length / 2 && !_owned.IsEmpty ? _owned.Slice(_position - value.Length, value.Length) : Copy.Of(value);
@@ -131,21 +131,21 @@ public ref struct WireReader
     }
 
     /// <summary>Reads and interns a string that is likely to recur.</summary>
-    internal KnownName? Name(int maxBytes)
+    internal InternedName? Name(int maxBytes)
     {
         var bytes = Bytes(maxBytes);
         if (Failed) return null;
-        var name = KnownName.Of(bytes);
+        var name = InternedName.Of(bytes);
         if (name is null) Fail("A string is not valid UTF-8.");
         return name;
     }
 
     /// <summary>Reads a bucket name or another <see cref="TypedBucket"/> name, which may be empty.</summary>
-    internal KnownName? Bucket()
+    internal InternedName? Bucket()
     {
         var bytes = Bytes(Key.MaxBucketBytes);
         if (Failed) return null;
-        var name = KnownName.OfBucket(bytes);
+        var name = InternedName.OfBucket(bytes);
         if (name is null) Fail("A bucket is not valid UTF-8.");
         return name;
     }

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>An immutable snapshot of one node's view of the cluster: ring, reachability and properties.</summary>
-/// <remarks><see cref="RingKeeper"/> publishes a new view to the state machines whenever any of it changes.</remarks>
+/// <remarks><see cref="ClusterViewManager"/> publishes a new view to the state machines whenever any of it changes.</remarks>
 public sealed class ClusterView
 {
     private const int MaxCachedTargets = 1024;
@@ -58,7 +58,7 @@ public sealed class ClusterView
         Rings = from.Rings;
         Other = from.Other?.Without(silent);
         Ways = from.Ways;
-        Abroad = from.Abroad;
+        RemoteCluster = from.RemoteCluster;
         _reachable = [.. from._reachable];
         foreach (var node in silent)
             if (Ring.IndexOf(node) is >= 0 and var index && index != SelfIndex) _reachable[index] = false;
@@ -105,7 +105,7 @@ public sealed class ClusterView
     public ClockVerdict Clock { get; init; } = ClockVerdict.Trusted;
 
     /// <summary>The view of the linked remote cluster, or null if there is none or it is unreachable.</summary>
-    internal Abroad? Abroad { get => _primary?.Abroad ?? field; init; }
+    internal RemoteCluster? RemoteCluster { get => _primary?.RemoteCluster ?? field; init; }
 
     /// <summary>Every bucket whose properties were ever set.</summary>
     public ImmutableSortedDictionary<string, PropertyEntry> Properties => Buckets.Entries;

@@ -10,7 +10,7 @@ namespace Dynamo.Core;
 public sealed class DynamoNode
 {
     private readonly NodeMachines _machines;
-    private readonly RingKeeper _cluster;
+    private readonly ClusterViewManager _cluster;
     private readonly Coordinator _requests;
     private readonly SyncWorker _worker;
     private readonly FenceGate _fences;
@@ -42,16 +42,16 @@ public sealed class DynamoNode
         Founding = founding;
         _machines = new NodeMachines(self, founding, store, settings, new Prng(entropy).Next)
         {
-            View = () => _cluster!.View, Share = () => BackgroundShare,
+            View = () => _cluster!.View, BackgroundShare = () => BackgroundShare,
         };
         _router = new MailboxRouter(this);
-        _gate = Add(_fences = _machines.Gate());
-        _ring = Add(_cluster = _machines.Ring());
-        _coordinator = Add(_requests = _machines.Coordinator(contexts));
-        _sync = Add(_worker = _machines.Sync(backup, () => contexts));
-        _rehoming = Add(_machines.Rehoming());
-        _reaper = Add(_machines.Reaper());
-        _lister = Add(_machines.Lister());
+        _gate = Add(_fences = _machines.CreateFenceGate());
+        _ring = Add(_cluster = _machines.CreateViewManager());
+        _coordinator = Add(_requests = _machines.CreateCoordinator(contexts));
+        _sync = Add(_worker = _machines.CreateSyncWorker(backup, () => contexts));
+        _rehoming = Add(_machines.CreateHintRehoming());
+        _reaper = Add(_machines.CreateReaper());
+        _lister = Add(_machines.CreatePageReader());
     }
 
     /// <summary>This node's name.</summary>
@@ -103,11 +103,11 @@ public sealed class DynamoNode
     internal Instant NextDue => _due.Count > 0 ? _due.Min.At : Instant.Never;
 
     /// <summary>The inputs queued for the next call, oldest first.</summary>
-    internal IReadOnlyList<MailboxInput> Waiting => _queued;
+    internal IReadOnlyList<MailboxInput> QueuedInputs => _queued;
 
     /// <summary>The scheduler, which returns the index of the next input to process, or -1 to defer them all.</summary>
     /// <remarks>It must preserve the order within each mailbox. The default picks the oldest input.</remarks>
-    internal Func<IReadOnlyList<MailboxInput>, int> Next { private get; init; } = static _ => 0;
+    internal Func<IReadOnlyList<MailboxInput>, int> Scheduler { private get; init; } = static _ => 0;
 
     /// <summary>Publishes the first cluster view and resumes any work left from before a restart.</summary>
     public void Start(Instant now, Effects effects)
@@ -183,7 +183,7 @@ public sealed class DynamoNode
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         var isPeer = from == Self || _cluster.Peers.Contains(from);
-        if (!FenceGate.MaySpeak(message, isPeer, isContact: true)) return;
+        if (!FenceGate.IsSenderAllowed(message, isPeer, isContact: true)) return;
         // Bypass the mailbox: the failure detector would mistake a queued message for silence.
         if (isPeer && from != Self && !_cluster.HasHeard(from))
             Step(_ring, (_, _, e) => _cluster.OnHeard(from, e), now, effects);
@@ -194,7 +194,7 @@ public sealed class DynamoNode
         Run(now, effects);
     }
 
-    /// <inheritdoc cref="RingKeeper.OnVerdict"/>
+    /// <inheritdoc cref="ClusterViewManager.OnVerdict"/>
     internal void OnVerdict(NodeId node, PeerVerdict verdict, Instant now, Effects effects) =>
         Invoke(_ring, (_, _, e) => _cluster.OnVerdict(node, verdict, e), now, effects);
 
@@ -278,14 +278,14 @@ public sealed class DynamoNode
     {
         if (partition.Index >= Ring.PartitionCount) return null;
         if (!_replicas.TryGetValue(partition.Index, out var replica))
-            _replicas.Add(partition.Index, replica = StartMachine(_machines.Replica(partition)));
+            _replicas.Add(partition.Index, replica = StartMachine(_machines.CreateReplica(partition)));
         return replica;
     }
 
     private Mailbox HintMailboxOf(NodeId owner)
     {
         if (!_hintMailboxes.TryGetValue(owner, out var mailbox))
-            _hintMailboxes.Add(owner, mailbox = StartMachine(_machines.HintMailbox(owner)));
+            _hintMailboxes.Add(owner, mailbox = StartMachine(_machines.CreateHandoffSender(owner)));
         return mailbox;
     }
 
@@ -307,7 +307,7 @@ public sealed class DynamoNode
         while (_queued.Count > 0)
         {
             // After a write only the gate may run, because it never reads the store.
-            var next = _hasChangedStore ? _queued.FindIndex(input => input.Mailbox == _gate) : Next(_queued);
+            var next = _hasChangedStore ? _queued.FindIndex(input => input.Mailbox == _gate) : Scheduler(_queued);
             if (next < 0) break;
             ProcessQueued(next, now, effects);
         }
@@ -388,37 +388,37 @@ public sealed class DynamoNode
 
     private sealed class MailboxRouter(DynamoNode node) : IMailboxes
     {
-        public void TellReplica(PartitionId partition, NodeId from, Message message)
+        public void SendToReplica(PartitionId partition, NodeId from, Message message)
         {
             if (node.ReplicaOf(partition) is { } replica)
                 node.Enqueue(replica, (machine, now, effects) => machine.OnMessage(from, message, now, effects));
         }
 
-        public void Tell(Machine machine, NodeId from, Message message)
+        public void Send(MachineKind machine, NodeId from, Message message)
         {
-            var mailbox = machine == Machine.HintMailbox ? node._hintMailboxes.GetValueOrDefault(from) : Of(machine);
+            var mailbox = machine == MachineKind.HintMailbox ? node._hintMailboxes.GetValueOrDefault(from) : Of(machine);
             if (mailbox is not null)
                 node.Enqueue(mailbox, (m, now, effects) => m.OnMessage(from, message, now, effects));
         }
 
-        public void Tell(Machine machine, ClusterView view)
+        public void Send(MachineKind machine, ClusterView view)
         {
-            foreach (var mailbox in machine == Machine.HintMailbox ? node._hintMailboxes.Values : (IEnumerable<Mailbox>)[Of(machine)])
+            foreach (var mailbox in machine == MachineKind.HintMailbox ? node._hintMailboxes.Values : (IEnumerable<Mailbox>)[Of(machine)])
                 node.Enqueue(mailbox, (m, now, effects) => m.OnView(view, now, effects));
         }
 
-        public void TellOfHint(Machine machine, NodeId owner) => node.Enqueue(
-            machine == Machine.HintMailbox ? node.HintMailboxOf(owner) : Of(machine), (m, now, effects) =>
+        public void NotifyHintStored(MachineKind machine, NodeId owner) => node.Enqueue(
+            machine == MachineKind.HintMailbox ? node.HintMailboxOf(owner) : Of(machine), (m, now, effects) =>
                 m.OnHint(owner, now, effects));
 
-        private Mailbox Of(Machine machine) => machine switch
+        private Mailbox Of(MachineKind machine) => machine switch
         {
-            Machine.Gate => node._gate,
-            Machine.Ring => node._ring,
-            Machine.Coordinator => node._coordinator,
-            Machine.Sync => node._sync,
-            Machine.Rehoming => node._rehoming,
-            Machine.Reaper => node._reaper,
+            MachineKind.Gate => node._gate,
+            MachineKind.Ring => node._ring,
+            MachineKind.Coordinator => node._coordinator,
+            MachineKind.Sync => node._sync,
+            MachineKind.Rehoming => node._rehoming,
+            MachineKind.Reaper => node._reaper,
             _ => node._lister,
         };
     }

@@ -18,33 +18,33 @@ internal sealed class NodeMachines(
     public required Func<ClusterView?> View { private get; init; }
 
     /// <summary>The source of the fraction of its full rate at which background work may run.</summary>
-    public required Func<double> Share { private get; init; }
+    public required Func<double> BackgroundShare { private get; init; }
 
     /// <exception cref="StoreFailedException">The node's metadata cannot be read.</exception>
-    public RingKeeper Ring()
+    public ClusterViewManager CreateViewManager()
     {
         store.SetPartitionCount(founding.PartitionCount);
-        return new RingKeeper(self, founding, store, settings, entropy);
+        return new ClusterViewManager(self, founding, store, settings, entropy);
     }
 
-    public Coordinator Coordinator(ContextCodec contexts) =>
-        new(self, settings, contexts, entropy()) { Backlog = () => store.Backlog, Recall = link => ContextsAbroad.Recall(store, link) };
+    public Coordinator CreateCoordinator(ContextCodec contexts) =>
+        new(self, settings, contexts, entropy()) { Backlog = () => store.Backlog, LoadRemoteCodec = link => RemoteContextKeys.Load(store, link) };
 
-    public Replica Replica(PartitionId partition) => new(self, partition, store, settings, entropy()) { Latest = View };
+    public Replica CreateReplica(PartitionId partition) => new(self, partition, store, settings, entropy()) { LatestView = View };
 
-    public HandoffSender HintMailbox(NodeId owner) => new(owner, store, settings, entropy(), Share);
+    public HandoffSender CreateHandoffSender(NodeId owner) => new(owner, store, settings, entropy(), BackgroundShare);
 
     /// <summary>Creates the anti-entropy worker, which also restores from <paramref name="backup"/> if given.</summary>
-    public SyncWorker Sync(INodeStore? backup, Func<ContextCodec> contexts) =>
-        new(self, settings, entropy(), backup, Share, store, contexts);
+    public SyncWorker CreateSyncWorker(INodeStore? backup, Func<ContextCodec> contexts) =>
+        new(self, settings, entropy(), backup, BackgroundShare, store, contexts);
 
-    public HintRehoming Rehoming() => new(store, settings, entropy(), Share);
+    public HintRehoming CreateHintRehoming() => new(store, settings, entropy(), BackgroundShare);
 
-    public Reaper Reaper() => new(settings, entropy(), Share, founding.ClusterId);
+    public Reaper CreateReaper() => new(settings, entropy(), BackgroundShare, founding.ClusterId);
 
-    public PageReader Lister() => new(self, store, settings);
+    public PageReader CreatePageReader() => new(self, store, settings);
 
-    public FenceGate Gate() => new(self, settings, entropy());
+    public FenceGate CreateFenceGate() => new(self, settings, entropy());
 
     /// <summary>Returns the partitions with rows, whose replicas start eagerly to be ready for the first put.</summary>
     /// <remarks>Other replicas start on their first message, as do all of them if the store fails here.</remarks>
@@ -63,47 +63,47 @@ internal sealed class NodeMachines(
                 // A node that has departed, or does not yet know that it is joining, must not count towards a quorum.
                 // Only this node may request a dot from its own replica.
                 if (from == self || (message is not CoordinateWrite && View()?.Rings is not { TakesPart: false }))
-                    to.TellReplica(partition, from, message);
+                    to.SendToReplica(partition, from, message);
                 break;
             case MessageRoom.Handoff:
-                to.Tell(Machine.Rehoming, from, message);
-                if (from != self) to.Tell(Machine.HintMailbox, from, message);
+                to.Send(MachineKind.Rehoming, from, message);
+                if (from != self) to.Send(MachineKind.HintMailbox, from, message);
                 break;
             default:
-                to.Tell(MachineOf(destination), from, message);
+                to.Send(MachineOf(destination), from, message);
                 break;
         }
     }
 
     /// <summary>Returns the local id of a sender in the linked cluster, or none if the message is rejected.</summary>
     public NodeId Admit(ulong link, NodeId from, Message message) =>
-        View()?.Rings?.Link is { } ours && ours.Id == link && Abroad.MayCross(message) ? Abroad.NameOf(ours, from)
+        View()?.Rings?.Link is { } ours && ours.Id == link && RemoteCluster.MayCrossLink(message) ? RemoteCluster.QualifiedNameOf(ours, from)
             : default;
 
     /// <summary>Sends a new cluster view to the state machines that need it.</summary>
     public static void Publish(ClusterView view, IMailboxes to)
     {
-        foreach (var machine in (ReadOnlySpan<Machine>)
-            [Machine.Coordinator, Machine.HintMailbox, Machine.Sync, Machine.Reaper, Machine.Rehoming, Machine.Gate])
-            to.Tell(machine, view);
+        foreach (var machine in (ReadOnlySpan<MachineKind>)
+            [MachineKind.Coordinator, MachineKind.HintMailbox, MachineKind.Sync, MachineKind.Reaper, MachineKind.Rehoming, MachineKind.Gate])
+            to.Send(machine, view);
     }
 
     /// <summary>Forwards an observation to the state machines that react to it.</summary>
     public static void OnObserved(Observation observation, IMailboxes to)
     {
         if (observation is not Observation.HintStored hint) return;
-        to.TellOfHint(Machine.HintMailbox, hint.Owner);
-        to.TellOfHint(Machine.Rehoming, hint.Owner);
+        to.NotifyHintStored(MachineKind.HintMailbox, hint.Owner);
+        to.NotifyHintStored(MachineKind.Rehoming, hint.Owner);
     }
 
-    private static Machine MachineOf(MessageRoom destination) => destination switch
+    private static MachineKind MachineOf(MessageRoom destination) => destination switch
     {
-        MessageRoom.Coordinator => Machine.Coordinator,
-        MessageRoom.Sync => Machine.Sync,
-        MessageRoom.Reaper => Machine.Reaper,
-        MessageRoom.Lister => Machine.Lister,
-        MessageRoom.Gate or MessageRoom.FailureDetector => Machine.Gate,
-        _ => Machine.Ring,
+        MessageRoom.Coordinator => MachineKind.Coordinator,
+        MessageRoom.Sync => MachineKind.Sync,
+        MessageRoom.Reaper => MachineKind.Reaper,
+        MessageRoom.Lister => MachineKind.Lister,
+        MessageRoom.Gate or MessageRoom.FailureDetector => MachineKind.Gate,
+        _ => MachineKind.Ring,
     };
 
     private static IReadOnlyList<T> ReadOrEmpty<T>(Func<IReadOnlyList<T>> read, Effects effects)
@@ -121,12 +121,12 @@ internal sealed class NodeMachines(
 }
 
 /// <summary>The kinds of state machine in a node, except replicas. There is one hint sender per owner.</summary>
-internal enum Machine
+internal enum MachineKind
 {
     /// <summary><see cref="FenceGate"/>.</summary>
     Gate,
 
-    /// <summary><see cref="RingKeeper"/>.</summary>
+    /// <summary><see cref="ClusterViewManager"/>.</summary>
     Ring,
 
     /// <summary><see cref="Core.Coordinator"/>.</summary>
@@ -152,16 +152,16 @@ internal enum Machine
 internal interface IMailboxes
 {
     /// <summary>Sends a message to a partition's replica, starting it if necessary.</summary>
-    void TellReplica(PartitionId partition, NodeId from, Message message);
+    void SendToReplica(PartitionId partition, NodeId from, Message message);
 
     /// <summary>Sends a message to a state machine; for hints, to the one for the sender, if it exists.</summary>
-    void Tell(Machine machine, NodeId from, Message message);
+    void Send(MachineKind machine, NodeId from, Message message);
 
     /// <summary>Sends a cluster view to every state machine of a kind.</summary>
-    void Tell(Machine machine, ClusterView view);
+    void Send(MachineKind machine, ClusterView view);
 
     /// <summary>Reports a stored hint to a state machine, starting the owner's hint sender if necessary.</summary>
-    void TellOfHint(Machine machine, NodeId owner);
+    void NotifyHintStored(MachineKind machine, NodeId owner);
 }
 
 /// <summary>One of a node's state machines, which processes the inputs from its mailbox one at a time.</summary>

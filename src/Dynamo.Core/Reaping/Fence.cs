@@ -43,7 +43,7 @@ public sealed class FenceGate : INodeMachine
     /// <param name="message">The message.</param>
     /// <param name="isPeer">Whether the sender is a known participant in the cluster.</param>
     /// <param name="isContact">Whether the sender is a node from which this one may learn the membership.</param>
-    internal static bool MaySpeak(Message message, bool isPeer, bool isContact) =>
+    internal static bool IsSenderAllowed(Message message, bool isPeer, bool isContact) =>
         isPeer || message is MembershipDigest || (isContact && message is MembershipState);
 
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects) => OnView(view, effects);
@@ -58,7 +58,7 @@ public sealed class FenceGate : INodeMachine
     {
         foreach (var node in view.Everybody)
             if (node != _self && view.IsReachable(node) && _view?.IsReachable(node) != true) effects.Send(node, new FenceIs(Mine));
-        if (view.Abroad is { } remote && !ReferenceEquals(remote, _view?.Abroad)) AnnounceTo(remote, effects);
+        if (view.RemoteCluster is { } remote && !ReferenceEquals(remote, _view?.RemoteCluster)) AnnounceTo(remote, effects);
         _view = view;
     }
 
@@ -100,7 +100,7 @@ public sealed class FenceGate : INodeMachine
         }
     }
 
-    private void AnnounceTo(Abroad remote, Effects effects)
+    private void AnnounceTo(RemoteCluster remote, Effects effects)
     {
         foreach (var node in remote.Ring.Nodes) effects.Send(node, new FenceIs(Mine));
     }
@@ -134,6 +134,6 @@ public sealed class FenceGate : INodeMachine
         if (_view is null) return;
         foreach (var node in _view.Everybody)
             if (node != _self) effects.Send(node, new FenceIs(Mine));
-        if (_view.Abroad is { } remote) AnnounceTo(remote, effects);
+        if (_view.RemoteCluster is { } remote) AnnounceTo(remote, effects);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class ReapBatch
     }
 
     /// <summary>Whether the batch has completed or been aborted.</summary>
-    public bool IsOver { get; private set; }
+    public bool IsFinished { get; private set; }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
@@ -57,7 +57,7 @@ internal sealed class ReapBatch
     }
 
     /// <summary>Sends the requests of the current stage.</summary>
-    public void Ask(Instant now, Effects effects)
+    public void StartStage(Instant now, Effects effects)
     {
         _pending.Clear();
         _attempts = 0;
@@ -66,7 +66,7 @@ internal sealed class ReapBatch
             if (Stage == ReapStage.Guard) _guarded[partition.Index] = items;
             foreach (var node in Participants)
             {
-                ImmutableArray<ReapItem> relevant = IsForOwners || Abroad.IsOne(node) ? [.. items.Where(item => Concerns(node, partition, item))] : items;
+                ImmutableArray<ReapItem> relevant = IsForOwners || RemoteCluster.IsRemoteNode(node) ? [.. items.Where(item => Concerns(node, partition, item))] : items;
                 if (!relevant.IsEmpty) AddRequest(node, partition, relevant);
             }
         }
@@ -89,10 +89,10 @@ internal sealed class ReapBatch
         List<ReapItem> vetoed = [.. reply.No.Where(i => i >= 0 && i < request.Items.Length).Select(i => request.Items[i])];
         foreach (var item in vetoed) _vetoed.Add((request.Partition.Index, item.Key));
         // Repair the keys on which the owners disagree, so that the next round can reap them.
-        if (Stage == ReapStage.Agree && Abroad.IsOne(from) && vetoed.Count > 0)
+        if (Stage == ReapStage.Agree && RemoteCluster.IsRemoteNode(from) && vetoed.Count > 0)
         {
             // Either cluster may have the newer version.
-            var keys = new LinkKeys([.. vetoed.Select(item => new KeyIn(request.Partition, item.Key))]);
+            var keys = new LinkKeys([.. vetoed.Select(item => new PartitionedKey(request.Partition, item.Key))]);
             effects.Send(_view.Self, keys);
             effects.Send(from, keys);
         }
@@ -107,7 +107,7 @@ internal sealed class ReapBatch
     /// <summary>Resends the pending requests, or aborts after too many attempts.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        if (IsOver || now < Deadline) return;
+        if (IsFinished || now < Deadline) return;
         if (++_attempts > (Stage == ReapStage.Fence ? MaxFencePolls : MaxAttempts)) Abort(now, effects);
         else Send(now, effects);
     }
@@ -115,14 +115,14 @@ internal sealed class ReapBatch
     private bool IsForOwners => Stage is ReapStage.Agree or ReapStage.Remove;
 
     // Includes the nodes of a linked cluster.
-    private IEnumerable<NodeId> Participants => _view.Abroad is { } remote
+    private IEnumerable<NodeId> Participants => _view.RemoteCluster is { } remote
         ? [.. _view.Ring.Nodes, .. remote.Ring.Nodes] : _view.Ring.Nodes.ToArray();
 
     private bool Concerns(NodeId node, PartitionId partition, ReapItem item) =>
-        (!Abroad.IsOne(node) || _view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsForOwners || IsOwner(node, partition, item));
+        (!RemoteCluster.IsRemoteNode(node) || _view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsForOwners || IsOwner(node, partition, item));
 
     private bool IsOwner(NodeId node, PartitionId partition, ReapItem item) =>
-        (Abroad.IsOne(node) ? _view.Abroad!.Ring : _view.Ring).PreferenceList(partition, item.NVal).Contains(node);
+        (RemoteCluster.IsRemoteNode(node) ? _view.RemoteCluster!.Ring : _view.Ring).PreferenceList(partition, item.NVal).Contains(node);
 
     private void AddRequest(NodeId node, PartitionId partition, ImmutableArray<ReapItem> items)
     {
@@ -168,7 +168,7 @@ internal sealed class ReapBatch
         {
             case ReapStage.Guard:
                 _runs[replica] = reply.Run;
-                return !Abroad.IsOne(request.Node) || (ulong)reply.Number == _view.Abroad!.RingDigest;
+                return !RemoteCluster.IsRemoteNode(request.Node) || (ulong)reply.Number == _view.RemoteCluster!.RingDigest;
             case ReapStage.Verify:
                 _terms[(request.Partition.Index, request.Node)] = (ulong)reply.Number;
                 return _runs.GetValueOrDefault(replica) == reply.Run;
@@ -190,12 +190,12 @@ internal sealed class ReapBatch
     private void NextStage(Instant now, Effects effects)
     {
         if (Stage == ReapStage.Remove) Removed = Remaining().Sum(static rest => rest.Items.Length);
-        if (Stage == ReapStage.Release) IsOver = true;
+        if (Stage == ReapStage.Release) IsFinished = true;
         else if (Remaining().Count == 0 && Stage != ReapStage.Remove) Abort(now, effects);
         else
         {
             _stage++;
-            Ask(now, effects);
+            StartStage(now, effects);
         }
     }
 
@@ -203,8 +203,8 @@ internal sealed class ReapBatch
     private void Abort(Instant now, Effects effects)
     {
         _stage = Order.Length - 1;
-        if (_guarded.Count > 0) Ask(now, effects);
-        IsOver = true;
+        if (_guarded.Count > 0) StartStage(now, effects);
+        IsFinished = true;
         Deadline = Instant.Never;
     }
 

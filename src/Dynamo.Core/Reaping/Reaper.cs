@@ -90,7 +90,7 @@ public sealed class Reaper : INodeMachine
                 else
                 {
                     _isBatchRunning = true;
-                    _batch.Ask(now, effects);
+                    _batch.StartStage(now, effects);
                 }
 
                 break;
@@ -119,8 +119,8 @@ public sealed class Reaper : INodeMachine
         (_batch, _pendingReplicas) = (null, 0);
         if (_ownedPartitions.Count == 0 || !_view!.Clock.IsTrusted || !AreAllMembersAvailable()) return;
         _reapsAll = _view.Rings?.AnyLink is not { } link
-            || (_view.Abroad is { IsAtRest: true, Problem: "" } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
-        if (!_reapsAll && !_view.Buckets.HasHome) return;
+            || (_view.RemoteCluster is { IsStable: true, Problem: "" } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
+        if (!_reapsAll && !_view.Buckets.HasUnreplicatedBuckets) return;
         _batch = new ReapBatch(_view!, () => new RequestId(++_nextId));
         _pendingReplicas = Math.Min(MaxPartitionsPerRound, _ownedPartitions.Count);
         _roundStartId = _nextId;
@@ -133,7 +133,7 @@ public sealed class Reaper : INodeMachine
 
     private void FinishBatchIfDone(Instant now, Effects effects)
     {
-        if (!_isBatchRunning || !_batch!.IsOver) return;
+        if (!_isBatchRunning || !_batch!.IsFinished) return;
         if (_batch.Removed > 0) effects.Observe(new Observation.Reaped(_batch.Removed));
         // A full batch suggests that more tombstones are waiting.
         if (_batch.Removed >= _batchLimit) _nextRound = now;

@@ -27,7 +27,7 @@ internal sealed class ReplicaReaping
     }
 
     /// <summary>Tracks a row that the replica has written or scanned.</summary>
-    public void See(Key key, Record record, Instant now)
+    public void Track(Key key, Record record, Instant now)
     {
         if (!IsCandidate(record)) _candidates.Remove(key);
         else if (_candidates.Count < MaxCandidates || _candidates.ContainsKey(key)) _candidates[key] = now;
@@ -44,7 +44,7 @@ internal sealed class ReplicaReaping
     }
 
     /// <summary>Returns whether a guard rejects a record because it holds a superseded value.</summary>
-    public bool Refuses(Key key, Record record, Instant now)
+    public bool Rejects(Key key, Record record, Instant now)
     {
         if (_guards.Count == 0) return false;
         ExpireGuards(now);
@@ -73,7 +73,7 @@ internal sealed class ReplicaReaping
     }
 
     /// <summary>Returns the response to any stage except Remove.</summary>
-    public ReapReply Answer(ReapAsk ask, Instant now)
+    public ReapReply Respond(ReapAsk ask, Instant now)
     {
         ExpireGuards(now);
         var vetoed = ImmutableArray.CreateBuilder<int>();
@@ -84,7 +84,7 @@ internal sealed class ReplicaReaping
     }
 
     /// <summary>Returns the stored record if it still matches an item, otherwise null.</summary>
-    public Record? HeldFor(ReapItem item) =>
+    public Record? MatchingRecord(ReapItem item) =>
         _store.Read(_partition, item.Key).Stored is { Record: var record } && VersionsHash.Of(record) == item.Versions
             // The hash does not show whether an expired value has been replaced by a tombstone here yet.
             && record.IsDeleted == item.Live.IsEmpty
@@ -112,11 +112,11 @@ internal sealed class ReplicaReaping
         }
     }
 
-    private bool Holds(ReapItem item) => HeldFor(item) is not null && !_store.Read(_partition, item.Key).Queued;
+    private bool Holds(ReapItem item) => MatchingRecord(item) is not null && !_store.Read(_partition, item.Key).Queued;
 
     // A hint could resurrect an old value, and so could a row left over on a former owner.
     private bool HoldsNothingElse(ReapItem item) => _store.HintsFor(item.Key).Count == 0
-        && (_store.Read(_partition, item.Key).Status == StoreReadStatus.Missing || HeldFor(item) is not null);
+        && (_store.Read(_partition, item.Key).Status == StoreReadStatus.Missing || MatchingRecord(item) is not null);
 
     private void ExpireGuards(Instant now)
     {

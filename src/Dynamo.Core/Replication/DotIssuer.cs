@@ -121,7 +121,7 @@ public sealed class DotIssuer
 /// unless it was delegated and its version has not arrived, which may never happen. Claiming such a dot would erase a
 /// version on another node. An entry is removed once a row's <see cref="StoredRecord.Floor"/> covers it.
 /// </remarks>
-internal sealed class DotsGiven
+internal sealed class DelegatedDots
 {
     /// <summary>The maximum number of keys. Beyond it, the replica starts a new generation.</summary>
     public const int Limit = 10_000;
@@ -138,7 +138,7 @@ internal sealed class DotsGiven
         _last.Count > 0 && generation == _generation ? _last.GetValueOrDefault(key) : 0;
 
     /// <summary>Records a delegated dot, or returns false if the limit has been reached.</summary>
-    public bool TryGive(Key key, Dot dot)
+    public bool TryAdd(Key key, Dot dot)
     {
         if (dot.Replica != _generation) _last.Clear();
         _generation = dot.Replica;
@@ -148,13 +148,13 @@ internal sealed class DotsGiven
     }
 
     /// <summary>Marks a key whose floors the write being prepared will raise. That write may be abandoned.</summary>
-    public void Tell(Key key)
+    public void MarkCovered(Key key)
     {
         if (_last.Count > 0) _marked.Add(key);
     }
 
     /// <summary>Removes the marked keys if the write was enqueued, and clears the marks in either case.</summary>
-    public void Forget(bool wasEnqueued)
+    public void ResolveMarks(bool wasEnqueued)
     {
         if (_marked.Count == 0) return;
         foreach (var key in wasEnqueued ? _marked : []) _last.Remove(key);

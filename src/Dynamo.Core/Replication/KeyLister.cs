@@ -19,7 +19,7 @@ public static class KeyLister
     {
         try
         {
-            var reply = HintSurvey.IsAsked(page) ? HintSurvey.Answer(store, page) : Read(store, page, limit);
+            var reply = HintSurvey.IsSurvey(page) ? HintSurvey.Respond(store, page) : Read(store, page, limit);
             return Membership.IsUnfilled(store) ? reply with { IsUnfilled = true } : reply;
         }
         catch (StoreFailedException)
@@ -94,7 +94,7 @@ public static class KeyLister
             {
                 if (live is not null && key.IsRowOf(live)) continue;
                 live = isDeleted ? null : key.Row([]);
-                after = live?.BehindRows() ?? key;
+                after = live?.AfterRows() ?? key;
                 // If the key also has a plain value, it is listed through that instead.
                 builder.Visit(key.Row([]), isDeleted || store.Read(partition, key.ToPlain()).Stored is { Record.IsDeleted: false });
                 if (builder.IsFull) return false;
@@ -130,7 +130,7 @@ public static class KeyLister
         }
 
         static bool IsIn(string bucket, string part) => DataBucket.Is(bucket) == DataBucket.Is(part)
-            && (DataBucket.Bare(part) is { Length: > 0 } type ? TypedBucket.IsOf(DataBucket.Bare(bucket), type) : !TypedBucket.IsTyped(DataBucket.Bare(bucket)));
+            && (DataBucket.WithoutMarker(part) is { Length: > 0 } type ? TypedBucket.IsOf(DataBucket.WithoutMarker(bucket), type) : !TypedBucket.IsTyped(DataBucket.WithoutMarker(bucket)));
     }
 
     private sealed class PageBuilder(int limit)
@@ -174,13 +174,13 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
         switch (message)
         {
             case IndexPage page:
-                effects.Send(from, IndexReader.Answer(store, page));
+                effects.Send(from, IndexReader.Respond(store, page));
                 break;
             case OutlineGet get:
-                effects.Send(from, IndexReader.Answer(store, get));
+                effects.Send(from, IndexReader.Respond(store, get));
                 break;
             case IndexDoubt check:
-                IndexReader.Mend(store, check, effects);
+                IndexReader.Repair(store, check, effects);
                 break;
             default:
                 effects.Send(from, KeyLister.Answer(store, (ListPage)message, settings.ListPageKeys));

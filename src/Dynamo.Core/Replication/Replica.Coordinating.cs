@@ -38,7 +38,7 @@ public sealed partial class Replica
         if (read.Stored is { } row) Dots.Meet(row.Record.Clock, effects);
         Dots.Meet(write.Context, effects);
         var prepared = PrepareWrite(read.Stored, write, effects, now);
-        if (prepared.Refusal(_settings) is { } rejection)
+        if (prepared.CheckLimits(_settings) is { } rejection)
         {
             effects.Send(from, Reject(write.Id, rejection.Kind, rejection.Message));
             return;
@@ -82,7 +82,7 @@ public sealed partial class Replica
         var change = Change(write.Key, prepared.Row, owner);
         List<StoreChange> changes = lease is null ? [change] : [new StoreChange.PutLease(_partition, lease), change];
         RaiseOtherFloors(write.Key, owner, prepared.Dot, changes);
-        if (owner.IsNone) OnOwnRowChanged(write.Key, prepared.Held, prepared.Record, now);
+        if (owner.IsNone) OnOwnRowChanged(write.Key, prepared.Previous, prepared.Record, now);
         Respond(from, response, changes, lease, owner, repairsCorruption, effects);
     }
 
@@ -99,7 +99,7 @@ public sealed partial class Replica
     // dot, so the others' floors are raised to keep their next writes from claiming it.
     private void RaiseOtherFloors(Key key, NodeId written, Dot dot, List<StoreChange> changes)
     {
-        _delegated.Tell(key);
+        _delegated.MarkCovered(key);
         if (!written.IsNone && _store.Read(_partition, key).Stored is { } own)
             changes.Add(Change(key, RaiseFloor(own), default));
         if (_store.HintOwners().Count == 0) return;
@@ -110,7 +110,7 @@ public sealed partial class Replica
     }
 
     // Dots issued for writes that a non-owner coordinates.
-    private readonly DotsGiven _delegated = new();
+    private readonly DelegatedDots _delegated = new();
 
     private void OnVersionAsk(NodeId from, VersionAsk ask, Instant now, Effects effects)
     {
@@ -151,7 +151,7 @@ public sealed partial class Replica
         if (read.Stored is { } row) Dots.Meet(row.Record.Clock, effects);
         Dots.Meet(ask.Context, effects);
         var prepared = PrepareWrite(read.Stored, write, effects, now);
-        if (prepared.Refusal(_settings, ask.Bytes) is { } rejection)
+        if (prepared.CheckLimits(_settings, ask.Bytes) is { } rejection)
         {
             effects.Send(from, Reject(ask, rejection.Kind, rejection.Message));
             return;
@@ -159,12 +159,12 @@ public sealed partial class Replica
 
         if (prepared.Record.Siblings.Length > _settings.SiblingsWarn)
             effects.Observe(new Observation.ManySiblings(ask.Key, prepared.Record.Siblings.Length));
-        var replaced = ask.LastWriteWins ? prepared.Held.Clock : VersionVector.Empty;
+        var replaced = ask.LastWriteWins ? prepared.Previous.Clock : VersionVector.Empty;
         var name = new VersionName(prepared.Claim, replaced, prepared.Version.Timestamp, prepared.Version.ExpiresAt);
         DelegateDot(ask.Key, prepared.Dot, effects);
         // As with a get, the stored record is returned only once it is durable.
         var mustAwaitDurability = ask.Shows && read.Queued && !MayExposeBuffered;
-        SendWhenLeased(from, new VersionReply(ask.Id, name, ask.Shows ? prepared.Held : Record.Empty, WriteRefusal.None, ""), mustAwaitDurability, effects);
+        SendWhenLeased(from, new VersionReply(ask.Id, name, ask.Shows ? prepared.Previous : Record.Empty, WriteRefusal.None, ""), mustAwaitDurability, effects);
     }
 
     private void IssueRowVersions(NodeId from, CoordinateWrite write, DataUpdate update, NodeId owner, Instant now, Effects effects)
@@ -176,7 +176,7 @@ public sealed partial class Replica
         }
 
         foreach (var (key, row) in prepared) DelegateDot(key, row.Dot, effects);
-        var rows = prepared.Select(static row => new DataRow(row.Key.Path.ToArray(), row.Write.Alone));
+        var rows = prepared.Select(static row => new DataRow(row.Key.Path.ToArray(), row.Write.VersionOnly));
         SendWhenLeased(from, new VersionReply(write.Id, null, Record.Of(DataRows.Of([.. rows])), WriteRefusal.None, ""), mustAwaitDurability: false, effects);
     }
 
@@ -197,7 +197,7 @@ public sealed partial class Replica
     private void DelegateDot(Key key, Dot dot, Effects effects)
     {
         // The dot remains safe to use, because a generation that has ended claims no more dots.
-        if (!_delegated.TryGive(key, dot)) Dots.End("too many dots issued to other nodes were never written", effects);
+        if (!_delegated.TryAdd(key, dot)) Dots.End("too many dots issued to other nodes were never written", effects);
     }
 
     private static VersionReply Reject(VersionAsk ask, WriteRefusal rejection, string reason) =>

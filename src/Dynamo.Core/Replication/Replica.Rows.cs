@@ -8,7 +8,7 @@ public sealed partial class Replica
     // Reading a page blocks other requests for about a millisecond.
     private const int RowPageSize = 2_000;
 
-    private readonly KnownDigests _digests = new();
+    private readonly CrdtDigestCache _digests = new();
     private readonly Queue<(NodeId From, Message Get)> _queuedReads = new();
     private RowsRead? _reading;
 
@@ -29,10 +29,10 @@ public sealed partial class Replica
         {
             var only = ReadOwn(crdtKey, effects);
             if (only.Status == StoreReadStatus.Failed) throw new StoreFailedException(only.Error ?? "The store could not be read.");
-            read.Go(only);
+            read.Read(only);
             Respond(read, only.Queued || !hinted.IsEmpty, effects);
         }
-        else if (read.Go(_store, _partition, RowPageSize))
+        else if (read.Read(_store, _partition, RowPageSize))
         {
             Respond(read, _store.Backlog > 0, effects);
         }
@@ -54,7 +54,7 @@ public sealed partial class Replica
         {
             try
             {
-                if (!read.Go(_store, _partition, RowPageSize)) return;
+                if (!read.Read(_store, _partition, RowPageSize)) return;
                 _reading = null;
                 Respond(read, _store.Backlog > 0, effects);
             }
@@ -76,7 +76,7 @@ public sealed partial class Replica
         if (mayBeIncomplete && read.Record is null)
         {
             // The digest of an incomplete CRDT would be mistaken for that of a complete one, so return the rows.
-            OnGetRows(read.From, read.Id, read.Whole, isDigest: false, effects);
+            OnGetRows(read.From, read.Id, read.CrdtKey, isDigest: false, effects);
             return;
         }
 
@@ -85,7 +85,7 @@ public sealed partial class Replica
         Message reply = read.IsDigest && !mayBeIncomplete
             ? new ReplicaDigestReply(read.Id, status, status == StoreReadStatus.Found ? read.Digest : 0)
             : new ReplicaGetReply(read.Id, status, read.Record!) { IsUnfilled = mayBeIncomplete };
-        if (read is { Record: null, IsOutdated: false }) _digests.Keep(read.Whole, read.Count, read.Digest, _store.FailedTransactions);
+        if (read is { Record: null, IsOutdated: false }) _digests.Add(read.CrdtKey, read.Count, read.Digest, _store.FailedTransactions);
         SendReadReply(read.From, reply, isQueued, effects);
     }
 
@@ -127,7 +127,7 @@ public sealed partial class Replica
         _reading?.OnChange(key, before);
     }
 
-    private bool IsBeingRead(Key key) => _reading is { } read && key.IsRowOf(read.Whole);
+    private bool IsBeingRead(Key key) => _reading is { } read && key.IsRowOf(read.CrdtKey);
 
     // Each element and field of a CRDT is a separate row, so an update writes and sends only the rows that it changes.
     // A row that a reaper's guard rejects is skipped, and the other rows are still merged.
@@ -175,7 +175,7 @@ public sealed partial class Replica
         foreach (var (change, key, read) in reads)
         {
             var row = PrepareWrite(read.Stored, ToRowWrite(write, change, key, read.Stored), effects, now);
-            if (row.Refusal(_settings) is { } rejection) return rejection;
+            if (row.CheckLimits(_settings) is { } rejection) return rejection;
             repairsCorruption |= read.Status == StoreReadStatus.Corrupt;
             prepared.Add((key, row));
         }
@@ -191,15 +191,15 @@ public sealed partial class Replica
         {
             DataAction.Remove => null,
             DataAction.Disable => new byte[] { 0 },
-            DataAction.Raise when change.Seen is null && held is { Record.IsDeleted: false } =>
+            DataAction.MergeRegisters when change.Seen is null && held is { Record.IsDeleted: false } =>
                 HyperLogLog.Merge(DataView.Resolve(change.Path.Bytes, held.Record), change.Bytes.Span),
             _ => (ReadOnlyMemory<byte>?)change.Bytes,
         };
         var value = bytes is { } body ? new Value { ContentType = "", Body = body } : null;
-        var replacesAll = change.Action == DataAction.Put || (change.Action == DataAction.Raise && change.Seen is null);
+        var replacesAll = change.Action == DataAction.Put || (change.Action == DataAction.MergeRegisters && change.Seen is null);
         return new CoordinateWrite(
             write.Id, write.Partition, key, change.Seen ?? VersionVector.Empty, value, replacesAll, write.IntendedFor,
-            write.After, change.Action == DataAction.Count ? change.Delta : null);
+            write.After, change.Action == DataAction.Increment ? change.Delta : null);
     }
 
     private void Persist(
@@ -216,7 +216,7 @@ public sealed partial class Replica
         {
             changes.Add(Change(key, row.Row, owner));
             RaiseOtherFloors(key, owner, row.Dot, changes);
-            if (owner.IsNone) OnOwnRowChanged(key, row.Held, row.Record, now);
+            if (owner.IsNone) OnOwnRowChanged(key, row.Previous, row.Record, now);
         }
 
         Respond(from, response, changes, lease, owner, repairsCorruption, effects);

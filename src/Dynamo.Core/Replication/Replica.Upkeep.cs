@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 // A replica's background maintenance: lease checks, Merkle trees, dropping rows, expiry and reaping.
 public sealed partial class Replica
 {
-    private readonly LeaseComparison _leaseCheck = new();
+    private readonly LeaseCheck _leaseCheck = new();
     private readonly Queue<(NodeId From, Message Write)> _waitingForLease = new();
 
     private bool _hasEndedGeneration;
@@ -50,7 +50,7 @@ public sealed partial class Replica
 
     private void RefreshView()
     {
-        if (Latest() is { } view && !ReferenceEquals(view, _view)) OnView(view);
+        if (LatestView() is { } view && !ReferenceEquals(view, _view)) OnView(view);
     }
 
     /// <summary>Applies a new cluster view.</summary>
@@ -117,8 +117,8 @@ public sealed partial class Replica
     private void OnRowScanned(Key key, Record record, Instant now)
     {
         TrackHighestDots(record.Clock);
-        _reaping.See(key, record, now);
-        _expiry.See(key, record);
+        _reaping.Track(key, record, now);
+        _expiry.Track(key, record);
     }
 
     private void TrackHighestDots(VersionVector clock)
@@ -160,7 +160,7 @@ public sealed partial class Replica
                 OnReaped(from, message, effects);
                 break;
             case ReapAsk ask:
-                var response = _reaping.Answer(ask, now);
+                var response = _reaping.Respond(ask, now);
                 effects.Send(from, ask.Stage == ReapStage.Guard ? response with { Number = (long)SettledRingDigest } : response);
                 break;
         }
@@ -190,8 +190,8 @@ public sealed partial class Replica
             _dropCursor = key;
             if (_view!.Ring.PreferenceList(_partition, _view.PropertiesOf(key.Bucket).NVal).Contains(_self)) continue;
             changes.Add(new StoreChange.RemoveRecord(_partition, key));
-            _reaping.See(key, Record.Empty, now);
-            _expiry.See(key, Record.Empty);
+            _reaping.Track(key, Record.Empty, now);
+            _expiry.Track(key, Record.Empty);
         }
 
         if (changes.Count > 0)
@@ -208,7 +208,7 @@ public sealed partial class Replica
     }
 
     // The keys to report to cross-cluster replication with the next write.
-    private readonly List<KeyIn> _changed = [];
+    private readonly List<PartitionedKey> _changed = [];
 
     // The ring's digest, or 0 during a change. A reaper in a linked cluster checks it to be sure it knows every node.
     private ulong SettledRingDigest => _view?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
@@ -218,9 +218,9 @@ public sealed partial class Replica
     {
         OnRowChange(key, before);
         _trees.OnChange(key, before, after);
-        _reaping.See(key, after, now);
-        _expiry.See(key, after);
-        if (_view?.Rings?.AnyLink is not null && !after.IsEmpty && _view.PropertiesOf(key.Bucket).Replicate) _changed.Add(new KeyIn(_partition, key));
+        _reaping.Track(key, after, now);
+        _expiry.Track(key, after);
+        if (_view?.Rings?.AnyLink is not null && !after.IsEmpty && _view.PropertiesOf(key.Bucket).Replicate) _changed.Add(new PartitionedKey(_partition, key));
     }
 
     // Writes queued behind a failed one fail too, so the trees no longer match the store.
@@ -242,14 +242,14 @@ public sealed partial class Replica
         if (now < _expiry.Deadline) return;
         if (_view is { Clock.IsTrusted: false })
         {
-            _expiry.Wait(now);
+            _expiry.Postpone(now);
             return;
         }
 
         var changes = new List<StoreChange>();
         try
         {
-            foreach (var key in _expiry.Take(now))
+            foreach (var key in _expiry.TakeExpired(now))
                 if (_store.Read(_partition, key).Stored is { } row) ExpireValues(key, row, now, changes);
         }
         catch (StoreFailedException fault)
@@ -285,7 +285,7 @@ public sealed partial class Replica
         if (mark.Term != ask.Term)
         {
             // The removal was already executed, or this node has since promised a restoring node not to execute it.
-            ImmutableArray<int> vetoed = [.. Enumerable.Range(0, ask.Items.Length).Where(i => _reaping.HeldFor(ask.Items[i]) is not null)];
+            ImmutableArray<int> vetoed = [.. Enumerable.Range(0, ask.Items.Length).Where(i => _reaping.MatchingRecord(ask.Items[i]) is not null)];
             effects.Send(from, new ReapReply(ask.Id, 0, 0, vetoed));
             return;
         }
@@ -294,7 +294,7 @@ public sealed partial class Replica
         GenerationLease? lease = null;
         foreach (var item in ask.Items)
         {
-            if (_reaping.HeldFor(item) is not { } held) continue;
+            if (_reaping.MatchingRecord(item) is not { } held) continue;
             if (held.IsDeleted)
             {
                 changes.Add(new StoreChange.RemoveRecord(_partition, item.Key));

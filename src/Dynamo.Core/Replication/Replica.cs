@@ -52,13 +52,13 @@ public sealed partial class Replica : INodeMachine
 
     /// <summary>A source of the current cluster view, which is polled before each step.</summary>
     /// <remarks>A node has hundreds of replicas, so pushing every view to each would flood their mailboxes.</remarks>
-    internal Func<ClusterView?> Latest { private get; init; } = static () => null;
+    internal Func<ClusterView?> LatestView { private get; init; } = static () => null;
 
     /// <summary>Handles a message for this partition.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         RefreshView();
-        _delegated.Forget(wasEnqueued: false);
+        _delegated.ResolveMarks(wasEnqueued: false);
         try
         {
             switch (message)
@@ -165,7 +165,7 @@ public sealed partial class Replica : INodeMachine
             : StoreReadStatus.Found;
         var isFound = status == StoreReadStatus.Found;
         var mayBeIncomplete = status == StoreReadStatus.Missing && IsUnfilled;
-        isDigest |= read.IsOutline || (mayBeDigest && isFound && record.Weight > LargeRecordBytes);
+        isDigest |= read.IsOutline || (mayBeDigest && isFound && record.EstimatedSize > LargeRecordBytes);
         Message reply = isDigest && !mayBeIncomplete
             ? new ReplicaDigestReply(id, status, isFound ? RecordCodec.DigestOf(record) : 0)
             : new ReplicaGetReply(id, status, isFound ? record : Record.Empty) { IsUnfilled = mayBeIncomplete };
@@ -229,7 +229,7 @@ public sealed partial class Replica : INodeMachine
     private void Write(IReadOnlyList<StoreChange> changes, PendingWrite pending, Effects effects)
     {
         var id = new WriteId(++_nextWrite);
-        _delegated.Forget(wasEnqueued: true);
+        _delegated.ResolveMarks(wasEnqueued: true);
         if (_firstPending.Write is null) _firstPending = (id, pending);
         else _pending.Add(id, pending);
         effects.Write(id, changes);
@@ -318,7 +318,7 @@ public sealed partial class Replica : INodeMachine
             return WriteRefusal.None;
         }
 
-        if (_reaping.Refuses(key, record, now)) return WriteRefusal.Outdated;
+        if (_reaping.Rejects(key, record, now)) return WriteRefusal.Outdated;
         batch.Changes.Add(Change(key, Merged(key, read.Stored, merged, owner, batch.Changes), owner));
         batch.RepairsCorruption |= read.Status == StoreReadStatus.Corrupt;
         if (read.Stored is null) batch.Lease ??= Dots.UnrecordedLease;

@@ -15,13 +15,13 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
     private Instant _notBefore;
     private bool _hasOverflowed;
 
-    /// <summary>The time at which <see cref="Take"/> has keys to return.</summary>
+    /// <summary>The time at which <see cref="TakeExpired"/> has keys to return.</summary>
     public Instant Deadline => _byExpiry.Count == 0
         ? Instant.Never
         : Later(_notBefore, new Instant(_byExpiry.Min.At) + settings.MaxClockSkew);
 
     /// <summary>Tracks a row that the replica has written or scanned.</summary>
-    public void See(Key key, Record record)
+    public void Track(Key key, Record record)
     {
         var at = record.NextExpiry;
         if (_entries.Remove(key, out var before)) _byExpiry.Remove((before, key));
@@ -36,10 +36,10 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
     }
 
     /// <summary>Postpones expiry, because the node's clock cannot be trusted.</summary>
-    public void Wait(Instant now) => _notBefore = now + ClockRetryDelay;
+    public void Postpone(Instant now) => _notBefore = now + ClockRetryDelay;
 
     /// <summary>Removes and returns a page of keys that have expired, allowing for the maximum clock skew.</summary>
-    public List<Key> Take(Instant now)
+    public List<Key> TakeExpired(Instant now)
     {
         var due = new List<Key>();
         while (due.Count < PageSize && _byExpiry.Count > 0 && new Instant(_byExpiry.Min.At) + settings.MaxClockSkew <= now)
@@ -68,7 +68,7 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
 
 /// <summary>A cache of the digests of large CRDTs. An entry is evicted when any row of its CRDT changes.</summary>
 /// <remarks>Small CRDTs are not cached, because reading them is just as fast.</remarks>
-internal sealed class KnownDigests
+internal sealed class CrdtDigestCache
 {
     private const int Capacity = 16, MinRows = 100;
     private readonly List<(Key Whole, ulong Digest, long Failures)> _entries = [];
@@ -83,7 +83,7 @@ internal sealed class KnownDigests
     }
 
     /// <summary>Caches the digest of a CRDT that has been read in full.</summary>
-    public void Keep(Key whole, int rows, ulong digest, long failures)
+    public void Add(Key whole, int rows, ulong digest, long failures)
     {
         if (rows < MinRows) return;
         _entries.RemoveAll(known => known.Whole.Equals(whole));

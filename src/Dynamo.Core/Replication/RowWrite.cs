@@ -1,14 +1,14 @@
 namespace Dynamo.Core;
 
 /// <summary>The result of applying a put, delete or increment to an own row or a hint.</summary>
-/// <param name="Held">The previous record, or an empty one.</param>
+/// <param name="Previous">The previous record, or an empty one.</param>
 /// <param name="Row">The new row.</param>
 /// <param name="Dot">The write's dot.</param>
 /// <param name="Written">The causal context to return to the client.</param>
-/// <param name="IsCount">Whether the write is an increment.</param>
+/// <param name="IsIncrement">Whether the write is an increment.</param>
 /// <param name="Replaced">The versions that the write supersedes.</param>
 internal readonly record struct RowWrite(
-    Record Held, StoredRecord Row, Dot Dot, VersionVector Written, bool IsCount, VersionVector Replaced)
+    Record Previous, StoredRecord Row, Dot Dot, VersionVector Written, bool IsIncrement, VersionVector Replaced)
 {
     public Record Record => Row.Record;
 
@@ -19,7 +19,7 @@ internal readonly record struct RowWrite(
     public required Sibling Version { get; init; }
 
     /// <summary>A record that holds only the new version, without the row's other siblings.</summary>
-    public Record Alone => Record.Empty.Put(Replaced, Version, Claim);
+    public Record VersionOnly => Record.Empty.Put(Replaced, Version, Claim);
 
     /// <summary>Applies a write to a row.</summary>
     /// <param name="row">The existing row, or null.</param>
@@ -41,7 +41,7 @@ internal readonly record struct RowWrite(
         var record = held.Put(replaced, sibling, claim);
         if (settings.TruncateAsPaper) record = record.Truncate(settings.PruneAbove);
         // A new row, or one in which a new counter entry starts, gets a floor just below the new dot.
-        var after = row is not null && count is not { Begins: true }
+        var after = row is not null && count is not { IsNewEntry: true }
             ? row with { Record = record }
             : new StoredRecord(record, dot.Replica.Generation, dot.Counter - 1);
         return new RowWrite(held, after, dot, write.Context.With(claim), count is not null, replaced)
@@ -54,13 +54,13 @@ internal readonly record struct RowWrite(
     /// <summary>Returns the limit violation, or null. A write that does not grow the record always passes.</summary>
     /// <param name="settings">The limits.</param>
     /// <param name="extraBytes">The size of the value in bytes, if the version does not contain it yet.</param>
-    public (WriteRefusal Kind, string Message)? Refusal(NodeSettings settings, int extraBytes = 0)
+    public (WriteRefusal Kind, string Message)? CheckLimits(NodeSettings settings, int extraBytes = 0)
     {
         // Counters are exempt: they have one sibling per generation and hint row, and clients cannot resolve them.
-        if (!IsCount && Record.Siblings.Length > settings.SiblingsMax && Record.Siblings.Length > Held.Siblings.Length)
+        if (!IsIncrement && Record.Siblings.Length > settings.SiblingsMax && Record.Siblings.Length > Previous.Siblings.Length)
             return (WriteRefusal.TooManySiblings,
-                $"The key has {Held.Siblings.Length} siblings; resolve them first: put with the context of a get.");
-        return Record.BodyBytes + extraBytes > settings.MaxRecordBytes && Record.BodyBytes + extraBytes > Held.BodyBytes
+                $"The key has {Previous.Siblings.Length} siblings; resolve them first: put with the context of a get.");
+        return Record.BodyBytes + extraBytes > settings.MaxRecordBytes && Record.BodyBytes + extraBytes > Previous.BodyBytes
             ? (WriteRefusal.TooLarge, $"All siblings together would have more than {settings.MaxRecordBytes} bytes.")
             : null;
     }
@@ -98,8 +98,8 @@ internal readonly record struct RowWrite(
 /// </remarks>
 /// <param name="Context">The versions replaced: the updated entry, or those removed before a new entry starts.</param>
 /// <param name="Value">The entry to write.</param>
-/// <param name="Begins">Whether the entry is new.</param>
-internal readonly record struct CounterWrite(VersionVector Context, Value Value, bool Begins)
+/// <param name="IsNewEntry">Whether the entry is new.</param>
+internal readonly record struct CounterWrite(VersionVector Context, Value Value, bool IsNewEntry)
 {
     /// <summary>Returns the write that adds <paramref name="delta"/> to a counter.</summary>
     /// <param name="row">The existing own row or hint, or null.</param>
@@ -115,11 +115,11 @@ internal readonly record struct CounterWrite(VersionVector Context, Value Value,
                 if (sibling.Dot.Replica != writer || sibling.Dot.Counter <= row.Floor) continue;
                 // An entry that would overflow is left alone, and a new one is started.
                 if (CounterEntry.TryRead(sibling.Value, out var entry) && entry.TryAdd(delta, out var sum))
-                    return new CounterWrite(VersionVector.Of(DotRange.Of(sibling.Dot)), sum.ToValue(), Begins: false);
+                    return new CounterWrite(VersionVector.Of(DotRange.Of(sibling.Dot)), sum.ToValue(), IsNewEntry: false);
             }
         }
 
         CounterEntry.Zero.TryAdd(delta, out var first);
-        return new CounterWrite(removed, first.ToValue(), Begins: true);
+        return new CounterWrite(removed, first.ToValue(), IsNewEntry: true);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDi
 
     public RequestId Id => id;
 
-    public Key Whole => crdtKey;
+    public Key CrdtKey => crdtKey;
 
     public bool IsDigest => isDigest;
 
@@ -61,14 +61,14 @@ internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDi
 
     /// <summary>Reads a page and returns whether it was the last.</summary>
     /// <exception cref="StoreFailedException">The store cannot be read, or may have lost rows already read.</exception>
-    public bool Go(INodeStore store, PartitionId partition, int limit)
+    public bool Read(INodeStore store, PartitionId partition, int limit)
     {
         if (store.FailedTransactions != failures)
             throw new StoreFailedException("The store failed while a data type was being read.");
         BeginPage();
         if (store.ReadRows(partition, crdtKey, _cursor, limit, OnRow))
         {
-            _cursor = crdtKey.Row(_lastName.AsSpan(crdtKey.PathAt.._lastLength));
+            _cursor = crdtKey.Row(_lastName.AsSpan(crdtKey.PathOffset.._lastLength));
             _pages.Add(_page.ToArray());
             return false;
         }
@@ -79,7 +79,7 @@ internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDi
     }
 
     /// <summary>Completes the read for a path that has only one row.</summary>
-    public void Go(StoreRead only)
+    public void Read(StoreRead only)
     {
         BeginPage();
         IsDamaged = only.Status == StoreReadStatus.Corrupt;
@@ -120,12 +120,12 @@ internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDi
 
         if (!record.IsEmpty)
         {
-            Append(name[crdtKey.PathAt..], record);
+            Append(name[crdtKey.PathOffset..], record);
             return;
         }
 
         IsDamaged = true;
-        Damaged.Add(crdtKey.Row(name[crdtKey.PathAt..]));
+        Damaged.Add(crdtKey.Row(name[crdtKey.PathOffset..]));
     }
 
     private void AppendOldRecord()

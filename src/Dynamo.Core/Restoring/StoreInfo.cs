@@ -10,7 +10,7 @@ namespace Dynamo.Core;
 public sealed record StoreInfo(string? Id, bool IsRefilling)
 {
     /// <summary>The name of the metadata entry that holds the refill state.</summary>
-    public const string RefillCell = Membership.UnfilledCell;
+    public const string RefillCell = Membership.UnfilledMetadataName;
 
     /// <summary>The metadata entry that holds the id, followed by the number of the node's latest start.</summary>
     internal const string IdCell = "identity";

@@ -84,7 +84,7 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
             return TryCreate(Encoding.UTF8.GetString(bucket), name, out key, out _);
         key = null!;
         // A name that ends with the marker denotes a bucket type, which has no keys.
-        if (bucket[^1] == TypedBucket.MarkByte || KnownName.OfBucket(bucket) is not { } known || !IsName(bucket, name))
+        if (bucket[^1] == TypedBucket.MarkByte || InternedName.OfBucket(bucket) is not { } known || !IsValidName(bucket, name))
             return false;
         if (bucket[0] != DataBucket.MarkByte) return TryCreate(known.Utf8, known.Text, name, out key, out _);
         key = OfRow(known, name);
@@ -110,7 +110,7 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         (key, error) = (null!, "");
         if (name.Length == 0) error = "The key is empty; a key has 1 to 4096 bytes.";
         else if (name.Length > MaxNameBytes) error = $"The key has {name.Length} bytes; at most {MaxNameBytes} are allowed.";
-        else key = Recent.Find(utf8, name, out var hash) ?? Recent.Keep(new Key(bucket, utf8, name.ToArray()), hash);
+        else key = Recent.Find(utf8, name, out var hash) ?? Recent.Add(new Key(bucket, utf8, name.ToArray()), hash);
         return error.Length == 0;
     }
 
@@ -118,13 +118,13 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     internal static Key Bound(string bucket, byte[] name) => new(bucket, TypedBucket.Utf8(bucket), name);
 
     /// <summary>Creates a key from a bucket (1..255 bytes) and name (1..4096) that the caller has validated.</summary>
-    internal static Key OfChecked(KnownName bucket, ReadOnlySpan<byte> name) =>
+    internal static Key OfChecked(InternedName bucket, ReadOnlySpan<byte> name) =>
         Recent.Find(bucket.Utf8, name, out var hash)
-            ?? Recent.Keep(new Key(bucket.Text, bucket.Utf8, name.ToArray()), hash);
+            ?? Recent.Add(new Key(bucket.Text, bucket.Utf8, name.ToArray()), hash);
 
     /// <summary>Like <see cref="OfChecked"/>, but uses a position computed by another node of the cluster.</summary>
     /// <remarks>Bypasses the cache: with nothing to hash, a lookup costs more than creating the key.</remarks>
-    internal static Key OfPlaced(KnownName bucket, ReadOnlySpan<byte> name, Token position) =>
+    internal static Key WithPosition(InternedName bucket, ReadOnlySpan<byte> name, Token position) =>
         new(bucket.Text, bucket.Utf8, name.ToArray(), position);
 
     /// <summary>Validates a bucket name; returns an error message, or "" if it is valid.</summary>
@@ -213,10 +213,10 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     public ReadOnlySpan<byte> UserName => IsData ? _name.AsSpan(LengthBytes, UserNameLength(_name)) : _name;
 
     /// <summary>The path within a CRDT; empty for the whole CRDT.</summary>
-    internal ReadOnlySpan<byte> Path => _name.AsSpan(PathAt);
+    internal ReadOnlySpan<byte> Path => _name.AsSpan(PathOffset);
 
     /// <summary>The offset of the path within the name of a CRDT key.</summary>
-    internal int PathAt => LengthBytes + UserNameLength(_name);
+    internal int PathOffset => LengthBytes + UserNameLength(_name);
 
     /// <summary>A stable hash that, unlike <see cref="Position"/>, differs between the rows of a CRDT.</summary>
     public ulong Spread => IsData
@@ -248,11 +248,11 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
 
     /// <summary>Returns the plain key with the same bucket and name.</summary>
     internal Key ToPlain() => IsData
-        ? new Key(DataBucket.Bare(Bucket), _bucketUtf8[1..], UserName.ToArray(), Position) : this;
+        ? new Key(DataBucket.WithoutMarker(Bucket), _bucketUtf8[1..], UserName.ToArray(), Position) : this;
 
     /// <summary>Returns the key of the row at an encoded path.</summary>
     internal Key Row(ReadOnlySpan<byte> path) =>
-        new(Bucket, _bucketUtf8, [.. _name.AsSpan(0, PathAt), .. path], Position);
+        new(Bucket, _bucketUtf8, [.. _name.AsSpan(0, PathOffset), .. path], Position);
 
     /// <summary>Returns whether this row belongs to the data type, or part of one, that another key names.</summary>
     public bool IsRowOf(Key whole)
@@ -262,16 +262,16 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     }
 
     /// <summary>Returns a key that sorts after all rows of this data type.</summary>
-    internal Key BehindRows() => Row([byte.MaxValue]);
+    internal Key AfterRows() => Row([byte.MaxValue]);
 
     /// <summary>Returns whether the bytes are a well-formed key name for the bucket.</summary>
-    internal static bool IsName(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name) =>
+    internal static bool IsValidName(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name) =>
         name.Length > 0
             && (bucket is not [DataBucket.MarkByte, ..] || (name.Length > LengthBytes && UserNameLength(name) > 0
             && BinaryPrimitives.ReadUInt16BigEndian(name) == UserNameLength(name)));
 
     // The rows of a CRDT are read consecutively and share a position, so only the first one is hashed.
-    private static Key OfRow(KnownName bucket, ReadOnlySpan<byte> name)
+    private static Key OfRow(InternedName bucket, ReadOnlySpan<byte> name)
     {
         var whole = name[..(LengthBytes + UserNameLength(name))];
         var previous = t_previousRow;

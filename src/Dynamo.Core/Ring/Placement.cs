@@ -50,8 +50,8 @@ public static class Placement
     {
         var shares = PlacementShares.Capped(problem);
         return problem.HasPrevious
-            ? PlacementChange.Assign(problem, shares)
-            : PlacementChange.Fresh(problem, shares);
+            ? PlacementStrategy.Assign(problem, shares)
+            : PlacementStrategy.Fresh(problem, shares);
     }
 
     private static void Check(IReadOnlyList<RingMember> members, int q)
@@ -80,7 +80,7 @@ public static class Placement
 internal sealed class PlacementProblem
 {
     /// <summary>The owner of a vacant partition: its node has left, or it is being reassigned.</summary>
-    public const int Nobody = -1;
+    public const int Vacant = -1;
 
     public PlacementProblem(IReadOnlyList<RingMember> members, int q, int targetN, ReadOnlySpan<NodeId> previous)
     {
@@ -96,14 +96,14 @@ internal sealed class PlacementProblem
         ZoneOf = Array.ConvertAll(sorted, m => Array.BinarySearch(zones, m.Zone, StringComparer.Ordinal));
         HasPrevious = !previous.IsEmpty;
         Previous = new int[q];
-        Before = new int[Nodes.Length];
-        Array.Fill(Previous, Nobody);
+        PreviousCounts = new int[Nodes.Length];
+        Array.Fill(Previous, Vacant);
         for (var p = 0; p < previous.Length; p++)
         {
             var node = Array.BinarySearch(Nodes, previous[p]);
             if (node < 0) continue;
             Previous[p] = node;
-            Before[node]++;
+            PreviousCounts[node]++;
         }
     }
 
@@ -125,29 +125,29 @@ internal sealed class PlacementProblem
 
     public bool HasPrevious { get; }
 
-    /// <summary>The previous owner of each partition, or <see cref="Nobody"/>.</summary>
+    /// <summary>The previous owner of each partition, or <see cref="Vacant"/>.</summary>
     public int[] Previous { get; }
 
     /// <summary>The number of partitions that each node owned before the change.</summary>
-    public int[] Before { get; }
+    public int[] PreviousCounts { get; }
 
     /// <summary>The distance within which partitions must have distinct owners.</summary>
     /// <remarks>It is 0 with fewer than N nodes, because every preference list then contains all of them.</remarks>
-    public int Reach => Nodes.Length < N ? 0 : N - 1;
+    public int ConflictDistance => Nodes.Length < N ? 0 : N - 1;
 
     /// <summary>Whether distinct zones take priority over shares, which requires at least N zones.</summary>
-    public bool ZonesBind => Reach > 0 && ZoneCount >= N;
+    public bool EnforcesZones => ConflictDistance > 0 && ZoneCount >= N;
 
     /// <summary>Whether there are exactly N nodes or zones, so that the only solution is to repeat them.</summary>
-    public bool IsCycle => Reach > 0 && (Nodes.Length == N || ZoneCount == N);
+    public bool IsCycle => ConflictDistance > 0 && (Nodes.Length == N || ZoneCount == N);
 
     /// <summary>The number of groups.</summary>
-    public int GroupCount => ZonesBind ? ZoneCount : Nodes.Length;
+    public int GroupCount => EnforcesZones ? ZoneCount : Nodes.Length;
 
-    public int GroupOf(int node) => ZonesBind ? ZoneOf[node] : node;
+    public int GroupOf(int node) => EnforcesZones ? ZoneOf[node] : node;
 
     /// <summary>The maximum number of partitions per group: Q/N, or more if that could not fill the ring.</summary>
-    public int Cap => Reach == 0 ? Q : Math.Max(Q / N, (Q + GroupCount - 1) / GroupCount);
+    public int Cap => ConflictDistance == 0 ? Q : Math.Max(Q / N, (Q + GroupCount - 1) / GroupCount);
 
     /// <summary>Wraps an index in the range -Q &lt; p &lt; 2Q around the ring.</summary>
     public int Wrap(int p) => p < 0 ? p + Q : p >= Q ? p - Q : p;
@@ -226,7 +226,7 @@ internal sealed class PlacementShares
         _denominator = new long[nodes];
         Floor = new int[nodes];
         Ceiling = new int[nodes];
-        Aim = new int[nodes];
+        Target = new int[nodes];
     }
 
     public int[] Floor { get; }
@@ -234,10 +234,10 @@ internal sealed class PlacementShares
     public int[] Ceiling { get; }
 
     /// <summary>Each node's target: its floor or ceiling, chosen to sum to Q and move few partitions.</summary>
-    public int[] Aim { get; }
+    public int[] Target { get; }
 
     /// <summary>Whether any share was capped, so that the shares no longer follow the weights alone.</summary>
-    public bool AreCut { get; private set; }
+    public bool AreCapped { get; private set; }
 
     /// <summary>Returns the uncapped weighted shares.</summary>
     public static ImmutableArray<PlacementShare> Of(PlacementProblem problem)
@@ -256,7 +256,7 @@ internal sealed class PlacementShares
         // A share less than one partition over the cap needs only rounding down, if the others can round up.
         var shares = new PlacementShares(problem.Nodes.Length);
         if (shares.TryApplyCap(problem, problem.Cap + 1)) return shares;
-        shares = new PlacementShares(problem.Nodes.Length) { AreCut = true };
+        shares = new PlacementShares(problem.Nodes.Length) { AreCapped = true };
         shares.TryApplyCap(problem, problem.Cap);
         return shares;
     }
@@ -275,7 +275,7 @@ internal sealed class PlacementShares
                 var within = limit > problem.Cap ? restQ * weights[g] < limit * restWeight
                     : restQ * weights[g] <= limit * restWeight;
                 if (isCapped[g] || within) continue;
-                isCapped[g] = again = AreCut = true;
+                isCapped[g] = again = AreCapped = true;
                 restQ -= problem.Cap;
                 restWeight -= weights[g];
             }
@@ -311,14 +311,14 @@ internal sealed class PlacementShares
     /// <summary>Rounds the shares to targets; returns the number of partitions left over due to the caps.</summary>
     private int Round(PlacementProblem problem, int[] nodes, int sum)
     {
-        var before = problem.Before;
-        var capped = problem.Reach > 0 && !problem.IsCycle;
+        var before = problem.PreviousCounts;
+        var capped = problem.ConflictDistance > 0 && !problem.IsCycle;
         var groups = new int[problem.GroupCount];
         foreach (var i in nodes)
         {
-            Floor[i] = Aim[i] = (int)(_numerator[i] / _denominator[i]);
+            Floor[i] = Target[i] = (int)(_numerator[i] / _denominator[i]);
             Ceiling[i] = Floor[i] + (_numerator[i] % _denominator[i] > 0 ? 1 : 0);
-            if (capped && !problem.ZonesBind) Ceiling[i] = Math.Min(Ceiling[i], Math.Max(Floor[i], problem.Cap));
+            if (capped && !problem.EnforcesZones) Ceiling[i] = Math.Min(Ceiling[i], Math.Max(Floor[i], problem.Cap));
             groups[problem.GroupOf(i)] += Floor[i];
             sum -= Floor[i];
         }
@@ -337,7 +337,7 @@ internal sealed class PlacementShares
         {
             if (sum == 0) break;
             if (capped && groups[problem.GroupOf(i)] >= problem.Cap) continue;
-            Aim[i]++;
+            Target[i]++;
             groups[problem.GroupOf(i)]++;
             sum--;
         }

@@ -6,19 +6,19 @@ namespace Dynamo.Core;
 internal static class PlacementAudit
 {
     /// <summary>The cost of a placement, compared field by field; lower is better.</summary>
-    /// <param name="Clashes">Pairs of partitions in one window that have the same owner.</param>
+    /// <param name="Conflicts">Pairs of partitions in one window that have the same owner.</param>
     /// <param name="ZonesLost">Zones missing from windows, if there are at least N zones.</param>
     /// <param name="Shares">Partitions by which nodes are above or below their shares.</param>
     /// <param name="Excess">Moves beyond the allowed number.</param>
     /// <param name="Spread">Zones missing from windows, if there are fewer than N zones.</param>
     /// <param name="Moved">Partitions that move.</param>
-    public readonly record struct Score(int Clashes, int ZonesLost, int Shares, int Excess, int Spread, int Moved)
+    public readonly record struct Score(int Conflicts, int ZonesLost, int Shares, int Excess, int Spread, int Moved)
         : IComparable<Score>
     {
-        public bool KeepsAllButMovement => Clashes == 0 && ZonesLost == 0 && Shares == 0;
+        public bool MeetsGoalsExceptMovement => Conflicts == 0 && ZonesLost == 0 && Shares == 0;
 
-        public int CompareTo(Score other) => (Clashes, ZonesLost, Shares, Excess, Spread, Moved).CompareTo(
-            (other.Clashes, other.ZonesLost, other.Shares, other.Excess, other.Spread, other.Moved));
+        public int CompareTo(Score other) => (Conflicts, ZonesLost, Shares, Excess, Spread, Moved).CompareTo(
+            (other.Conflicts, other.ZonesLost, other.Shares, other.Excess, other.Spread, other.Moved));
     }
 
     /// <summary>Scores a complete assignment against the capped shares.</summary>
@@ -29,14 +29,14 @@ internal static class PlacementAudit
         var wanted = Math.Min(problem.N, problem.ZoneCount);
         for (var p = 0; p < problem.Q; p++)
         {
-            clashes += board.NodeClashes(p, owners[p]);
-            if (wanted > 1 && problem.Reach > 0) missingZones += wanted - ZonesInWindow(problem, owners, p, wanted);
+            clashes += board.NodeConflicts(p, owners[p]);
+            if (wanted > 1 && problem.ConflictDistance > 0) missingZones += wanted - ZonesInWindow(problem, owners, p, wanted);
         }
 
         for (var i = 0; i < problem.Nodes.Length; i++)
             shareError += Math.Max(0, Math.Max(shares.Floor[i] - board.Count(i), board.Count(i) - shares.Ceiling[i]));
-        int moved = Moved(problem, owners), excess = Math.Max(0, moved - MostMoves(Growth(problem, owners)));
-        return problem.ZonesBind
+        int moved = Moved(problem, owners), excess = Math.Max(0, moved - MaxMoves(MinMoves(problem, owners)));
+        return problem.EnforcesZones
             ? new Score(clashes, missingZones, shareError, excess, 0, moved)
             : new Score(clashes, 0, shareError, excess, missingZones, moved);
     }
@@ -51,21 +51,21 @@ internal static class PlacementAudit
     }
 
     /// <summary>Returns the minimum number of moves: the sum of max(0, new share - old share).</summary>
-    public static int Growth(PlacementProblem problem, int[] owners)
+    public static int MinMoves(PlacementProblem problem, int[] owners)
     {
         if (!problem.HasPrevious) return 0;
         var grown = new int[problem.Nodes.Length];
         foreach (var node in owners) grown[node]++;
-        return grown.Select((count, i) => Math.Max(0, count - problem.Before[i])).Sum();
+        return grown.Select((count, i) => Math.Max(0, count - problem.PreviousCounts[i])).Sum();
     }
 
     /// <summary>Returns the allowed number of moves: the minimum plus 5%, or plus 2 if that is more.</summary>
-    public static int MostMoves(int growth) => growth + Math.Max(2, growth / 20);
+    public static int MaxMoves(int growth) => growth + Math.Max(2, growth / 20);
 
     /// <summary>Returns a lower bound of <see cref="Score.Spread"/>: a partition is in only N windows.</summary>
-    public static int LeastSpread(PlacementProblem problem, int[] owners)
+    public static int MinSpread(PlacementProblem problem, int[] owners)
     {
-        if (problem.ZonesBind || problem.Reach == 0) return 0;
+        if (problem.EnforcesZones || problem.ConflictDistance == 0) return 0;
         var counts = new int[problem.ZoneCount];
         foreach (var node in owners) counts[problem.ZoneOf[node]]++;
         return counts.Sum(count => Math.Max(0, problem.Q - count * problem.N));
@@ -93,7 +93,7 @@ internal static class PlacementAudit
         AddNodes(problem, owners, found);
         AddZones(problem, owners, found);
         AddShares(problem, owners, found);
-        int moved = Moved(problem, owners), growth = Growth(problem, owners), maxMoves = MostMoves(growth);
+        int moved = Moved(problem, owners), growth = MinMoves(problem, owners), maxMoves = MaxMoves(growth);
         if (moved > maxMoves)
             found.Add(new(PlacementDemand.Movement, default, maxMoves, moved, moved,
                 $"{moved} partitions move where the growth of the shares explains {growth} and allows {maxMoves}."));

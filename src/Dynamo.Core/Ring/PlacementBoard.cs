@@ -10,7 +10,7 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class PlacementBoard
 {
-    /// <summary>The results of <see cref="Obstacle"/> for no conflict and for an unresolvable one.</summary>
+    /// <summary>The results of <see cref="FindConflict"/> for no conflict and for an unresolvable one.</summary>
     public const int Free = -1, Blocked = -2;
 
     private readonly PlacementProblem _problem;
@@ -29,7 +29,7 @@ internal sealed class PlacementBoard
     public int[] Owners => _owners;
 
     /// <summary>Whether losing zone diversity counts as a conflict even with fewer than N zones.</summary>
-    public bool Spread { get; set; } = true;
+    public bool SpreadsZones { get; set; } = true;
 
     public int this[int p] => _owners[p];
 
@@ -45,16 +45,16 @@ internal sealed class PlacementBoard
     }
 
     /// <summary>Returns whether the node could own <paramref name="p"/> without a conflict.</summary>
-    public bool Fits(int p, int node) => Obstacle(p, node) == Free;
+    public bool Fits(int p, int node) => FindConflict(p, node) == Free;
 
     /// <summary>Returns the one partition that the node would have to give up to own <paramref name="p"/>.</summary>
     /// <returns>The partition, <see cref="Free"/> if there is no conflict, or else <see cref="Blocked"/>.</returns>
-    public int Obstacle(int p, int node)
+    public int FindConflict(int p, int node)
     {
         var found = Free;
-        var enforceZones = _problem.ZonesBind;
+        var enforceZones = _problem.EnforcesZones;
         var zone = _problem.ZoneOf[node];
-        for (var d = 1; d <= _problem.Reach; d++)
+        for (var d = 1; d <= _problem.ConflictDistance; d++)
         {
             for (var side = -d; side <= d; side += d + d)
             {
@@ -72,14 +72,14 @@ internal sealed class PlacementBoard
             }
         }
 
-        return Spread && !enforceZones && ZoneLoss(p, node) > 0 ? Blocked : found;
+        return SpreadsZones && !enforceZones && ZoneLoss(p, node) > 0 ? Blocked : found;
     }
 
     /// <summary>Counts the neighbours of <paramref name="p"/> that the node owns.</summary>
-    public int NodeClashes(int p, int node)
+    public int NodeConflicts(int p, int node)
     {
         var clashes = 0;
-        for (var d = 1; d <= _problem.Reach; d++)
+        for (var d = 1; d <= _problem.ConflictDistance; d++)
         {
             if (_owners[_problem.Wrap(p + d)] == node) clashes++;
             if (_owners[_problem.Wrap(p - d)] == node) clashes++;
@@ -92,15 +92,15 @@ internal sealed class PlacementBoard
     public int ZoneLoss(int p, int node)
     {
         var wanted = Math.Min(_problem.ZoneCount, _problem.N);
-        if (wanted <= 1 || _problem.Reach == 0) return 0;
+        if (wanted <= 1 || _problem.ConflictDistance == 0) return 0;
         var zone = _problem.ZoneOf[node];
         var loss = 0;
-        for (var first = p - _problem.Reach; first <= p; first++)
+        for (var first = p - _problem.ConflictDistance; first <= p; first++)
         {
             // A vacant partition may still get any zone, so it counts as a distinct one.
             int distinct = 0, vacant = 0;
             var hasZone = false;
-            for (var i = 0; i <= _problem.Reach; i++)
+            for (var i = 0; i <= _problem.ConflictDistance; i++)
             {
                 var at = _problem.Wrap(first + i);
                 if (at == p) continue;

@@ -31,14 +31,14 @@ internal sealed class PlacementRepair
         _shares = shares;
         _board = new PlacementBoard(problem, owners);
         _groupTargets = new int[problem.GroupCount];
-        for (var i = 0; i < shares.Aim.Length; i++) _groupTargets[problem.GroupOf(i)] += shares.Aim[i];
+        for (var i = 0; i < shares.Target.Length; i++) _groupTargets[problem.GroupOf(i)] += shares.Target[i];
     }
 
     /// <summary>Repairs the previous placement. Partitions that no node fits stay vacant.</summary>
     public static PlacementBoard Run(PlacementProblem problem, PlacementShares shares, bool spread)
     {
         var repair = new PlacementRepair(problem, shares, problem.Previous);
-        repair._board.Spread = spread;
+        repair._board.SpreadsZones = spread;
         repair.VacateConflicts();
         repair.FillVacant();
         repair.Balance(BalanceMode.Target);
@@ -52,7 +52,7 @@ internal sealed class PlacementRepair
         var repair = new PlacementRepair(problem, shares, owners);
         repair.FillVacant();
         repair.Balance(BalanceMode.Target);
-        repair._board.Spread = false;
+        repair._board.SpreadsZones = false;
         repair.Balance(BalanceMode.Target);
         repair.Balance(BalanceMode.Range);
         return repair._board;
@@ -68,27 +68,27 @@ internal sealed class PlacementRepair
     }
 
     private bool IsBelowShare(int node, BalanceMode mode) =>
-        _board.Count(node) < (mode == BalanceMode.Target ? _shares.Aim[node] : _shares.Ceiling[node]);
+        _board.Count(node) < (mode == BalanceMode.Target ? _shares.Target[node] : _shares.Ceiling[node]);
 
     private bool IsAboveShare(int node, BalanceMode mode) =>
-        _board.Count(node) > (mode == BalanceMode.Target ? _shares.Aim[node] : _shares.Ceiling[node]);
+        _board.Count(node) > (mode == BalanceMode.Target ? _shares.Target[node] : _shares.Ceiling[node]);
 
     /// <summary>Of each conflicting pair of partitions, vacates the one whose owner has the larger surplus.</summary>
     private void VacateConflicts()
     {
         for (var p = 0; p < _problem.Q; p++)
         {
-            for (var d = 1; d <= _problem.Reach && _board[p] >= 0; d++)
+            for (var d = 1; d <= _problem.ConflictDistance && _board[p] >= 0; d++)
             {
                 var other = _problem.Wrap(p + d);
                 int a = _board[p], b = _board[other];
-                if (b < 0 || a != b && !(_problem.ZonesBind && _problem.ZoneOf[a] == _problem.ZoneOf[b])) continue;
-                _board.Put(Surplus(a) > Surplus(b) ? p : other, PlacementProblem.Nobody);
+                if (b < 0 || a != b && !(_problem.EnforcesZones && _problem.ZoneOf[a] == _problem.ZoneOf[b])) continue;
+                _board.Put(Surplus(a) > Surplus(b) ? p : other, PlacementProblem.Vacant);
             }
         }
     }
 
-    private int Surplus(int node) => _board.Count(node) - _shares.Aim[node];
+    private int Surplus(int node) => _board.Count(node) - _shares.Target[node];
 
     private void FillVacant()
     {
@@ -140,10 +140,10 @@ internal sealed class PlacementRepair
     private int ContinuedRunOwner(int p)
     {
         var node = _board[_problem.Wrap(p - _problem.N)];
-        if (node < 0 || _problem.ZonesBind || !IsDense(node) || !IsBelowShare(node, BalanceMode.Target)) return -1;
+        if (node < 0 || _problem.EnforcesZones || !IsDense(node) || !IsBelowShare(node, BalanceMode.Target)) return -1;
         if (!_board.Fits(p, node)) return -1;
         var row = p;
-        for (var r = PlacementRuns.Length(_problem, _shares.Aim[node]); r > 0; r--)
+        for (var r = PlacementRuns.Length(_problem, _shares.Target[node]); r > 0; r--)
         {
             row = _problem.Wrap(row - _problem.N);
             if (_board[row] != node) return node;
@@ -221,14 +221,14 @@ internal sealed class PlacementRepair
             seen++;
             _conflictChecks += receivers.Count + movers.Count;
             foreach (var receiver in receivers)
-                if (_board[p] != receiver && _board.Obstacle(p, receiver) == PlacementBoard.Free
+                if (_board[p] != receiver && _board.FindConflict(p, receiver) == PlacementBoard.Free
                     && Apply(from, p, receiver))
                     return true;
             for (var m = movers.Count - 1; m >= 0; m--)
             {
                 var mover = movers[m];
                 if (_board[p] == mover) continue;
-                var obstacle = _board.Obstacle(p, mover);
+                var obstacle = _board.FindConflict(p, mover);
                 if (obstacle == PlacementBoard.Blocked) continue;
                 if (obstacle >= 0)
                 {
@@ -259,7 +259,7 @@ internal sealed class PlacementRepair
         var chain = new List<int>();
         for (var p = end; p >= 0; p = from[p]) chain.Add(p);
         var owners = chain.ConvertAll(p => _board[p]);
-        foreach (var p in chain) _board.Put(p, PlacementProblem.Nobody);
+        foreach (var p in chain) _board.Put(p, PlacementProblem.Vacant);
         for (var i = 0; i < chain.Count; i++)
         {
             var owner = i == 0 ? receiver : owners[i - 1];
@@ -279,7 +279,7 @@ internal sealed class PlacementRepair
 
 /// <summary>Chooses the least disruptive placement strategy that meets the goals.</summary>
 /// <remarks>It tries a repair, which nearly always suffices, then simulated annealing, then a fresh start.</remarks>
-internal static class PlacementChange
+internal static class PlacementStrategy
 {
     // More vacancies than this mean that the ring is too constrained for runs; filling by columns always works.
     private const int MaxVacancies = 32;
@@ -289,7 +289,7 @@ internal static class PlacementChange
         var best = Repair(problem, shares, true);
         var score = PlacementAudit.Measure(problem, shares, best);
         if (IsGood(problem, score, best)) return best;
-        if (!problem.ZonesBind && problem.ZoneCount > 1)
+        if (!problem.EnforcesZones && problem.ZoneCount > 1)
         {
             Consider(Repair(problem, shares, false));
             if (IsGood(problem, score, best)) return best;
@@ -301,7 +301,7 @@ internal static class PlacementChange
         foreach (var temperature in new[] { 0.7, 2.0, 5 })
         {
             Consider(PlacementAnneal.Improve(problem, shares, start, steps, temperature));
-            if (IsGood(problem, score, best) || problem.Q > 64 && temperature > 1 && score.KeepsAllButMovement) break;
+            if (IsGood(problem, score, best) || problem.Q > 64 && temperature > 1 && score.MeetsGoalsExceptMovement) break;
         }
 
         if (IsGood(problem, score, best) || IsCloseToCappedShares(problem, shares, score)) return best;
@@ -326,16 +326,16 @@ internal static class PlacementChange
 
     private static bool IsGood(PlacementProblem problem, PlacementAudit.Score score, int[] owners)
     {
-        if (!score.KeepsAllButMovement || score.Excess > 0) return false;
+        if (!score.MeetsGoalsExceptMovement || score.Excess > 0) return false;
         // On a small ring, even one avoidable move is worth a search.
-        if (problem.Q <= 64 && score.Moved > PlacementAudit.Growth(problem, owners)) return false;
-        return score.Spread <= 2 + PlacementAudit.LeastSpread(problem, owners) * 5 / 4;
+        if (problem.Q <= 64 && score.Moved > PlacementAudit.MinMoves(problem, owners)) return false;
+        return score.Spread <= 2 + PlacementAudit.MinSpread(problem, owners) * 5 / 4;
     }
 
     /// <summary>Returns whether capped shares are met closely enough not to justify a fresh placement.</summary>
     private static bool IsCloseToCappedShares(
         PlacementProblem problem, PlacementShares shares, PlacementAudit.Score score) =>
-        shares.AreCut && score.Clashes == 0 && score.ZonesLost == 0 && score.Shares <= Math.Max(2, problem.Q / 64);
+        shares.AreCapped && score.Conflicts == 0 && score.ZonesLost == 0 && score.Shares <= Math.Max(2, problem.Q / 64);
 
     /// <summary>Assigns each remaining vacancy to the node with the lowest cost.</summary>
     private static void FillAtLowestCost(PlacementProblem problem, PlacementShares shares, PlacementBoard board)
@@ -347,8 +347,8 @@ internal static class PlacementChange
             var best = 0;
             for (var i = 0; i < problem.Nodes.Length; i++)
             {
-                long cost = board.Count(i) < shares.Aim[i] ? 0 : 1;
-                cost += 2L * board.ZoneLoss(p, i) + 64L * board.NodeClashes(p, i);
+                long cost = board.Count(i) < shares.Target[i] ? 0 : 1;
+                cost += 2L * board.ZoneLoss(p, i) + 64L * board.NodeConflicts(p, i);
                 if (cost >= minCost) continue;
                 minCost = cost;
                 best = i;
@@ -361,13 +361,13 @@ internal static class PlacementChange
     /// <summary>Computes a placement from scratch: in runs if a group is large, else in shuffled columns.</summary>
     public static int[] Fresh(PlacementProblem problem, PlacementShares shares)
     {
-        var columns = PlacementFill.Shuffle(problem, PlacementFill.Assign(problem, shares.Aim), shares.Aim);
-        if (!PlacementFill.HasDense(problem, shares.Aim)) return columns;
-        var runs = PlacementRuns.Assign(problem, shares.Aim);
+        var columns = PlacementFill.Shuffle(problem, PlacementFill.Assign(problem, shares.Target), shares.Target);
+        if (!PlacementFill.HasDense(problem, shares.Target)) return columns;
+        var runs = PlacementRuns.Assign(problem, shares.Target);
         if (runs.Count(node => node < 0) > MaxVacancies) return columns;
         runs = PlacementRepair.Finish(problem, shares, runs).Owners;
-        if (Array.IndexOf(runs, PlacementProblem.Nobody) >= 0) return columns;
-        runs = PlacementFill.Shuffle(problem, runs, shares.Aim);
+        if (Array.IndexOf(runs, PlacementProblem.Vacant) >= 0) return columns;
+        runs = PlacementFill.Shuffle(problem, runs, shares.Target);
         var better = PlacementAudit.Measure(problem, shares, runs)
             .CompareTo(PlacementAudit.Measure(problem, shares, columns));
         return better <= 0 ? runs : columns;

@@ -13,7 +13,7 @@ internal static class PlacementFill
 {
     public static int[] Assign(PlacementProblem problem, int[] targets)
     {
-        var rows = problem.Reach == 0 ? Math.Max(1, targets.Max()) : problem.Cap;
+        var rows = problem.ConflictDistance == 0 ? Math.Max(1, targets.Max()) : problem.Cap;
         var groups = new int[problem.GroupCount];
         for (var i = 0; i < targets.Length; i++) groups[problem.GroupOf(i)] += targets[i];
         var order = Enumerable.Range(0, targets.Length).ToArray();
@@ -49,15 +49,15 @@ internal static class PlacementFill
     {
         var groups = new int[problem.GroupCount];
         for (var i = 0; i < targets.Length; i++) groups[problem.GroupOf(i)] += targets[i];
-        return problem.Reach > 0 && groups.Max() * 3L > problem.Cap;
+        return problem.ConflictDistance > 0 && groups.Max() * 3L > problem.Cap;
     }
 
     public static bool IsDense(PlacementProblem problem, int count) =>
-        !problem.ZonesBind && count * 3 > problem.Cap;
+        !problem.EnforcesZones && count * 3 > problem.Cap;
 
     public static int[] Shuffle(PlacementProblem problem, int[] owners, int[] targets)
     {
-        if (problem.Reach == 0) return owners;
+        if (problem.ConflictDistance == 0) return owners;
         var board = new PlacementBoard(problem, owners);
         var prng = new Prng((ulong)problem.Q);
         for (var round = 0; round < 3; round++)
@@ -66,7 +66,7 @@ internal static class PlacementFill
             {
                 var q = prng.Below(problem.Q);
                 int a = board[p], b = board[q];
-                if (problem.ZonesBind && problem.ZoneOf[a] != problem.ZoneOf[b]) continue;
+                if (problem.EnforcesZones && problem.ZoneOf[a] != problem.ZoneOf[b]) continue;
                 if (!IsDense(problem, targets[a]) && !IsDense(problem, targets[b])) TrySwap(board, p, q);
             }
         }
@@ -79,8 +79,8 @@ internal static class PlacementFill
     {
         int a = board[p], b = board[q];
         if (a == b || a < 0 || b < 0) return false;
-        board.Put(p, PlacementProblem.Nobody);
-        board.Put(q, PlacementProblem.Nobody);
+        board.Put(p, PlacementProblem.Vacant);
+        board.Put(q, PlacementProblem.Vacant);
         if (board.Fits(p, b))
         {
             board.Put(p, b);
@@ -130,7 +130,7 @@ internal static class PlacementAnneal
                     b = prng.Below(problem.Nodes.Length);
                     break;
                 case 2:
-                    q = problem.Wrap(p + 1 + prng.Below(problem.Reach + 1));
+                    q = problem.Wrap(p + 1 + prng.Below(problem.ConflictDistance + 1));
                     b = board[q];
                     break;
                 default:
@@ -173,7 +173,7 @@ internal static class PlacementAnneal
     private static int Cost(
         PlacementProblem problem, PlacementShares shares, PlacementBoard board, int p, int own, int other)
     {
-        var cost = ClashCost * board.NodeClashes(p, own) + ZoneCost * board.ZoneLoss(p, own);
+        var cost = ClashCost * board.NodeConflicts(p, own) + ZoneCost * board.ZoneLoss(p, own);
         if (own != problem.Previous[p]) cost += MoveCost;
         return cost + ShareCost * (ShareError(shares, board, own) + ShareError(shares, board, other));
     }
@@ -224,7 +224,7 @@ internal static class PlacementCycle
             {
                 var shares = PlacementShares.OfZone(problem, groups[g], sizes[c]);
                 var weight = groups[g].Sum(i => (long)problem.Weights[i]);
-                var unmoved = groups[g].Sum(i => (long)Math.Min(held[i], shares.Aim[i]));
+                var unmoved = groups[g].Sum(i => (long)Math.Min(held[i], shares.Target[i]));
                 var fair = Math.Abs(problem.Q * weight - sizes[c] * total) < total ? groups[g].Length : 0;
                 // Stability dominates: swapping two classes to fix one partition of share would move whole columns.
                 scores[c, g] = unmoved * (problem.Nodes.Length + 1L) + fair;
@@ -260,7 +260,7 @@ internal static class PlacementCycle
 
     private static void FillClass(PlacementProblem problem, int[] owners, int c, int[] nodes, int size)
     {
-        var remaining = PlacementShares.OfZone(problem, nodes, size).Aim;
+        var remaining = PlacementShares.OfZone(problem, nodes, size).Target;
         var placed = new bool[size];
         int At(int row) => c + row * problem.N;
         void Put(int row, int node)
@@ -337,7 +337,7 @@ internal static class PlacementRuns
     public static int[] Assign(PlacementProblem problem, int[] targets)
     {
         var groups = Groups(problem, targets);
-        if (!problem.ZonesBind) return groups;
+        if (!problem.EnforcesZones) return groups;
 
         // Within a zone, nodes are drawn at random so that neighbours differ from row to row.
         var pools = new List<int>[problem.ZoneCount];
@@ -363,13 +363,13 @@ internal static class PlacementRuns
         for (var i = 0; i < targets.Length; i++) total[problem.GroupOf(i)] += targets[i];
         var used = new int[total.Length];
         var at = new int[problem.Q];
-        Array.Fill(at, PlacementProblem.Nobody);
+        Array.Fill(at, PlacementProblem.Vacant);
         var run = new int[problem.N];
         var prng = new Prng((ulong)problem.Q);
         for (var p = 0; p < problem.Q; p++)
         {
             var column = p % problem.N;
-            var group = p >= problem.N ? at[p - problem.N] : PlacementProblem.Nobody;
+            var group = p >= problem.N ? at[p - problem.N] : PlacementProblem.Vacant;
             if (group < 0 || run[column] == 0 || used[group] == total[group] || !IsConflictFree(problem, at, p, group))
             {
                 group = Choose(problem, at, p, total, used, prng);
@@ -387,7 +387,7 @@ internal static class PlacementRuns
 
     private static bool IsConflictFree(PlacementProblem problem, int[] at, int p, int group)
     {
-        for (var d = 1; d <= problem.Reach; d++)
+        for (var d = 1; d <= problem.ConflictDistance; d++)
             if (at[problem.Wrap(p - d)] == group || at[problem.Wrap(p + d)] == group) return false;
         return true;
     }
@@ -395,14 +395,14 @@ internal static class PlacementRuns
     /// <summary>Chooses the group that is furthest behind its share, preferring one from a new zone.</summary>
     private static int Choose(PlacementProblem problem, int[] at, int p, int[] total, int[] used, Prng prng)
     {
-        var best = PlacementProblem.Nobody;
+        var best = PlacementProblem.Vacant;
         var bestScore = double.MinValue;
         for (var group = 0; group < total.Length; group++)
         {
             if (used[group] == total[group] || !IsConflictFree(problem, at, p, group)) continue;
             var behind = (double)total[group] * p / problem.Q - used[group];
             var score = behind / Length(problem, total[group]) + prng.Below(1024) / 1024.0;
-            if (!problem.ZonesBind && problem.ZoneCount > 1 && IsNewZone(problem, at, p, group)) score += 3;
+            if (!problem.EnforcesZones && problem.ZoneCount > 1 && IsNewZone(problem, at, p, group)) score += 3;
             if (score <= bestScore) continue;
             bestScore = score;
             best = group;
@@ -413,7 +413,7 @@ internal static class PlacementRuns
 
     private static bool IsNewZone(PlacementProblem problem, int[] at, int p, int node)
     {
-        for (var d = 1; d <= problem.Reach; d++)
+        for (var d = 1; d <= problem.ConflictDistance; d++)
         {
             var other = at[problem.Wrap(p - d)];
             if (other >= 0 && problem.ZoneOf[other] == problem.ZoneOf[node]) return false;

@@ -16,7 +16,7 @@ internal sealed class RecentKeys
     private readonly Key?[] _keys = new Key?[1 << SlotBits];
     private readonly uint[] _fingerprints = new uint[1 << SlotBits];
 
-    /// <summary>Returns the cached key, or null and the hash to pass to <see cref="Keep"/>.</summary>
+    /// <summary>Returns the cached key, or null and the hash to pass to <see cref="Add"/>.</summary>
     public Key? Find(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out ulong hash)
     {
         hash = 0;
@@ -29,7 +29,7 @@ internal sealed class RecentKeys
     }
 
     /// <summary>Offers a new key to the cache after a miss, and returns that key.</summary>
-    public Key Keep(Key key, ulong hash)
+    public Key Add(Key key, ulong hash)
     {
         if (key.Name.Length > MaxNameBytes) return key;
         var (slot, fingerprint) = ((int)(hash >> (64 - SlotBits)), (uint)hash);

@@ -71,7 +71,7 @@ public static class TypedBucket
 
     /// <summary>Formats an encoded name for display: <c>carts</c> or <c>kv/carts</c>.</summary>
     public static string Show(string name) =>
-        DataBucket.Is(name) ? Show(DataBucket.Bare(name)) : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
+        DataBucket.Is(name) ? Show(DataBucket.WithoutMarker(name)) : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
 
     /// <summary>Returns the name of the property entry whose presence marks a type as active.</summary>
     public static string ActivationOf(string type) => $"{OfType(type)}{Mark}";
@@ -92,7 +92,7 @@ public static class TypedBucket
     /// <summary>Returns the byte encoding of any bucket name.</summary>
     internal static byte[] Utf8(string name)
     {
-        if (DataBucket.Is(name)) return [DataBucket.MarkByte, .. Utf8(DataBucket.Bare(name))];
+        if (DataBucket.Is(name)) return [DataBucket.MarkByte, .. Utf8(DataBucket.WithoutMarker(name))];
         if (!IsTyped(name)) return Encoding.UTF8.GetBytes(name);
         var type = TypePart(name)[1..^1];
         var rest = name.AsSpan(type.Length + 2);

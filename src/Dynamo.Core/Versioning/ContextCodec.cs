@@ -65,7 +65,7 @@ public sealed class ContextCodec
         for (var reader = new WireReader(keys); reader.Position < keys.Length;)
         {
             if (reader.Bytes(MaxKeysBytes) is not { IsEmpty: false } key) return null;
-            all = all?.TakingAlso(new ContextCodec(key)) ?? new ContextCodec(key);
+            all = all?.AlsoAccepting(new ContextCodec(key)) ?? new ContextCodec(key);
         }
 
         return all;
@@ -75,7 +75,7 @@ public sealed class ContextCodec
     public ContextCodec Taking(ReadOnlySpan<ContextCodec> others) => new(this, others);
 
     /// <summary>Returns a codec that accepts the tokens of one more codec.</summary>
-    internal ContextCodec TakingAlso(ContextCodec other) => new(this, [.. _others, other]);
+    internal ContextCodec AlsoAccepting(ContextCodec other) => new(this, [.. _others, other]);
 
     /// <summary>Returns the codec for a cluster with no configured key, which uses the cluster id instead.</summary>
     public static ContextCodec For(Founding founding) => For(founding.ClusterId);

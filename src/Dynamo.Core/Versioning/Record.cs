@@ -43,7 +43,7 @@ public sealed class Record : IEquatable<Record>
     }
 
     /// <summary>Whether the record has no history.</summary>
-    public bool IsEmpty => Volatile.Read(ref _clock) is not { } clock ? RecordCodec.IsOfNothing(_bytes) : clock.IsEmpty && Rows is null;
+    public bool IsEmpty => Volatile.Read(ref _clock) is not { } clock ? RecordCodec.IsEmptyRecord(_bytes) : clock.IsEmpty && Rows is null;
 
     /// <summary>The cached <see cref="RecordCodec"/> encoding, or null. It must not be modified.</summary>
     internal byte[]? Bytes
@@ -76,7 +76,7 @@ public sealed class Record : IEquatable<Record>
     }
 
     /// <summary>A cheap estimate of the record's size in bytes.</summary>
-    internal long Weight => Bytes?.Length ?? Rows?.Weight ?? BodyBytes;
+    internal long EstimatedSize => Bytes?.Length ?? Rows?.EstimatedSize ?? BodyBytes;
 
     /// <summary>Wraps a trusted encoding, which is parsed on first use.</summary>
     internal static Record OfBytes(byte[] bytes) => new(null, default, bytes);
@@ -308,7 +308,7 @@ public sealed class Record : IEquatable<Record>
     internal static Record Of(DataRows rows) => rows.IsEmpty ? Empty : new Record(rows);
 
     /// <summary>Returns the record to send to bring a replica with <paramref name="held"/> up to date.</summary>
-    internal Record LackingIn(Record held) => Rows is null || held.Rows is null ? this : Of(Rows.LackingIn(held.Rows));
+    internal Record MissingFrom(Record held) => Rows is null || held.Rows is null ? this : Of(Rows.MissingFrom(held.Rows));
 
     private Record Merge(DataRows rows, Record other)
     {

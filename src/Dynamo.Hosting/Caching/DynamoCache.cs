@@ -63,7 +63,7 @@ internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvid
         if (await client.Read(id, null, token).ConfigureAwait(false) is not { } value) return null;
         var (entry, now) = (CacheEntry.Read(value), clock.GetUtcNow());
         if (!entry.IsAlive(now)) return null;
-        if (entry.WantsTouch(now)) await Extend(id, now, began, token).ConfigureAwait(false);
+        if (entry.NeedsExtension(now)) await Extend(id, now, began, token).ConfigureAwait(false);
         return entry.Body;
     }
 
@@ -83,7 +83,7 @@ internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvid
         {
             if (value is null) return null;
             var entry = CacheEntry.Read(value);
-            return entry.IsAlive(now) ? entry.Touched(now).ToValue() : value;
+            return entry.IsAlive(now) ? entry.Renewed(now).ToValue() : value;
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class DynamoCache(DynamoClient client, string bucket, TimeProvid
             return await client.Update(id, change, static _ => null, Left(began), token).ConfigureAwait(false);
         }
 
-        PutOptions? OptionsWithTtl(Value? value) => value is null ? null : new PutOptions { Ttl = CacheEntry.Read(value).Left(clock.GetUtcNow()) };
+        PutOptions? OptionsWithTtl(Value? value) => value is null ? null : new PutOptions { Ttl = CacheEntry.Read(value).TimeToLive(clock.GetUtcNow()) };
     }
 
     // The remaining time of a cache operation, whose client calls share one timeout.
@@ -141,7 +141,7 @@ internal sealed record CacheEntry(
         var absolute = options.AbsoluteExpirationRelativeToNow is { } after ? After(now, after) : options.AbsoluteExpiration;
         if (absolute <= now)
             throw new ArgumentOutOfRangeException(nameof(options), absolute, "The absolute expiration must be in the future.");
-        return new CacheEntry(now.UtcTicks, body, null, absolute, options.SlidingExpiration).Touched(now);
+        return new CacheEntry(now.UtcTicks, body, null, absolute, options.SlidingExpiration).Renewed(now);
     }
 
     /// <summary>Creates a removal marker.</summary>
@@ -151,14 +151,14 @@ internal sealed record CacheEntry(
     public bool IsAlive(DateTimeOffset now) => Body is not null && !(Until <= now);
 
     /// <summary>Returns the TTL to store the entry with; null for none.</summary>
-    public TimeSpan? Left(DateTimeOffset now) => Until is not { } until || until - now > Expiry.Longest ? null
+    public TimeSpan? TimeToLive(DateTimeOffset now) => Until is not { } until || until - now > Expiry.Longest ? null
         : until - now < Expiry.Shortest ? Expiry.Shortest : until - now;
 
     /// <summary>Returns whether an access must extend the entry, because its slack is used up.</summary>
-    public bool WantsTouch(DateTimeOffset now) => Sliding is { } sliding && Until < After(now, sliding) && Until < (Absolute ?? DateTimeOffset.MaxValue);
+    public bool NeedsExtension(DateTimeOffset now) => Sliding is { } sliding && Until < After(now, sliding) && Until < (Absolute ?? DateTimeOffset.MaxValue);
 
     /// <summary>Returns the entry with its expiration renewed by an access.</summary>
-    public CacheEntry Touched(DateTimeOffset now)
+    public CacheEntry Renewed(DateTimeOffset now)
     {
         if (Sliding is not { } sliding) return this with { Until = Absolute };
         var until = After(now, sliding > TimeSpan.MaxValue / 2 ? sliding : sliding * Slack);

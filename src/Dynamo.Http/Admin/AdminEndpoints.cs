@@ -7,12 +7,12 @@ namespace Dynamo.Http;
 /// <summary>The JSON endpoints under <c>/admin</c> that the CLI and the console use.</summary>
 internal static class AdminEndpoints
 {
-    public static async Task Cluster(Exchange ctx)
+    public static async Task Cluster(HttpRequestContext ctx)
     {
         var status = await ctx.Node.Status().ConfigureAwait(false);
         var membership = (await ctx.Node.Membership().ConfigureAwait(false)).Value;
         var (node, ring) = (ctx.Node, ctx.Node.Ring);
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("name", node.Founding.ClusterName);
@@ -44,17 +44,17 @@ internal static class AdminEndpoints
     }
 
     /// <summary>Returns the owner of each partition and any pending ownership changes.</summary>
-    public static async Task Ring(Exchange ctx)
+    public static async Task Ring(HttpRequestContext ctx)
     {
         var membership = (await ctx.Node.Membership().ConfigureAwait(false)).Value;
         var ring = ctx.Node.Ring;
-        await Answer.Json(ctx, json => RingJson.Write(json, ring, ctx.Node.Founding.TargetNVal, membership)).ConfigureAwait(false);
+        await HttpResponses.Json(ctx, json => RingJson.Write(json, ring, ctx.Node.Founding.TargetNVal, membership)).ConfigureAwait(false);
     }
 
-    public static async Task Node(Exchange ctx)
+    public static async Task Node(HttpRequestContext ctx)
     {
         var status = await ctx.Node.Status().ConfigureAwait(false);
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("name", ctx.Node.Self.Name);
@@ -113,17 +113,17 @@ internal static class AdminEndpoints
     }
 
     /// <summary>Starts a repair (POST) or returns the anti-entropy progress (GET).</summary>
-    public static async Task Repair(Exchange ctx)
+    public static async Task Repair(HttpRequestContext ctx)
     {
         var isStart = ctx.IsMethod("POST");
         var progress = await (isStart ? ctx.Node.Repair() : ctx.Node.RepairProgress()).ConfigureAwait(false);
         if (progress is null)
         {
-            await Answer.Text(ctx, 503, $"{ctx.Node.Self} is down.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 503, $"{ctx.Node.Self} is down.").ConfigureAwait(false);
             return;
         }
 
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("name", ctx.Node.Self.Name);
@@ -137,14 +137,14 @@ internal static class AdminEndpoints
         }, isStart ? 202 : 200).ConfigureAwait(false);
     }
 
-    public static async Task PreferenceList(Exchange ctx)
+    public static async Task PreferenceList(HttpRequestContext ctx)
     {
         var status = await ctx.Node.Status().ConfigureAwait(false);
         var ring = ctx.Node.Ring;
         var n = ctx.Node.Properties(ctx.Bucket).NVal;
         var partition = ring.PartitionOf(ctx.Key);
         var list = ring.PreferenceList(partition, ring.Nodes.Length);
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
@@ -173,15 +173,15 @@ internal static class AdminEndpoints
     }
 
     /// <summary>Returns the key's record and hints from the local store, without querying other replicas.</summary>
-    public static async Task Local(Exchange ctx)
+    public static async Task Local(HttpRequestContext ctx)
     {
         if (await ctx.Node.Local(ctx.Key).ConfigureAwait(false) is not { } local)
         {
-            await Answer.NotFound(ctx).ConfigureAwait(false);
+            await HttpResponses.NotFound(ctx).ConfigureAwait(false);
             return;
         }
 
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("node", ctx.Node.Self.Name);
@@ -207,6 +207,6 @@ internal static class AdminEndpoints
         }).ConfigureAwait(false);
     }
 
-    private static bool IsReachable(Exchange ctx, NodeStatus status, NodeId node) =>
+    private static bool IsReachable(HttpRequestContext ctx, NodeStatus status, NodeId node) =>
         node == ctx.Node.Self || status.Nodes.Any(n => n.Node == node && n.Reachable);
 }

@@ -12,39 +12,39 @@ internal static class BackupEndpoint
 {
     private const int MaxBytes = 8 * 1024;
 
-    public static async Task Run(Exchange ctx)
+    public static async Task Run(HttpRequestContext ctx)
     {
         if (ctx.IsMethod("POST"))
         {
             if (await BodyReader.Read(ctx.Request, MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } bytes)
             {
-                await Answer.Text(ctx, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
                 return;
             }
 
             // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
             if (ctx.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase) != true)
             {
-                await Answer.Text(ctx, 415, "A backup request must have Content-Type application/json.").ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 415, "A backup request must have Content-Type application/json.").ConfigureAwait(false);
                 return;
             }
 
             if (Read(bytes, out var folder, out var rate) is { Length: > 0 } error)
             {
-                await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
                 return;
             }
 
             if (!await RefillGuard.Admit(ctx).ConfigureAwait(false)) return;
             if (await ctx.Node.Backup(folder, rate).ConfigureAwait(false) is { Length: > 0 } rejection)
             {
-                await Answer.Text(ctx, 409, rejection).ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 409, rejection).ConfigureAwait(false);
                 return;
             }
         }
 
         var restore = await ctx.Node.Restore().ConfigureAwait(false);
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("name", ctx.Node.Self.Name);
@@ -104,7 +104,7 @@ internal static class BackupEndpoint
 
 /// <summary>
 /// <c>POST /admin/backup/image</c>: streams a snapshot of the node's database, skipping chunks that the client already
-/// has. See <see cref="ImageForm"/>.
+/// has. See <see cref="ImageWireFormat"/>.
 /// </summary>
 internal static class ImageEndpoint
 {
@@ -113,26 +113,26 @@ internal static class ImageEndpoint
     // Report runs of unchanged chunks at least this often, so that the client sees progress.
     private const int MaxUnchangedBytes = 16 << 20;
 
-    public static async Task Read(Exchange ctx)
+    public static async Task Read(HttpRequestContext ctx)
     {
-        if (ctx.Request.ContentType != ImageForm.ContentType)
+        if (ctx.Request.ContentType != ImageWireFormat.ContentType)
         {
-            await Answer.Text(ctx, 415, $"Content-Type must be {ImageForm.ContentType}. Use 'dynamo backup --all'.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 415, $"Content-Type must be {ImageWireFormat.ContentType}. Use 'dynamo backup --all'.").ConfigureAwait(false);
             return;
         }
 
-        if (await BodyReader.Read(ctx.Request, ImageForm.MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } knownHashes)
+        if (await BodyReader.Read(ctx.Request, ImageWireFormat.MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } knownHashes)
         {
-            await Answer.Text(ctx, 413, $"The body has more than {ImageForm.MaxBytes} bytes.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 413, $"The body has more than {ImageWireFormat.MaxBytes} bytes.").ConfigureAwait(false);
             return;
         }
 
         var rate = DefaultBytesPerSecond;
         var chunk = knownHashes.Length < 4 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(knownHashes);
-        if (chunk is < ImageForm.SmallestChunk or > ImageForm.LargestChunk || (knownHashes.Length - 4) % ImageForm.HashBytes != 0
+        if (chunk is < ImageWireFormat.MinChunkBytes or > ImageWireFormat.MaxChunkBytes || (knownHashes.Length - 4) % ImageWireFormat.HashBytes != 0
             || (ctx.Target.Query("rate") is { } rateText && (!long.TryParse(rateText, NumberStyles.None, CultureInfo.InvariantCulture, out rate) || rate < 1)))
         {
-            await Answer.Text(ctx, 400, "Invalid chunk size, chunk hashes or rate (bytes per second).").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, "Invalid chunk size, chunk hashes or rate (bytes per second).").ConfigureAwait(false);
             return;
         }
 
@@ -140,44 +140,44 @@ internal static class ImageEndpoint
         var (image, rejection) = await ctx.Node.OpenImage().ConfigureAwait(false);
         if (image is null)
         {
-            await Answer.Text(ctx, 409, rejection).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 409, rejection).ConfigureAwait(false);
             return;
         }
 
         using (image)
         {
-            ctx.Response.ContentType = ImageForm.ContentType;
-            if (await Send(ctx, ImageForm.WriteHead(image)).ConfigureAwait(false) && await SendDatabase(ctx, image, knownHashes.AsMemory(4), chunk, rate).ConfigureAwait(false))
-                await Send(ctx, ImageForm.Frame(ImageForm.End, 0)).ConfigureAwait(false);
+            ctx.Response.ContentType = ImageWireFormat.ContentType;
+            if (await Send(ctx, ImageWireFormat.WriteHeader(image)).ConfigureAwait(false) && await SendDatabase(ctx, image, knownHashes.AsMemory(4), chunk, rate).ConfigureAwait(false))
+                await Send(ctx, ImageWireFormat.Frame(ImageWireFormat.End, 0)).ConfigureAwait(false);
         }
     }
 
-    private static async Task<bool> SendDatabase(Exchange ctx, IStoreImage image, ReadOnlyMemory<byte> knownHashes, int chunk, long rate)
+    private static async Task<bool> SendDatabase(HttpRequestContext ctx, IStoreImage image, ReadOnlyMemory<byte> knownHashes, int chunk, long rate)
     {
         var (started, unchanged) = (Stopwatch.GetTimestamp(), 0);
-        var hash = new byte[ImageForm.HashBytes];
+        var hash = new byte[ImageWireFormat.HashBytes];
         for (var at = 0L; at < image.Bytes; at += chunk)
         {
             var bytes = image.Read(at, (int)Math.Min(chunk, image.Bytes - at));
-            ImageForm.Hash(bytes.Span, hash);
-            var hashOffset = at / chunk * ImageForm.HashBytes;
-            var isKnown = hashOffset < knownHashes.Length && knownHashes.Span.Slice((int)hashOffset, ImageForm.HashBytes).SequenceEqual(hash);
+            ImageWireFormat.Hash(bytes.Span, hash);
+            var hashOffset = at / chunk * ImageWireFormat.HashBytes;
+            var isKnown = hashOffset < knownHashes.Length && knownHashes.Span.Slice((int)hashOffset, ImageWireFormat.HashBytes).SequenceEqual(hash);
             if (isKnown) unchanged++;
             if (unchanged > 0 && (!isKnown || unchanged * chunk >= MaxUnchangedBytes))
             {
-                if (!await Send(ctx, ImageForm.Frame(ImageForm.Same, unchanged)).ConfigureAwait(false)) return false;
+                if (!await Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Unchanged, unchanged)).ConfigureAwait(false)) return false;
                 unchanged = 0;
             }
 
-            if (!isKnown && !await Send(ctx, ImageForm.Frame(ImageForm.Chunk, bytes.Length, bytes.Span)).ConfigureAwait(false)) return false;
+            if (!isKnown && !await Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Chunk, bytes.Length, bytes.Span)).ConfigureAwait(false)) return false;
             var delay = TimeSpan.FromSeconds((double)(at + chunk) / rate) - Stopwatch.GetElapsedTime(started);
             if (delay > TimeSpan.FromMilliseconds(10)) await Task.Delay(delay, ctx.Aborted).ConfigureAwait(false);
         }
 
-        return unchanged == 0 || await Send(ctx, ImageForm.Frame(ImageForm.Same, unchanged)).ConfigureAwait(false);
+        return unchanged == 0 || await Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Unchanged, unchanged)).ConfigureAwait(false);
     }
 
-    private static Task<bool> Send(Exchange ctx, ReadOnlyMemory<byte> frame) => SlowReaders.Send(ctx, frame);
+    private static Task<bool> Send(HttpRequestContext ctx, ReadOnlyMemory<byte> frame) => ChunkedWriter.Send(ctx, frame);
 }
 
 /// <summary>The wire format of an incremental database image transfer.</summary>
@@ -190,19 +190,19 @@ internal static class ImageEndpoint
 /// </code>
 /// All numbers are little-endian. A response without an E frame is truncated.
 /// </remarks>
-internal static class ImageForm
+internal static class ImageWireFormat
 {
     public const string ContentType = "application/vnd.dynamo.image";
 
     /// <summary>The maximum request size, in bytes.</summary>
     public const int MaxBytes = 64 << 20;
 
-    public const int HashBytes = 16, HeadBytes = 5, SmallestChunk = 64 << 10, LargestChunk = 1 << 20;
+    public const int HashBytes = 16, FrameHeaderBytes = 5, MinChunkBytes = 64 << 10, MaxChunkBytes = 1 << 20;
 
     /// <summary>The maximum number of hashes in a request. Chunks beyond that are always sent.</summary>
-    public const int MostChunks = (MaxBytes / HashBytes) - 1;
+    public const int MaxKnownChunks = (MaxBytes / HashBytes) - 1;
 
-    public const byte Head = (byte)'H', Same = (byte)'S', Chunk = (byte)'C', End = (byte)'E';
+    public const byte Header = (byte)'H', Unchanged = (byte)'S', Chunk = (byte)'C', End = (byte)'E';
 
     public static void Hash(ReadOnlySpan<byte> chunk, Span<byte> into)
     {
@@ -215,33 +215,33 @@ internal static class ImageForm
     /// Returns the smallest chunk size whose hashes fit comfortably in a request. Smaller chunks resend less unchanged
     /// data.
     /// </summary>
-    public static int ChunkFor(long bytes)
+    public static int ChunkSizeFor(long bytes)
     {
-        var chunk = SmallestChunk;
-        while (chunk < LargestChunk && bytes / chunk * HashBytes > MaxBytes / 2) chunk *= 2;
+        var chunk = MinChunkBytes;
+        while (chunk < MaxChunkBytes && bytes / chunk * HashBytes > MaxBytes / 2) chunk *= 2;
         return chunk;
     }
 
     public static byte[] Frame(byte kind, int number, ReadOnlySpan<byte> bytes = default)
     {
-        var frame = new byte[HeadBytes + bytes.Length];
+        var frame = new byte[FrameHeaderBytes + bytes.Length];
         frame[0] = kind;
         BinaryPrimitives.WriteInt32LittleEndian(frame.AsSpan(1), number);
-        bytes.CopyTo(frame.AsSpan(HeadBytes));
+        bytes.CopyTo(frame.AsSpan(FrameHeaderBytes));
         return frame;
     }
 
-    public static byte[] WriteHead(IStoreImage image)
+    public static byte[] WriteHeader(IStoreImage image)
     {
         var to = new WireWriter();
         to.Bytes(image.Mark.ToBytes().Span);
         to.Text(image.Runtime);
         to.Number((ulong)image.Bytes);
-        return Frame(Head, to.Written.Length, to.Written);
+        return Frame(Header, to.Written.Length, to.Written);
     }
 
     /// <summary>Reads the header frame's payload. Returns null if it is invalid.</summary>
-    public static (BackupMark Mark, string Runtime, long Bytes)? ReadHead(ReadOnlySpan<byte> bytes)
+    public static (BackupMark Mark, string Runtime, long Bytes)? ReadHeader(ReadOnlySpan<byte> bytes)
     {
         const int maxLength = 4096;
         var from = new WireReader(bytes);

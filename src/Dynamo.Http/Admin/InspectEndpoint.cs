@@ -14,20 +14,20 @@ internal static class InspectEndpoint
 {
     private const int MaxShownBytes = 64 * 1024;
 
-    public static async Task Get(Exchange ctx)
+    public static async Task Get(HttpRequestContext ctx)
     {
         var properties = ctx.Node.Properties(ctx.Bucket);
         var error = OperationQuery.Read(ctx.Target, properties.NVal, out var query);
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
         var outcome = await ctx.Node.Execute(new GetRequest(ctx.Key, query.Get)).ConfigureAwait(false);
         if (outcome is not (Found or NotFound))
         {
-            await Answer.Failure(ctx, outcome).ConfigureAwait(false);
+            await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
             return;
         }
 
@@ -39,7 +39,7 @@ internal static class InspectEndpoint
             _ => default,
         };
         var limit = ctx.Target.Query("whole") == "true" ? int.MaxValue : MaxShownBytes;
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
@@ -185,10 +185,10 @@ internal static class Preflist
     }
 
     /// <summary>Handles GET /buckets/{bucket}/keys/{key}/preflist.</summary>
-    public static async Task Get(Exchange ctx)
+    public static async Task Get(HttpRequestContext ctx)
     {
         var (partition, nodes) = await Of(ctx.Node, ctx.Key).ConfigureAwait(false);
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteStartArray("preflist");

@@ -13,18 +13,18 @@ internal static class LinkEndpoints
     private static readonly string[] NewLinkFields = ["name", "cluster", "id", "address", "force", "by"];
 
     /// <summary>Returns this node's view of the link.</summary>
-    public static Task Get(Exchange ctx) => WriteStatus(ctx, 200);
+    public static Task Get(HttpRequestContext ctx) => WriteStatus(ctx, 200);
 
     /// <summary>/admin/link/barrier: GET returns the status of this node's barrier, and POST starts a new one.</summary>
-    public static async Task Barrier(Exchange ctx)
+    public static async Task Barrier(HttpRequestContext ctx)
     {
         if (await ctx.Node.LinkBarrier(start: ctx.IsMethod("POST")).ConfigureAwait(false) is not { } barrier)
         {
-            await Answer.Text(ctx, 503, $"{ctx.Node.Self} is not running.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 503, $"{ctx.Node.Self} is not running.").ConfigureAwait(false);
             return;
         }
 
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("state", barrier.State switch
@@ -42,15 +42,15 @@ internal static class LinkEndpoints
     }
 
     /// <summary>Handles POST /admin/link/add, pause, resume, remove and check (a dry run of add).</summary>
-    public static async Task Change(Exchange ctx)
+    public static async Task Change(HttpRequestContext ctx)
     {
         var kind = ctx.Target.Segments[^1];
         var allowedFields = kind switch { "check" or "add" => NewLinkFields, "resume" => ["name", "address", "by"], _ => (string[])["name", "by"] };
-        if (await MembershipEndpoints.Body(ctx, allowedFields).ConfigureAwait(false) is not { } body) return;
+        if (await MembershipEndpoints.ReadBody(ctx, allowedFields).ConfigureAwait(false) is not { } body) return;
         var membership = await ctx.Node.Membership().ConfigureAwait(false);
         if (membership.Value is not { } current)
         {
-            await Answer.Text(ctx, 503, membership.Sentence).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 503, membership.Sentence).ConfigureAwait(false);
             return;
         }
 
@@ -59,7 +59,7 @@ internal static class LinkEndpoints
         if (error.Length == 0) error = change.Check();
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -71,7 +71,7 @@ internal static class LinkEndpoints
         }
 
         var (status, rejection) = await StageAndCommit(ctx.Node, current, change, body.Force, isCheck: kind == "check").ConfigureAwait(false);
-        await (rejection.Length > 0 ? Answer.Text(ctx, status, rejection) : WriteStatus(ctx, 202)).ConfigureAwait(false);
+        await (rejection.Length > 0 ? HttpResponses.Text(ctx, status, rejection) : WriteStatus(ctx, 202)).ConfigureAwait(false);
     }
 
     private static string Read(string kind, MembershipBody body, ClusterLink? link, ChangeOrigin origin, out MembershipChange change)
@@ -118,18 +118,18 @@ internal static class LinkEndpoints
         return (committed.IsReady ? 409 : 503, committed.Sentence);
     }
 
-    private static async Task WriteStatus(Exchange ctx, int status)
+    private static async Task WriteStatus(HttpRequestContext ctx, int status)
     {
         var (node, linkStatus) = (ctx.Node, ctx.Node.Link);
         var membership = await node.Membership().ConfigureAwait(false);
         if (membership.Value is not { } current || linkStatus is null)
         {
-            await Answer.Text(ctx, 503, membership.Sentence.Length > 0 ? membership.Sentence : $"{node.Self} cannot be linked.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 503, membership.Sentence.Length > 0 ? membership.Sentence : $"{node.Self} cannot be linked.").ConfigureAwait(false);
             return;
         }
 
         var nodes = (await node.Status().ConfigureAwait(false)).Nodes.Select(static at => at.Url);
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteString("self", node.Self.Name);

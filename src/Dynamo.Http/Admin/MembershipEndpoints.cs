@@ -15,39 +15,39 @@ internal static class MembershipEndpoints
     private const int MaxBytes = 16 * 1024;
 
     /// <summary>Stages the change that the last segment of the path names.</summary>
-    public static async Task Stage(Exchange ctx)
+    public static async Task Stage(HttpRequestContext ctx)
     {
         var kind = ctx.Target.Segments[^1];
-        if (await Body(ctx, MembershipBody.Known(kind)).ConfigureAwait(false) is not { } body) return;
+        if (await ReadBody(ctx, MembershipBody.AllowedFields(kind)).ConfigureAwait(false) is not { } body) return;
         var microseconds = ctx.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
         var error = body.ToChange(kind, new ChangeOrigin(ctx.Node.Self, "", new Instant(microseconds)), out var change);
-        if (error.Length > 0) await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+        if (error.Length > 0) await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
         else await Staged(ctx, await ctx.Node.Stage(change, body.Force).ConfigureAwait(false), 202).ConfigureAwait(false);
     }
 
     /// <summary>Discards the staged changes.</summary>
-    public static async Task Clear(Exchange ctx)
+    public static async Task Clear(HttpRequestContext ctx)
     {
-        if (await Body(ctx, []).ConfigureAwait(false) is not null) await Staged(ctx, await ctx.Node.ClearStaged().ConfigureAwait(false), 200).ConfigureAwait(false);
+        if (await ReadBody(ctx, []).ConfigureAwait(false) is not null) await Staged(ctx, await ctx.Node.ClearStaged().ConfigureAwait(false), 200).ConfigureAwait(false);
     }
 
     /// <summary>Returns the plan for the staged changes.</summary>
-    public static async Task Plan(Exchange ctx)
+    public static async Task Plan(HttpRequestContext ctx)
     {
-        if (ctx.IsMethod("POST") && await Body(ctx, []).ConfigureAwait(false) is null) return;
+        if (ctx.IsMethod("POST") && await ReadBody(ctx, []).ConfigureAwait(false) is null) return;
         await Planned(ctx, await ctx.Node.Plan().ConfigureAwait(false), 200).ConfigureAwait(false);
     }
 
     /// <summary>Commits the staged changes. If <c>based_on</c> is given, the plan must still match it.</summary>
-    public static async Task Commit(Exchange ctx)
+    public static async Task Commit(HttpRequestContext ctx)
     {
-        if (await Body(ctx, ["based_on"]).ConfigureAwait(false) is not { } body) return;
+        if (await ReadBody(ctx, ["based_on"]).ConfigureAwait(false) is not { } body) return;
         ulong? basedOn = null;
         if (body.Text("based_on") is { } text)
         {
             if (!MembershipJson.TryDigest(text, out var digest))
             {
-                await Answer.Text(ctx, 400, "\"based_on\" must be the 16 hexadecimal digits that a plan showed.").ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 400, "\"based_on\" must be the 16 hexadecimal digits that a plan showed.").ConfigureAwait(false);
                 return;
             }
 
@@ -59,11 +59,11 @@ internal static class MembershipEndpoints
 
     /// <summary>Parses the body. Returns null if an error response has been sent.</summary>
     /// <remarks>Requiring application/json prevents CSRF, because an HTML form cannot send it.</remarks>
-    internal static async Task<MembershipBody?> Body(Exchange ctx, string[] allowedFields)
+    internal static async Task<MembershipBody?> ReadBody(HttpRequestContext ctx, string[] allowedFields)
     {
         if (await BodyReader.Read(ctx.Request, MaxBytes, ctx.Aborted).ConfigureAwait(false) is not { } bytes)
         {
-            await Answer.Text(ctx, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 413, $"The body has more than {MaxBytes} bytes.").ConfigureAwait(false);
             return null;
         }
 
@@ -72,30 +72,30 @@ internal static class MembershipEndpoints
         if (bytes.Length > 0 && !(MediaTypeHeaderValue.TryParse(ctx.Request.ContentType, out var type)
             && type.MediaType.Equals("application/json", StringComparison.OrdinalIgnoreCase)))
         {
-            await Answer.Text(ctx, 415, "Membership changes must have Content-Type application/json.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 415, "Membership changes must have Content-Type application/json.").ConfigureAwait(false);
             return null;
         }
 
         var error = MembershipBody.Read(bytes, allowedFields, out var body);
         if (error.Length == 0) return body;
-        await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+        await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
         return null;
     }
 
-    private static Task Staged(Exchange ctx, MembershipAnswer<MembershipStatus> result, int status) =>
-        result.Value is not { } membership ? Reject(ctx, result.IsReady, result.Sentence) : Answer.Json(ctx, json =>
+    private static Task Staged(HttpRequestContext ctx, MembershipAnswer<MembershipStatus> result, int status) =>
+        result.Value is not { } membership ? Reject(ctx, result.IsReady, result.Sentence) : HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             MembershipJson.WriteStaged(json, membership);
             json.WriteEndObject();
         }, status);
 
-    private static Task Planned(Exchange ctx, MembershipAnswer<MembershipPlan> result, int status) =>
+    private static Task Planned(HttpRequestContext ctx, MembershipAnswer<MembershipPlan> result, int status) =>
         result.Value is not { } plan
             ? Reject(ctx, result.IsReady, result.Sentence)
-            : Answer.Json(ctx, json => MembershipJson.Write(json, plan), status);
+            : HttpResponses.Json(ctx, json => MembershipJson.Write(json, plan), status);
 
-    private static Task Reject(Exchange ctx, bool isReady, string message) => Answer.Text(ctx, isReady ? 409 : 503, message);
+    private static Task Reject(HttpRequestContext ctx, bool isReady, string message) => HttpResponses.Text(ctx, isReady ? 409 : 503, message);
 }
 
 /// <summary>The body of a membership request, parsed strictly so that a typo cannot alter the change.</summary>
@@ -119,7 +119,7 @@ internal sealed class MembershipBody
         var usage = $"The body must be a JSON object with {string.Join(", ", allowedFields.Select(static k => $"\"{k}\""))}.";
         try
         {
-            using var document = BodyReader.Json(bytes);
+            using var document = BodyReader.ParseJson(bytes);
             if (document.RootElement.ValueKind != JsonValueKind.Object) return usage;
             foreach (var property in document.RootElement.EnumerateObject())
             {
@@ -131,7 +131,7 @@ internal sealed class MembershipBody
         }
         catch (JsonException ex)
         {
-            return $"{usage} {BodyReader.Cause(bytes, ex)}";
+            return $"{usage} {BodyReader.DescribeJsonError(bytes, ex)}";
         }
         catch (InvalidOperationException)
         {
@@ -162,7 +162,7 @@ internal sealed class MembershipBody
     }
 
     /// <summary>Returns the properties allowed for a kind of change.</summary>
-    public static string[] Known(string kind) => kind switch
+    public static string[] AllowedFields(string kind) => kind switch
     {
         "join" => ["node", "weight", "zone", "by"],
         "remove" => ["node", "force", "by"],

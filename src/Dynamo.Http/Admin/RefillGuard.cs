@@ -13,7 +13,7 @@ internal static class RefillGuard
         + "/admin/node reports \"refilling\": false, or back it up as it is with --force (?force=true).";
 
     /// <summary>Returns true if the backup may start; otherwise responds with 409.</summary>
-    public static async Task<bool> Admit(Exchange ctx)
+    public static async Task<bool> Admit(HttpRequestContext ctx)
     {
         if (ctx.Target.Query("force") == "true") return true;
         for (var poll = 0; poll < MaxPolls; poll++)
@@ -22,7 +22,7 @@ internal static class RefillGuard
             await Task.Delay(PollInterval, ctx.Aborted).ConfigureAwait(false);
         }
 
-        await Answer.Text(ctx, 409, Message(ctx.Node.Self.Name)).ConfigureAwait(false);
+        await HttpResponses.Text(ctx, 409, Message(ctx.Node.Self.Name)).ConfigureAwait(false);
         return false;
     }
 }

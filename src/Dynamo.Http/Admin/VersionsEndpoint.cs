@@ -15,19 +15,19 @@ internal static class VersionsEndpoint
     private const int TargetResponseBytes = 8 << 20;
 
     // A copy must not mistake an empty or stale replica for the key's state, whatever the bucket's quorums are.
-    private static readonly GetOptions FromAll = new() { ShowsRecord = true, R = QuorumSize.All, NotFoundOk = true };
-    private static readonly GetOptions Degraded = new() { ShowsRecord = true, NotFoundOk = false, BasicQuorum = false };
+    private static readonly GetOptions FromAll = new() { IncludeRecord = true, R = QuorumSize.All, NotFoundOk = true };
+    private static readonly GetOptions Degraded = new() { IncludeRecord = true, NotFoundOk = false, BasicQuorum = false };
 
-    public static async Task Read(Exchange ctx)
+    public static async Task Read(HttpRequestContext ctx)
     {
         if (await Body(ctx).ConfigureAwait(false) is not { } body) return;
-        if (VersionsForm.ReadRead(body, out var queries) is { Length: > 0 } error)
+        if (VersionsWireFormat.DecodeReadRequest(body, out var queries) is { Length: > 0 } error)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
-        var changes = new List<(int Index, KeyNews News)>();
+        var changes = new List<(int Index, KeyReadResult News)>();
         var (processed, bytes) = (0, 0L);
         var withTombstones = ctx.Target.Query("tombstones") == "true";
         while (processed < queries.Count && bytes < TargetResponseBytes)
@@ -40,23 +40,23 @@ internal static class VersionsEndpoint
                 if (results[i] is { Record.IsEmpty: false, IsDeleted: false } found && found.Digest == batch[i].Known)
                     continue;
                 changes.Add((processed + i, results[i]));
-                bytes += results[i].Record.Weight;
+                bytes += results[i].Record.EstimatedSize;
             }
 
             processed += batch.Count;
         }
 
-        var to = VersionsForm.BeginAnswer(processed);
-        foreach (var (index, result) in changes) VersionsForm.AddNews(to, index, result);
-        await Answer.Bytes(ctx.Http, 200, VersionsForm.ContentType, to.ToArray()).ConfigureAwait(false);
+        var to = VersionsWireFormat.BeginResponse(processed);
+        foreach (var (index, result) in changes) VersionsWireFormat.AddResult(to, index, result);
+        await HttpResponses.Bytes(ctx.Http, 200, VersionsWireFormat.ContentType, to.ToArray()).ConfigureAwait(false);
     }
 
-    public static async Task Merge(Exchange ctx)
+    public static async Task Merge(HttpRequestContext ctx)
     {
         if (await Body(ctx).ConfigureAwait(false) is not { } body) return;
-        if (VersionsForm.ReadMerge(body, out var versions) is { Length: > 0 } error)
+        if (VersionsWireFormat.DecodeMergeRequest(body, out var versions) is { Length: > 0 } error)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -69,7 +69,7 @@ internal static class VersionsEndpoint
                 if (!outcomes[i].IsSuccess) rejected.Add((at + i, outcomes[i]));
         }
 
-        await Answer.Json(ctx, json =>
+        await HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             json.WriteStartArray("refused");
@@ -88,32 +88,32 @@ internal static class VersionsEndpoint
         }).ConfigureAwait(false);
     }
 
-    private static async Task<KeyNews> ReadKeyRecord(INodePort node, Key key, bool withTombstones)
+    private static async Task<KeyReadResult> ReadKeyRecord(INodePort node, Key key, bool withTombstones)
     {
         var outcome = await node.Execute(new GetRequest(key, FromAll)).ConfigureAwait(false);
         if (outcome is Unavailable or TimedOut)
             outcome = await node.Execute(new GetRequest(key, Degraded)).ConfigureAwait(false);
         return outcome switch
         {
-            Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } => new KeyNews(Record.Empty, Why: $"None of the owners of {key} is reachable."),
-            Found { Record: { } record } => new KeyNews(record, RecordCodec.DigestOf(record)),
-            NotFound { Record: { IsEmpty: false } record } when withTombstones => new KeyNews(record, IsDeleted: true),
-            NotFound => new KeyNews(Record.Empty),
-            _ => new KeyNews(Record.Empty, Why: outcome.Sentence),
+            Found { IsWithoutOwners: true } or NotFound { IsWithoutOwners: true } => new KeyReadResult(Record.Empty, Error: $"None of the owners of {key} is reachable."),
+            Found { Record: { } record } => new KeyReadResult(record, RecordCodec.DigestOf(record)),
+            NotFound { Record: { IsEmpty: false } record } when withTombstones => new KeyReadResult(record, IsDeleted: true),
+            NotFound => new KeyReadResult(Record.Empty),
+            _ => new KeyReadResult(Record.Empty, Error: outcome.Sentence),
         };
     }
 
     // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
-    private static async Task<byte[]?> Body(Exchange ctx)
+    private static async Task<byte[]?> Body(HttpRequestContext ctx)
     {
-        if (ctx.Request.ContentType != VersionsForm.ContentType)
+        if (ctx.Request.ContentType != VersionsWireFormat.ContentType)
         {
-            await Answer.Text(ctx, 415, $"Content-Type must be {VersionsForm.ContentType}. Use 'dynamo copy'.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 415, $"Content-Type must be {VersionsWireFormat.ContentType}. Use 'dynamo copy'.").ConfigureAwait(false);
             return null;
         }
 
-        if (await BodyReader.Read(ctx.Request, VersionsForm.MaxBytes, ctx.Aborted).ConfigureAwait(false) is { } body) return body;
-        await Answer.Text(ctx, 413, $"The body has more than {VersionsForm.MaxBytes} bytes.").ConfigureAwait(false);
+        if (await BodyReader.Read(ctx.Request, VersionsWireFormat.MaxBytes, ctx.Aborted).ConfigureAwait(false) is { } body) return body;
+        await HttpResponses.Text(ctx, 413, $"The body has more than {VersionsWireFormat.MaxBytes} bytes.").ConfigureAwait(false);
         return null;
     }
 }
@@ -131,7 +131,7 @@ internal static class VersionsEndpoint
 /// </code>
 /// Numbers, strings and records are encoded as in <see cref="RecordCodec"/>.
 /// </remarks>
-internal static class VersionsForm
+internal static class VersionsWireFormat
 {
     public const string ContentType = "application/vnd.dynamo.versions";
 
@@ -140,7 +140,7 @@ internal static class VersionsForm
 
     private const byte Format = 1;
 
-    public static byte[] WriteRead(IReadOnlyList<(Key Key, ulong Known)> queries)
+    public static byte[] EncodeReadRequest(IReadOnlyList<(Key Key, ulong Known)> queries)
     {
         var to = Begin(queries.Count);
         foreach (var (key, known) in queries)
@@ -152,7 +152,7 @@ internal static class VersionsForm
         return to.ToArray();
     }
 
-    public static byte[] WriteMerge(IReadOnlyList<(Key Key, Record Record)> versions)
+    public static byte[] EncodeMergeRequest(IReadOnlyList<(Key Key, Record Record)> versions)
     {
         var to = Begin(versions.Count);
         foreach (var (key, record) in versions)
@@ -165,7 +165,7 @@ internal static class VersionsForm
     }
 
     /// <summary>Parses a read request. Returns an error message, or "".</summary>
-    public static string ReadRead(ReadOnlySpan<byte> body, out List<(Key Key, ulong Known)> queries)
+    public static string DecodeReadRequest(ReadOnlySpan<byte> body, out List<(Key Key, ulong Known)> queries)
     {
         queries = [];
         var from = new WireReader(body);
@@ -175,7 +175,7 @@ internal static class VersionsForm
     }
 
     /// <summary>Parses a merge request. Returns an error message, or "".</summary>
-    public static string ReadMerge(ReadOnlySpan<byte> body, out List<(Key Key, Record Record)> versions)
+    public static string DecodeMergeRequest(ReadOnlySpan<byte> body, out List<(Key Key, Record Record)> versions)
     {
         versions = [];
         var from = new WireReader(body);
@@ -192,14 +192,14 @@ internal static class VersionsForm
         return from.Error ?? "";
     }
 
-    public static WireWriter BeginAnswer(int processed) => Begin(processed);
+    public static WireWriter BeginResponse(int processed) => Begin(processed);
 
-    public static void AddNews(WireWriter to, int index, KeyNews result)
+    public static void AddResult(WireWriter to, int index, KeyReadResult result)
     {
         to.Count(index);
-        to.Byte(result.Why.Length > 0 ? (byte)2 : result.Record.IsEmpty ? (byte)0 : result.IsDeleted ? (byte)3 : (byte)1);
-        if (result.Why.Length > 0) to.Text(result.Why);
-        if (result.Why.Length > 0 || result.Record.IsEmpty) return;
+        to.Byte(result.Error.Length > 0 ? (byte)2 : result.Record.IsEmpty ? (byte)0 : result.IsDeleted ? (byte)3 : (byte)1);
+        if (result.Error.Length > 0) to.Text(result.Error);
+        if (result.Error.Length > 0 || result.Record.IsEmpty) return;
         to.Fixed64(result.Digest);
         to.Bytes(RecordCodec.ToBytes(result.Record));
     }
@@ -208,9 +208,9 @@ internal static class VersionsForm
     /// Parses a read response into results by key index, and the number of keys processed. Returns null if it is
     /// malformed.
     /// </summary>
-    public static Dictionary<int, KeyNews>? ReadAnswer(ReadOnlySpan<byte> body, out int processed)
+    public static Dictionary<int, KeyReadResult>? DecodeResponse(ReadOnlySpan<byte> body, out int processed)
     {
-        var changes = new Dictionary<int, KeyNews>();
+        var changes = new Dictionary<int, KeyReadResult>();
         var from = new WireReader(body);
         processed = ReadCount(ref from);
         while (from.Remaining > 0 && !from.Failed)
@@ -219,15 +219,15 @@ internal static class VersionsForm
             switch (from.Byte())
             {
                 case 0:
-                    changes[index] = new KeyNews(Record.Empty);
+                    changes[index] = new KeyReadResult(Record.Empty);
                     break;
                 case (1 or 3) and var kind:
                     var digest = from.Fixed64();
                     if (!RecordCodec.TryRead(from.Bytes(MaxBytes).ToArray(), out var record)) from.Fail("A record cannot be read.");
-                    changes[index] = new KeyNews(record, digest, IsDeleted: kind == 3);
+                    changes[index] = new KeyReadResult(record, digest, IsDeleted: kind == 3);
                     break;
                 case 2:
-                    changes[index] = new KeyNews(Record.Empty, Why: from.Text(MaxBytes));
+                    changes[index] = new KeyReadResult(Record.Empty, Error: from.Text(MaxBytes));
                     break;
                 default:
                     from.Fail("Unknown result kind.");
@@ -255,7 +255,7 @@ internal static class VersionsForm
 
     private static void Write(WireWriter to, Key key)
     {
-        var bucket = key.IsData ? DataBucket.Bare(key.Bucket) : key.Bucket;
+        var bucket = key.IsData ? DataBucket.WithoutMarker(key.Bucket) : key.Bucket;
         to.Bool(key.IsData);
         to.Text(TypedBucket.TypeOf(bucket));
         to.Text(TypedBucket.BucketOf(bucket));
@@ -278,6 +278,6 @@ internal static class VersionsForm
 /// <summary>The result of reading one key for a copy.</summary>
 /// <param name="Record">The full record; empty if there is no live value.</param>
 /// <param name="Digest">The record's digest, sent with the next read to skip unchanged keys.</param>
-/// <param name="Why">The error message if the read failed, otherwise "".</param>
+/// <param name="Error">The error message if the read failed, otherwise "".</param>
 /// <param name="IsDeleted">Whether the record is deleted or expired, and therefore invisible to readers.</param>
-internal sealed record KeyNews(Record Record, ulong Digest = 0, string Why = "", bool IsDeleted = false);
+internal sealed record KeyReadResult(Record Record, ulong Digest = 0, string Error = "", bool IsDeleted = false);

@@ -12,17 +12,17 @@ namespace Dynamo.Http;
 /// </remarks>
 internal static class ListEndpoints
 {
-    public static Task Buckets(Exchange ctx) => ctx.Target.Query("buckets") switch
+    public static Task Buckets(HttpRequestContext ctx) => ctx.Target.Query("buckets") switch
     {
         "true" or "stream" => List(
             ctx, ctx.Type == TypedBucket.Default ? null : TypedBucket.OfType(ctx.Type), "buckets", ctx.Target.Query("buckets")!, null),
-        _ => Answer.Text(ctx, 400, "To list buckets, specify buckets=true or buckets=stream."),
+        _ => HttpResponses.Text(ctx, 400, "To list buckets, specify buckets=true or buckets=stream."),
     };
 
-    public static Task Keys(Exchange ctx) => ctx.Target.Query("keys") switch
+    public static Task Keys(HttpRequestContext ctx) => ctx.Target.Query("keys") switch
     {
         "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, null),
-        _ => Answer.Json(ctx, static json =>
+        _ => HttpResponses.Json(ctx, static json =>
         {
             json.WriteStartObject();
             json.WriteEndObject();
@@ -31,13 +31,13 @@ internal static class ListEndpoints
 
     /// <summary>Handles GET /riak/{bucket}: properties unless props=false, and keys if requested.</summary>
     /// <remarks>A stream always starts with a properties object, even an empty one, because clients skip it.</remarks>
-    public static Task OldBucket(Exchange ctx)
+    public static Task LegacyBucket(HttpRequestContext ctx)
     {
         var props = ctx.Target.Query("props") == "false" ? null : ctx.Node.Properties(ctx.Bucket);
         return ctx.Target.Query("keys") switch
         {
             "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, props, propsFirst: true),
-            _ => Answer.Json(ctx, json =>
+            _ => HttpResponses.Json(ctx, json =>
             {
                 json.WriteStartObject();
                 if (props is not null) PropertiesEndpoint.Write(json, ctx.Bucket, props);
@@ -46,11 +46,11 @@ internal static class ListEndpoints
         };
     }
 
-    private static async Task List(Exchange ctx, string? bucket, string label, string mode, BucketProperties? props, bool propsFirst = false)
+    private static async Task List(HttpRequestContext ctx, string? bucket, string label, string mode, BucketProperties? props, bool propsFirst = false)
     {
         if (OperationQuery.Timeout(ctx.Target, out var timeout) is { Length: > 0 } error)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -65,18 +65,18 @@ internal static class ListEndpoints
         await (mode == "stream" ? Stream(ctx, pages, label, props, propsFirst) : SendBuffered(ctx, pages, label, props)).ConfigureAwait(false);
     }
 
-    private static async Task SendBuffered(Exchange ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props)
+    private static async Task SendBuffered(HttpRequestContext ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props)
     {
-        using var reservation = new AnswerInOnePiece();
+        using var reservation = new ResponseBufferReservation();
         var body = new ArrayBufferWriter<byte>(1024);
-        var json = Answer.JsonWriter(body);
+        var json = HttpResponses.JsonWriter(body);
         await using var end = json.ConfigureAwait(false);
         Begin(json, ctx.Bucket, label, props);
         await foreach (var page in pages.WithCancellation(ctx.Aborted))
         {
             if (page is not Listing listing)
             {
-                await Answer.Failure(ctx, page).ConfigureAwait(false);
+                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
                 return;
             }
 
@@ -84,7 +84,7 @@ internal static class ListEndpoints
             json.Flush();
             if (!reservation.TryGrow(body.WrittenCount))
             {
-                await Answer.Text(ctx, 503, $"The list is too large to buffer; use {label}=stream.").ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 503, $"The list is too large to buffer; use {label}=stream.").ConfigureAwait(false);
                 return;
             }
 
@@ -94,18 +94,18 @@ internal static class ListEndpoints
         json.WriteEndArray();
         json.WriteEndObject();
         json.Flush();
-        await SlowReaders.SendWhole(ctx, body.WrittenMemory).ConfigureAwait(false);
+        await ChunkedWriter.SendJson(ctx, body.WrittenMemory).ConfigureAwait(false);
     }
 
     private static async Task Stream(
-        Exchange ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props, bool propsFirst)
+        HttpRequestContext ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props, bool propsFirst)
     {
         var hasStarted = false;
         await foreach (var page in pages.WithCancellation(ctx.Aborted))
         {
             if (!hasStarted && page is not Listing)
             {
-                await Answer.Failure(ctx, page).ConfigureAwait(false);
+                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
                 return;
             }
 
@@ -123,15 +123,15 @@ internal static class ListEndpoints
     }
 
     // Splits a large page into several objects, so that the write timeout applies to each one.
-    private static async Task<bool> Names(Exchange ctx, string label, ImmutableArray<ReadOnlyMemory<byte>> names)
+    private static async Task<bool> Names(HttpRequestContext ctx, string label, ImmutableArray<ReadOnlyMemory<byte>> names)
     {
-        foreach (var part in SlowReaders.Parts(names, static name => name.Length))
+        foreach (var part in ChunkedWriter.SplitPage(names, static name => name.Length))
             if (!await Chunk(ctx, json => Write(json, ctx.Bucket, label, part, null)).ConfigureAwait(false)) return false;
         return true;
     }
 
     // Clients parse one object per HTTP chunk, hence a single write. Returns false if the client is gone.
-    private static Task<bool> Chunk(Exchange ctx, Action<Utf8JsonWriter> write) => SlowReaders.SendAtOnce(ctx, Answer.JsonBytes(write));
+    private static Task<bool> Chunk(HttpRequestContext ctx, Action<Utf8JsonWriter> write) => ChunkedWriter.SendChunk(ctx, HttpResponses.JsonBytes(write));
 
     private static void Write(
         Utf8JsonWriter json, string bucket, string? label, IEnumerable<ReadOnlyMemory<byte>> names, BucketProperties? props)

@@ -16,10 +16,10 @@ internal static class PropertiesEndpoint
     private const string Usage =
         "bucket PUT must be a JSON object of the form:\n{\"props\":{...bucket properties...}}";
 
-    public static Task Get(Exchange ctx)
+    public static Task Get(HttpRequestContext ctx)
     {
         var properties = ctx.Node.Properties(ctx.Bucket);
-        return Answer.Json(ctx, json =>
+        return HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             Write(json, ctx.Bucket, properties, isActive: TypedBucket.IsTyped(ctx.Bucket));
@@ -27,41 +27,41 @@ internal static class PropertiesEndpoint
         });
     }
 
-    public static async Task Put(Exchange ctx)
+    public static async Task Put(HttpRequestContext ctx)
     {
-        if (await Body(ctx).ConfigureAwait(false) is not { } body) return;
+        if (await ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
         var before = ctx.Node.Properties(ctx.Bucket);
         var error = Apply(body, before, out var changed);
-        if (error.Length == 0 && changed.DataType != before.DataType) error = DataTypes.IsOfTypes;
+        if (error.Length == 0 && changed.DataType != before.DataType) error = DataTypes.RequiresBucketTypeMessage;
         if (error.Length == 0) error = changed.Check();
         if (error.Length > 0)
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
         else
             await Set(ctx, ctx.Bucket, changed).ConfigureAwait(false);
     }
 
     /// <summary>Reads a body with a JSON content type. Returns null if an error response has been sent.</summary>
-    public static async Task<byte[]?> Body(Exchange ctx)
+    public static async Task<byte[]?> ReadBody(HttpRequestContext ctx)
     {
         if (!MediaTypeHeaderValue.TryParse(ctx.Request.ContentType, out var type)
             || !type.MediaType.Equals("application/json", StringComparison.OrdinalIgnoreCase))
         {
-            await Answer.Text(ctx, 415, "Properties must have Content-Type application/json.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 415, "Properties must have Content-Type application/json.").ConfigureAwait(false);
             return null;
         }
 
         if (await BodyReader.Read(ctx.Request, MaxBytes, ctx.Aborted).ConfigureAwait(false) is { } body) return body;
-        await Answer.Text(ctx, 413, $"The properties have more than {MaxBytes} bytes.").ConfigureAwait(false);
+        await HttpResponses.Text(ctx, 413, $"The properties have more than {MaxBytes} bytes.").ConfigureAwait(false);
         return null;
     }
 
-    public static Task Reset(Exchange ctx) => Set(ctx, ctx.Bucket, null);
+    public static Task Reset(HttpRequestContext ctx) => Set(ctx, ctx.Bucket, null);
 
     /// <summary>Sets the properties stored under a <see cref="TypedBucket"/> name and sends the response.</summary>
-    public static async Task Set(Exchange ctx, string bucket, BucketProperties? properties)
+    public static async Task Set(HttpRequestContext ctx, string bucket, BucketProperties? properties)
     {
         var error = await ctx.Node.SetProperties(bucket, properties).ConfigureAwait(false);
-        await (error.Length == 0 ? Answer.Done(ctx, "application/json") : Answer.Text(ctx, PropertyChange.IsFinal(error) ? 409 : 503, error)).ConfigureAwait(false);
+        await (error.Length == 0 ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Text(ctx, PropertyChange.IsFinal(error) ? 409 : 503, error)).ConfigureAwait(false);
     }
 
     /// <summary>Writes <c>"props":{…}</c>.</summary>
@@ -99,7 +99,7 @@ internal static class PropertiesEndpoint
         changed = properties;
         try
         {
-            using var document = BodyReader.Json(body);
+            using var document = BodyReader.ParseJson(body);
             if (document.RootElement.ValueKind != JsonValueKind.Object
                 || document.RootElement.EnumerateObject().FirstOrDefault(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)) is not
                 { Value.ValueKind: JsonValueKind.Object } props) return Usage;
@@ -109,7 +109,7 @@ internal static class PropertiesEndpoint
         }
         catch (JsonException ex)
         {
-            return $"{Usage}\n{BodyReader.Cause(body, ex)}";
+            return $"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}";
         }
         catch (InvalidOperationException)
         {
@@ -139,7 +139,7 @@ internal static class PropertiesEndpoint
 
     private static void WriteQuorum(Utf8JsonWriter json, string name, QuorumSize size)
     {
-        if (size.Number is { } number && !size.IsWordOne) json.WriteNumber(name, number);
+        if (size.Number is { } number && !size.IsOneKeyword) json.WriteNumber(name, number);
         else json.WriteString(name, (size.IsDefault ? QuorumSize.Quorum : size).ToString());
     }
 
@@ -195,9 +195,9 @@ internal static class PropertiesEndpoint
             case var hook when PropertyNames.IsHook(hook):
                 // Accept the empty list that GET returns.
                 return value.ValueKind == JsonValueKind.Null || (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0)
-                    ? null : $"{hook}: {PropertyNames.NoHooks} Nothing was changed.";
+                    ? null : $"{hook}: {PropertyNames.HooksUnsupportedMessage} Nothing was changed.";
             default:
-                return PropertyNames.Meant(name) is { } suggestion ? $"Unknown property {name}; did you mean {suggestion}? Nothing was changed." : null;
+                return PropertyNames.Suggest(name) is { } suggestion ? $"Unknown property {name}; did you mean {suggestion}? Nothing was changed." : null;
         }
     }
 
@@ -239,7 +239,7 @@ internal static class PropertyNames
     ];
 
     /// <summary>The error message for an attempt to set a commit hook.</summary>
-    public const string NoHooks = "Commit hooks are not supported and would not run; move their checks into the application.";
+    public const string HooksUnsupportedMessage = "Commit hooks are not supported and would not run; move their checks into the application.";
 
     /// <summary>Returns whether a name is precommit or postcommit, allowing for one typo.</summary>
     public static bool IsHook(string input) =>
@@ -253,7 +253,7 @@ internal static class PropertyNames
     }
 
     /// <summary>Returns the property that an unknown name probably misspells, or null.</summary>
-    public static string? Meant(string input)
+    public static string? Suggest(string input)
     {
         const int maxDistance = 2, minLength = 4;
         var normalized = Normalize(input);

@@ -9,16 +9,16 @@ internal static class TypeEndpoints
     private const string Usage = "The body must be a JSON object of the form:\n{\"type\":\"name\",\"props\":{...bucket properties...}}";
 
     /// <summary>The error for setting the default type's properties through the Riak API.</summary>
-    internal const string DefaultIsOfAll =
+    internal const string DefaultTypeMessage =
         "The default type applies to all unconfigured buckets; an administrator can change it with /admin/types/update.";
 
     /// <summary>Handles GET and PUT of an active type's properties.</summary>
-    public static Task Properties(Exchange ctx)
+    public static Task Properties(HttpRequestContext ctx)
     {
-        var type = PathNames.Decode(ctx, ctx.Target.Segments[1]);
-        if (Find(ctx, type) is not { IsActive: true } existing) return Answer.Text(ctx, 404, BucketTypes.Unknown(type));
-        if (ctx.IsMethod("PUT")) return type == TypedBucket.Default ? Answer.Text(ctx, 409, DefaultIsOfAll) : Update(ctx, existing);
-        return Answer.Json(ctx, json =>
+        var type = PathParameters.Decode(ctx, ctx.Target.Segments[1]);
+        if (Find(ctx, type) is not { IsActive: true } existing) return HttpResponses.Text(ctx, 404, BucketTypes.UnknownTypeMessage(type));
+        if (ctx.IsMethod("PUT")) return type == TypedBucket.Default ? HttpResponses.Text(ctx, 409, DefaultTypeMessage) : Update(ctx, existing);
+        return HttpResponses.Json(ctx, json =>
         {
             json.WriteStartObject();
             PropertiesEndpoint.Write(json, null, existing.Properties, isActive: type != TypedBucket.Default);
@@ -27,7 +27,7 @@ internal static class TypeEndpoints
     }
 
     /// <summary>Handles GET /admin/types, listing the default type first.</summary>
-    public static Task List(Exchange ctx) => Answer.Json(ctx, json =>
+    public static Task List(HttpRequestContext ctx) => HttpResponses.Json(ctx, json =>
     {
         json.WriteStartObject();
         json.WriteStartArray("types");
@@ -54,43 +54,43 @@ internal static class TypeEndpoints
     });
 
     /// <summary>Handles POST /admin/types/create, update and activate.</summary>
-    public static async Task Change(Exchange ctx)
+    public static async Task Change(HttpRequestContext ctx)
     {
-        if (await PropertiesEndpoint.Body(ctx).ConfigureAwait(false) is not { } body) return;
+        if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
         var error = Read(body, out var name, out var hasProperties);
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
         var existing = Find(ctx, name);
         var kind = ctx.Target.Segments[^1];
-        if (kind == "create" && TypedBucket.CheckType(name) is { Length: > 0 } nameError) await Answer.Text(ctx, 400, nameError).ConfigureAwait(false);
-        else if (kind == "create" && BucketTypes.RefuseNew(name, ctx.Node.BucketTypes) is { Length: > 0 } rejection) await Answer.Text(ctx, 409, rejection).ConfigureAwait(false);
+        if (kind == "create" && TypedBucket.CheckType(name) is { Length: > 0 } nameError) await HttpResponses.Text(ctx, 400, nameError).ConfigureAwait(false);
+        else if (kind == "create" && BucketTypes.RefuseNew(name, ctx.Node.BucketTypes) is { Length: > 0 } rejection) await HttpResponses.Text(ctx, 409, rejection).ConfigureAwait(false);
         else if (kind == "create") await Set(ctx, name, BucketProperties.Standard, hasProperties ? body : null).ConfigureAwait(false);
-        else if (existing is null) await Answer.Text(ctx, 404, $"{name} is not an existing bucket type.").ConfigureAwait(false);
+        else if (existing is null) await HttpResponses.Text(ctx, 404, $"{name} is not an existing bucket type.").ConfigureAwait(false);
         else if (kind == "update") await Set(ctx, name, existing.Properties, hasProperties ? body : null).ConfigureAwait(false);
-        else if (existing.Name == TypedBucket.Default) await Answer.Done(ctx, "application/json").ConfigureAwait(false);
+        else if (existing.Name == TypedBucket.Default) await HttpResponses.Success(ctx, "application/json").ConfigureAwait(false);
         else await PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard).ConfigureAwait(false);
     }
 
-    private static BucketType? Find(Exchange ctx, string type) =>
+    private static BucketType? Find(HttpRequestContext ctx, string type) =>
         type == TypedBucket.Default ? BucketTypes.Default(ctx.Node.Properties) : ctx.Node.BucketTypes.GetValueOrDefault(type);
 
-    private static async Task Update(Exchange ctx, BucketType type)
+    private static async Task Update(HttpRequestContext ctx, BucketType type)
     {
-        if (await PropertiesEndpoint.Body(ctx).ConfigureAwait(false) is { } body) await Set(ctx, type.Name, type.Properties, body).ConfigureAwait(false);
+        if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is { } body) await Set(ctx, type.Name, type.Properties, body).ConfigureAwait(false);
     }
 
     // Changes only the properties that the body specifies.
-    private static Task Set(Exchange ctx, string type, BucketProperties properties, byte[]? body)
+    private static Task Set(HttpRequestContext ctx, string type, BucketProperties properties, byte[]? body)
     {
         var error = body is null ? "" : PropertiesEndpoint.Apply(body, properties, out properties);
         if (error.Length == 0 && body is not null) error = CheckUnsupported(body);
-        if (error.Length == 0 && type == TypedBucket.Default && properties.DataType is not null) error = DataTypes.IsOfTypes;
+        if (error.Length == 0 && type == TypedBucket.Default && properties.DataType is not null) error = DataTypes.RequiresBucketTypeMessage;
         if (error.Length == 0) error = properties.Check();
-        return error.Length > 0 ? Answer.Text(ctx, 400, error) : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
+        return error.Length > 0 ? HttpResponses.Text(ctx, 400, error) : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
     }
 
     private static string Read(byte[] body, out string type, out bool hasProperties)
@@ -98,7 +98,7 @@ internal static class TypeEndpoints
         (type, hasProperties) = ("", false);
         try
         {
-            using var document = BodyReader.Json(body);
+            using var document = BodyReader.ParseJson(body);
             if (document.RootElement.ValueKind != JsonValueKind.Object) return Usage;
             foreach (var property in document.RootElement.EnumerateObject())
             {
@@ -111,7 +111,7 @@ internal static class TypeEndpoints
         }
         catch (JsonException ex)
         {
-            return $"{Usage}\n{BodyReader.Cause(body, ex)}";
+            return $"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}";
         }
         catch (InvalidOperationException)
         {
@@ -123,7 +123,7 @@ internal static class TypeEndpoints
     // These Riak properties promise different semantics, so ignoring them would mislead the caller.
     private static string CheckUnsupported(byte[] body)
     {
-        using var document = BodyReader.Json(body);
+        using var document = BodyReader.ParseJson(body);
         var properties = document.RootElement.EnumerateObject().First(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)).Value;
         foreach (var property in properties.EnumerateObject())
             if (property.Name is "consistent" or "write_once" && property.Value.ValueKind == JsonValueKind.True)
@@ -137,31 +137,31 @@ internal static class SettingsEndpoint
 {
     private const string Usage = "The body must be {\"plus_in_keys\":\"blank\"} or {\"plus_in_keys\":\"literal\"}.";
 
-    public static Task Run(Exchange ctx) => ctx.IsMethod("PUT") ? Put(ctx) : Answer.Json(ctx, json =>
+    public static Task Run(HttpRequestContext ctx) => ctx.IsMethod("PUT") ? Put(ctx) : HttpResponses.Json(ctx, json =>
     {
         json.WriteStartObject();
-        json.WriteString("plus_in_keys", PathNames.PlusIn(ctx.Node).ToString().ToLowerInvariant());
+        json.WriteString("plus_in_keys", PathParameters.PlusSetting(ctx.Node).ToString().ToLowerInvariant());
         json.WriteEndObject();
     });
 
-    private static async Task Put(Exchange ctx)
+    private static async Task Put(HttpRequestContext ctx)
     {
         var body = await BodyReader.Read(ctx.Request, 4096, ctx.Aborted).ConfigureAwait(false);
         if (body is null || Read(body) is not { } plus)
         {
-            await Answer.Text(ctx, 400, Usage).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, Usage).ConfigureAwait(false);
             return;
         }
 
         var error = await ctx.Node.SetProperties(ClusterSettings.Bucket, ClusterSettings.Of(plus)).ConfigureAwait(false);
-        await (error.Length == 0 ? Answer.Done(ctx, "application/json") : Answer.Text(ctx, 503, error)).ConfigureAwait(false);
+        await (error.Length == 0 ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Text(ctx, 503, error)).ConfigureAwait(false);
     }
 
     private static PlusInKeys? Read(byte[] body)
     {
         try
         {
-            using var document = BodyReader.Json(body);
+            using var document = BodyReader.ParseJson(body);
             if (document.RootElement.ValueKind != JsonValueKind.Object) return null;
             return document.RootElement.EnumerateObject().ToList() is [{ Name: "plus_in_keys", Value.ValueKind: JsonValueKind.String } one]
                 ? one.Value.GetString()!.ToLowerInvariant() switch

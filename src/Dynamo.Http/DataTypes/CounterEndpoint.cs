@@ -14,7 +14,7 @@ internal static class CounterEndpoint
     // long.MinValue has 20 characters; the rest allows for surrounding whitespace.
     private const int MaxBodyBytes = 64;
 
-    public static async Task Get(Exchange ctx)
+    public static async Task Get(HttpRequestContext ctx)
     {
         if (Validate(ctx, out var query) is { } rejection)
         {
@@ -23,12 +23,12 @@ internal static class CounterEndpoint
         }
 
         var outcome = await ctx.Node.Execute(new GetRequest(ctx.Key, query.Get)).ConfigureAwait(false);
-        await (outcome is not Found found ? Answer.Failure(ctx, outcome)
+        await (outcome is not Found found ? HttpResponses.Failure(ctx, outcome)
             : Counter.ValueOf(found.Siblings) is { } value ? WriteValue(ctx, value)
-            : Answer.NotFound(ctx)).ConfigureAwait(false);
+            : HttpResponses.NotFound(ctx)).ConfigureAwait(false);
     }
 
-    public static async Task Add(Exchange ctx)
+    public static async Task Add(HttpRequestContext ctx)
     {
         if (Validate(ctx, out var query) is { } rejection)
         {
@@ -38,7 +38,7 @@ internal static class CounterEndpoint
 
         if (await BodyReader.Read(ctx.Request, MaxBodyBytes, ctx.Aborted).ConfigureAwait(false) is not { } body || !TryRead(body, out var delta))
         {
-            await Answer.Text(
+            await HttpResponses.Text(
                 ctx, 400, "The body must be a 64-bit integer to add to the counter, such as 1 or -5.").ConfigureAwait(false);
             return;
         }
@@ -46,25 +46,25 @@ internal static class CounterEndpoint
         var returnValue = OperationQuery.ReadFlag(ctx.Target.Query("returnvalue")) == true;
         var outcome = await ctx.Node.Execute(new IncrementRequest(ctx.Key, delta, query.Put with { ReturnBody = returnValue })).ConfigureAwait(false);
         // The coordinator may have newer bucket properties than this node.
-        await (outcome is BadRequest { Reason: IncrementRequest.NeedsSiblings } ? Answer.Text(ctx, 409, outcome.Sentence)
-            : outcome is not Stored stored ? Answer.Failure(ctx, outcome)
+        await (outcome is BadRequest { Reason: IncrementRequest.NeedsSiblings } ? HttpResponses.Text(ctx, 409, outcome.Sentence)
+            : outcome is not Stored stored ? HttpResponses.Failure(ctx, outcome)
             : returnValue ? WriteValue(ctx, Counter.ValueOf(stored.Siblings) ?? 0)
-            : Answer.Done(ctx, "text/plain")).ConfigureAwait(false);
+            : HttpResponses.Success(ctx, "text/plain")).ConfigureAwait(false);
     }
 
     // Rejects last-write-wins buckets, where a read would return only one of the counter's entries.
-    private static Task? Validate(Exchange ctx, out OperationQuery query)
+    private static Task? Validate(HttpRequestContext ctx, out OperationQuery query)
     {
         var bucket = ctx.Node.Properties(ctx.Bucket);
         var error = OperationQuery.ReadWrite(ctx.Target, bucket, out query);
-        if (error.Length > 0) return Answer.Text(ctx, 400, error);
-        return bucket.IsLastWriteWins ? Answer.Text(ctx, 409, IncrementRequest.NeedsSiblings) : null;
+        if (error.Length > 0) return HttpResponses.Text(ctx, 400, error);
+        return bucket.IsLastWriteWins ? HttpResponses.Text(ctx, 409, IncrementRequest.NeedsSiblings) : null;
     }
 
     private static bool TryRead(byte[] body, out long delta) => long.TryParse(
         Encoding.Latin1.GetString(body).AsSpan().Trim(" \t\r\n"), NumberStyles.AllowLeadingSign,
         CultureInfo.InvariantCulture, out delta);
 
-    private static Task WriteValue(Exchange ctx, Int128 value) => Answer.Bytes(
+    private static Task WriteValue(HttpRequestContext ctx, Int128 value) => HttpResponses.Bytes(
         ctx.Http, 200, "text/plain", Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture)));
 }

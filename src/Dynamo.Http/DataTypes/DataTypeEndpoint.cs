@@ -9,7 +9,7 @@ namespace Dynamo.Http;
 /// <summary>Endpoints for CRDTs: <c>/types/{type}/buckets/{bucket}/datatypes/{key}</c>.</summary>
 internal static class DataTypeEndpoint
 {
-    public static async Task Get(Exchange ctx)
+    public static async Task Get(HttpRequestContext ctx)
     {
         if (Validate(ctx, out var target, out var query) is { } rejection)
         {
@@ -22,19 +22,19 @@ internal static class DataTypeEndpoint
                 : await target.Read(query.Get).ConfigureAwait(false);
         await (result.Value is not null ? WriteResult(ctx, result)
             : result.Outcome is not NotFound ? Failure(ctx, result.Outcome)
-            : Answer.Json(ctx, json => WriteMissing(json, target.Kind), 404)).ConfigureAwait(false);
+            : HttpResponses.Json(ctx, json => WriteMissing(json, target.Kind), 404)).ConfigureAwait(false);
     }
 
-    public static Task Update(Exchange ctx) => Update(ctx, created: false);
+    public static Task Update(HttpRequestContext ctx) => Update(ctx, created: false);
 
     /// <summary>Applies an update under a new, server-generated key.</summary>
-    public static Task Create(Exchange ctx)
+    public static Task Create(HttpRequestContext ctx)
     {
         ctx.NamedKey = Key.Of(ctx.Type, TypedBucket.BucketOf(ctx.Bucket), Vtag.Random());
         return Update(ctx, created: true);
     }
 
-    public static async Task Delete(Exchange ctx)
+    public static async Task Delete(HttpRequestContext ctx)
     {
         if (Validate(ctx, out var target, out var query) is { } rejection)
         {
@@ -44,23 +44,23 @@ internal static class DataTypeEndpoint
 
         if (await BodyReader.Read(ctx.Request, ctx.Options.MaxValueBytes + Base64Length(DataContext.MaxTokenBytes), ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
-            await Answer.Text(ctx, 413, "The body is larger than the maximum context size.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 413, "The body is larger than the maximum context size.").ConfigureAwait(false);
             return;
         }
 
         var (error, context) = ReadContext(ctx, body);
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
         query = query.ForDelete(ctx.Node.Properties(ctx.Bucket));
         var outcome = await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
-        await (outcome is Stored ? Answer.Done(ctx, "application/json") : Failure(ctx, outcome)).ConfigureAwait(false);
+        await (outcome is Stored ? HttpResponses.Success(ctx, "application/json") : Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static async Task Update(Exchange ctx, bool created)
+    private static async Task Update(HttpRequestContext ctx, bool created)
     {
         if (Validate(ctx, out var target, out var query) is { } rejection)
         {
@@ -72,20 +72,20 @@ internal static class DataTypeEndpoint
         var limit = ctx.Options.MaxValueBytes;
         if (await BodyReader.Read(ctx.Request, limit + Base64Length(DataContext.MaxTokenBytes), ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
-            await Answer.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
             return;
         }
 
         var (error, operation, context) = await Read(target, query, body).ConfigureAwait(false);
         if (error.Length == 0 && body.Length - Base64Length(context.Length) > limit)
         {
-            await Answer.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
             return;
         }
 
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -105,24 +105,24 @@ internal static class DataTypeEndpoint
         }
 
         if (created) ctx.Response.ContentLength = 0;
-        await Answer.Done(ctx, "application/json", created ? 201 : 204).ConfigureAwait(false);
+        await HttpResponses.Success(ctx, "application/json", created ? 201 : 204).ConfigureAwait(false);
     }
 
     // Accepts the context in the body, as updates do, or in the header, as plain deletes do. A large set's context does
     // not fit in a header.
-    private static (string Error, ReadOnlyMemory<byte> Context) ReadContext(Exchange ctx, byte[] body)
+    private static (string Error, ReadOnlyMemory<byte> Context) ReadContext(HttpRequestContext ctx, byte[] body)
     {
         var error = WriteEndpoints.ReadContext(ctx.Request, "X-Riak-Vclock", out var seen);
         if (error.Length > 0 || string.IsNullOrWhiteSpace(SavedText.Decode(body))) return (error, seen);
         try
         {
-            using var document = BodyReader.Json(body);
-            error = DataForm.ReadContext(document.RootElement, out var context);
+            using var document = BodyReader.ParseJson(body);
+            error = DataOperationParser.ReadContext(document.RootElement, out var context);
             return (error, context.Length > 0 ? context : seen);
         }
         catch (JsonException ex)
         {
-            return ($"A delete takes JSON like {{\"context\":\"…\"}}, or nothing. {BodyReader.Cause(body, ex)}", default);
+            return ($"A delete takes JSON like {{\"context\":\"…\"}}, or nothing. {BodyReader.DescribeJsonError(body, ex)}", default);
         }
     }
 
@@ -133,19 +133,19 @@ internal static class DataTypeEndpoint
     {
         try
         {
-            using var document = BodyReader.Json(body);
+            using var document = BodyReader.ParseJson(body);
             // A lone "remove" is ambiguous, so use the type of the stored value.
-            var kind = target.Kind ?? DataForm.KindOf(document.RootElement)
+            var kind = target.Kind ?? DataOperationParser.KindOf(document.RootElement)
                 ?? (await target.Read(query.Get).ConfigureAwait(false)).Value?.Kind ?? DataKind.Set;
-            var error = DataKinds.IsOfBuckets(kind) ? DataForm.Read(document.RootElement, kind, out var operation)
+            var error = DataKinds.IsOfBuckets(kind) ? DataOperationParser.Read(document.RootElement, kind, out var operation)
                 : Invalid(out operation, "Registers and flags can only be fields of maps.");
             byte[] context = [];
-            if (error.Length == 0) error = DataForm.ReadContext(document.RootElement, out context);
+            if (error.Length == 0) error = DataOperationParser.ReadContext(document.RootElement, out context);
             return (error, operation, context);
         }
         catch (JsonException ex)
         {
-            return ($"The update must be JSON like {{\"add\":\"milk\"}}. {BodyReader.Cause(body, ex)}", default, []);
+            return ($"The update must be JSON like {{\"add\":\"milk\"}}. {BodyReader.DescribeJsonError(body, ex)}", default, []);
         }
         catch (InvalidOperationException)
         {
@@ -159,19 +159,19 @@ internal static class DataTypeEndpoint
         }
     }
 
-    private static Task? Validate(Exchange ctx, out DataTarget target, out OperationQuery query)
+    private static Task? Validate(HttpRequestContext ctx, out DataTarget target, out OperationQuery query)
     {
         target = null!;
         var error = OperationQuery.ReadWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query);
-        if (error.Length == 0) error = DataTarget.TryName(ctx.Node, ctx.Key, out target);
+        if (error.Length == 0) error = DataTarget.Resolve(ctx.Node, ctx.Key, out target);
         if (error.Length == 0 && DataKinds.TryParse(ctx.Target.Query("type"), out var kind)) target = target.OfKind(kind);
-        return error.Length > 0 ? Answer.Text(ctx, 400, error) : null;
+        return error.Length > 0 ? HttpResponses.Text(ctx, 400, error) : null;
     }
 
-    private static Task WriteResult(Exchange ctx, DataAnswer result, int status = 200)
+    private static Task WriteResult(HttpRequestContext ctx, DataTypeResult result, int status = 200)
     {
         var withContext = OperationQuery.ReadFlag(ctx.Target.Query("include_context")) != false;
-        return Answer.Json(ctx, json => DataJson.Write(json, result.Value!, withContext ? result.Context : default),
+        return HttpResponses.Json(ctx, json => DataJson.Write(json, result.Value!, withContext ? result.Context : default),
             status);
     }
 
@@ -183,9 +183,9 @@ internal static class DataTypeEndpoint
         json.WriteEndObject();
     }
 
-    private static Task Failure(Exchange ctx, Outcome outcome) =>
+    private static Task Failure(HttpRequestContext ctx, Outcome outcome) =>
         outcome is BadRequest { Reason: DataTypes.NeedsSiblings or IncrementRequest.NeedsSiblings }
-            ? Answer.Text(ctx, 409, outcome.Sentence) : Answer.Failure(ctx, outcome);
+            ? HttpResponses.Text(ctx, 409, outcome.Sentence) : HttpResponses.Failure(ctx, outcome);
 }
 
 /// <summary>The CRDT that an HTTP or Protocol Buffers request addresses, and its operations.</summary>
@@ -211,7 +211,7 @@ internal sealed class DataTarget
     public DataKind? Kind { get; }
 
     /// <summary>Creates the target for a key. Returns an error message, or "".</summary>
-    public static string TryName(INodePort node, Key key, out DataTarget target)
+    public static string Resolve(INodePort node, Key key, out DataTarget target)
     {
         var isValid = Key.TryCreateData(
             TypedBucket.TypeOf(key.Bucket), TypedBucket.BucketOf(key.Bucket), key.Name, out var data, out var error);
@@ -226,29 +226,29 @@ internal sealed class DataTarget
     /// </summary>
     public DataTarget OfKind(DataKind kind) => Kind is null ? new DataTarget(_node, _plain, _data, kind, false) : this;
 
-    public async Task<DataAnswer> Read(GetOptions options)
+    public async Task<DataTypeResult> Read(GetOptions options)
     {
         if (Kind != DataKind.Counter)
         {
             var outcome = await _node.Execute(new GetRequest(_data, options)).ConfigureAwait(false);
-            if (outcome is Found found) return DataAnswer.Of(found.Siblings, Kind, found.Context);
-            if (outcome is not NotFound || Kind is not null) return new DataAnswer(outcome);
+            if (outcome is Found found) return DataTypeResult.Of(found.Siblings, Kind, found.Context);
+            if (outcome is not NotFound || Kind is not null) return new DataTypeResult(outcome);
         }
 
         var plain = await _node.Execute(new GetRequest(_plain, options)).ConfigureAwait(false);
-        return plain is not Found { Siblings: var entries } ? new DataAnswer(plain)
-            : Counter.ValueOf(entries) is { } number ? new DataAnswer(plain, DataValue.Plain(DataKind.Counter, number))
-            : new DataAnswer(NotFound.Nothing);
+        return plain is not Found { Siblings: var entries } ? new DataTypeResult(plain)
+            : Counter.ValueOf(entries) is { } number ? new DataTypeResult(plain, DataValue.Plain(DataKind.Counter, number))
+            : new DataTypeResult(NotFound.Nothing);
     }
 
     /// <summary>Reads a single element of a set. The result has no value if the element is absent.</summary>
-    public async Task<DataAnswer> Find(byte[] element, GetOptions options)
+    public async Task<DataTypeResult> Find(byte[] element, GetOptions options)
     {
         var kind = Kind ?? DataKind.Set;
         if (kind is not (DataKind.Set or DataKind.GrowOnlySet))
-            return new DataAnswer(new BadRequest($"A {DataKinds.NameOf(kind)} has no elements to look for."));
+            return new DataTypeResult(new BadRequest($"A {DataKinds.NameOf(kind)} has no elements to look for."));
         var outcome = await _node.Execute(new GetRequest(_data.At(DataPath.Root(kind).Of(element, out _)), options)).ConfigureAwait(false);
-        return outcome is Found found ? DataAnswer.Of(found.Siblings, kind, default) : new DataAnswer(outcome);
+        return outcome is Found found ? DataTypeResult.Of(found.Siblings, kind, default) : new DataTypeResult(outcome);
     }
 
     /// <summary>
@@ -260,15 +260,15 @@ internal sealed class DataTarget
             ? node.Execute(new GetRequest(key, options)) : ReadAsValue(node, key, options);
 
     /// <summary>Applies an operation. The result includes the new value if ReturnBody is set.</summary>
-    public async Task<DataAnswer> Update(DataOperation operation, ReadOnlyMemory<byte> context, PutOptions options)
+    public async Task<DataTypeResult> Update(DataOperation operation, ReadOnlyMemory<byte> context, PutOptions options)
     {
         ClientRequest request = operation.Update is { } update
             ? update.ToRequest(_data, context, options) : new IncrementRequest(_plain, operation.Delta, options);
         var outcome = await _node.Execute(request).ConfigureAwait(false);
-        if (outcome is not Stored stored || !options.ReturnBody) return new DataAnswer(outcome);
+        if (outcome is not Stored stored || !options.ReturnBody) return new DataTypeResult(outcome);
         return operation.Update is null
-            ? new DataAnswer(outcome, DataValue.Plain(DataKind.Counter, Counter.ValueOf(stored.Siblings) ?? 0))
-            : DataAnswer.Of(stored.Siblings, operation.Kind, stored.Context, outcome);
+            ? new DataTypeResult(outcome, DataValue.Plain(DataKind.Counter, Counter.ValueOf(stored.Siblings) ?? 0))
+            : DataTypeResult.Of(stored.Siblings, operation.Kind, stored.Context, outcome);
     }
 
     /// <summary>Deletes what the context covers or, without a context, what a read returns.</summary>
@@ -291,14 +291,14 @@ internal sealed class DataTarget
 
     private static async Task<Outcome> ReadAsValue(INodePort node, Key key, GetOptions options)
     {
-        if (TryName(node, key, out var target) is { Length: > 0 } error) return new BadRequest(error);
+        if (Resolve(node, key, out var target) is { Length: > 0 } error) return new BadRequest(error);
         var outcome = await node.Execute(new GetRequest(target._data, options)).ConfigureAwait(false);
         if (outcome is not (Found or NotFound)) return outcome;
         var plainOutcome = await node.Execute(new GetRequest(key, options)).ConfigureAwait(false);
         if (plainOutcome is not (Found or NotFound)) return plainOutcome;
         if (outcome is not Found found || DataValue.Of(found.Siblings, target.Kind!.Value) is not { } value)
             return plainOutcome is Found ? plainOutcome : outcome;
-        var body = Answer.JsonBytes(json => DataJson.Write(json, value, default));
+        var body = HttpResponses.JsonBytes(json => DataJson.Write(json, value, default));
         var latest = found.Siblings[0];
         // Derive the tag from the content, so that it also changes when an element is removed.
         var tag = new Dot(latest.Dot.Replica, StableHash.Of(body.Span));
@@ -317,15 +317,15 @@ internal readonly record struct DataOperation(DataKind Kind, DataUpdate? Update,
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Value">The value, or null if it does not exist or was not requested.</param>
 /// <param name="Context">The causal context for removals; empty for types without one, such as counters.</param>
-internal readonly record struct DataAnswer(
+internal readonly record struct DataTypeResult(
     Outcome Outcome, DataValue? Value = null, ReadOnlyMemory<byte> Context = default)
 {
     /// <summary>Builds a result from siblings, inferring the type if it is null.</summary>
-    public static DataAnswer Of(
+    public static DataTypeResult Of(
         ImmutableArray<Sibling> visible, DataKind? kind, ReadOnlyMemory<byte> context, Outcome? outcome = null)
     {
         var value = kind is { } known ? DataValue.Of(visible, known) : DataValue.Of(visible);
         var hasContext = value?.Kind is DataKind.Set or DataKind.Map;
-        return new DataAnswer(outcome ?? NotFound.Nothing, value, hasContext ? context : default);
+        return new DataTypeResult(outcome ?? NotFound.Nothing, value, hasContext ? context : default);
     }
 }

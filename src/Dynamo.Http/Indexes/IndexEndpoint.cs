@@ -13,12 +13,12 @@ namespace Dynamo.Http;
 /// </remarks>
 internal static class IndexEndpoint
 {
-    public static async Task Get(Exchange ctx)
+    public static async Task Get(HttpRequestContext ctx)
     {
         var error = Read(ctx, out var query, out var isStreamed);
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -27,12 +27,12 @@ internal static class IndexEndpoint
         else await (isStreamed ? Stream(ctx, query) : SendBuffered(ctx, query)).ConfigureAwait(false);
     }
 
-    private static string Read(Exchange ctx, out IndexQuery query, out bool isStreamed)
+    private static string Read(HttpRequestContext ctx, out IndexQuery query, out bool isStreamed)
     {
         (query, isStreamed) = (null!, false);
         var texts = new byte[ctx.Target.Segments.Length - 3][];
         for (var i = 0; i < texts.Length; i++)
-            if (!Percent.TryDecode(ctx.Target.Segments[i + 3], PathNames.PlusIn(ctx.Node) == PlusInKeys.Blank, out texts[i]))
+            if (!PercentEncoding.TryDecode(ctx.Target.Segments[i + 3], PathParameters.PlusSetting(ctx.Node) == PlusInKeys.Blank, out texts[i]))
                 return "A term has a % that is not followed by two hexadecimal digits.";
         var field = Encoding.UTF8.GetString(texts[0]);
         // A $bucket query needs no term and ignores one.
@@ -64,11 +64,11 @@ internal static class IndexEndpoint
         byte[] Term(int at) => at < texts.Length ? KeyText.Bytes(texts[at]) : [];
     }
 
-    private static async Task SendBuffered(Exchange ctx, IndexQuery query)
+    private static async Task SendBuffered(HttpRequestContext ctx, IndexQuery query)
     {
-        using var reservation = new AnswerInOnePiece();
+        using var reservation = new ResponseBufferReservation();
         var body = new ArrayBufferWriter<byte>(1024);
-        var json = Answer.JsonWriter(body);
+        var json = HttpResponses.JsonWriter(body);
         await using var end = json.ConfigureAwait(false);
         json.WriteStartObject();
         json.WriteStartArray(Label(query));
@@ -77,7 +77,7 @@ internal static class IndexEndpoint
         {
             if (page is not Matches matches)
             {
-                await Answer.Failure(ctx, page).ConfigureAwait(false);
+                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
                 return;
             }
 
@@ -85,7 +85,7 @@ internal static class IndexEndpoint
             json.Flush();
             if (!reservation.TryGrow(body.WrittenCount))
             {
-                await Answer.Text(ctx, 503, "The result is too large to buffer; use stream=true or max_results.").ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 503, "The result is too large to buffer; use stream=true or max_results.").ConfigureAwait(false);
                 return;
             }
 
@@ -96,11 +96,11 @@ internal static class IndexEndpoint
         if (query.Continuation(count, last) is { } continuation) json.WriteString("continuation", continuation);
         json.WriteEndObject();
         json.Flush();
-        await SlowReaders.SendWhole(ctx, body.WrittenMemory).ConfigureAwait(false);
+        await ChunkedWriter.SendJson(ctx, body.WrittenMemory).ConfigureAwait(false);
     }
 
     // The next page is fetched only after the client has read this one.
-    private static async Task Stream(Exchange ctx, IndexQuery query)
+    private static async Task Stream(HttpRequestContext ctx, IndexQuery query)
     {
         var boundary = Vtag.Random();
         var (hasStarted, count, last) = (false, 0L, default(IndexPlace));
@@ -108,7 +108,7 @@ internal static class IndexEndpoint
         {
             if (!hasStarted && page is not Matches)
             {
-                await Answer.Failure(ctx, page).ConfigureAwait(false);
+                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
                 return;
             }
 
@@ -123,7 +123,7 @@ internal static class IndexEndpoint
 
             if (matches.Places.IsEmpty) continue;
             (count, last) = (count + matches.Places.Length, matches.Places[^1]);
-            foreach (var part in SlowReaders.Parts(matches.Places, static match => match.Term.Length + match.Name.Length))
+            foreach (var part in ChunkedWriter.SplitPage(matches.Places, static match => match.Term.Length + match.Name.Length))
             {
                 var isSent = await Part(ctx, boundary, json =>
                 {
@@ -137,28 +137,28 @@ internal static class IndexEndpoint
 
         if (query.Continuation(count, last) is { } continuation)
             await Part(ctx, boundary, json => json.WriteString("continuation", continuation)).ConfigureAwait(false);
-        await SlowReaders.SendAtOnce(ctx, Encoding.ASCII.GetBytes($"\r\n--{boundary}--\r\n")).ConfigureAwait(false);
+        await ChunkedWriter.SendChunk(ctx, Encoding.ASCII.GetBytes($"\r\n--{boundary}--\r\n")).ConfigureAwait(false);
     }
 
     // Clients expect one part per HTTP chunk, hence a single write. Returns false if the client is gone.
-    private static Task<bool> Part(Exchange ctx, string boundary, Action<Utf8JsonWriter> write)
+    private static Task<bool> Part(HttpRequestContext ctx, string boundary, Action<Utf8JsonWriter> write)
     {
-        var json = Answer.JsonBytes(to =>
+        var json = HttpResponses.JsonBytes(to =>
         {
             to.WriteStartObject();
             write(to);
             to.WriteEndObject();
         });
-        return SlowReaders.SendAtOnce(ctx, (byte[])[.. Encoding.ASCII.GetBytes($"\r\n--{boundary}\r\nContent-Type: application/json\r\n\r\n"), .. json.Span]);
+        return ChunkedWriter.SendChunk(ctx, (byte[])[.. Encoding.ASCII.GetBytes($"\r\n--{boundary}\r\nContent-Type: application/json\r\n\r\n"), .. json.Span]);
     }
 
-    private static string Label(IndexQuery query) => query.ShowsTerms ? "results" : "keys";
+    private static string Label(IndexQuery query) => query.IncludesTerms ? "results" : "keys";
 
     // JSON cannot hold bytes, so binary terms and keys are escaped as in key listings.
     private static void Write(Utf8JsonWriter json, IndexQuery query, IndexPlace match)
     {
         var key = KeyText.Of(match.Name.Span);
-        if (!query.ShowsTerms)
+        if (!query.IncludesTerms)
         {
             json.WriteStringValue(key);
             return;

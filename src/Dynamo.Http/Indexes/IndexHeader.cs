@@ -19,7 +19,7 @@ internal sealed class IndexHeader
     private readonly SortedDictionary<string, List<byte[]>> _fields = new(StringComparer.Ordinal);
 
     /// <summary>Returns whether a header name is an index header.</summary>
-    public static bool IsOne(string name) => HasPrefix(name, RiakPrefix) || HasPrefix(name, DynamoPrefix);
+    public static bool IsIndexHeader(string name) => HasPrefix(name, RiakPrefix) || HasPrefix(name, DynamoPrefix);
 
     /// <summary>Validates a lowercase field name. Returns Riak's error message, or "".</summary>
     public static string Check(string field) => IndexField.Check(field).Length == 0 ? "" : $"Unknown field type for field: '{field}'.";
@@ -49,10 +49,10 @@ internal sealed class IndexHeader
     }
 
     /// <summary>Adds the collected terms to the metadata. Returns an error message, or "".</summary>
-    public string Keep(KeptMetadata metadata)
+    public string WriteTo(ValueMetadataBuilder metadata)
     {
         foreach (var (field, terms) in _fields)
-            if (metadata.KeepIndex(field, terms) is { Length: > 0 } error) return error;
+            if (metadata.AddIndex(field, terms) is { Length: > 0 } error) return error;
         return "";
     }
 

@@ -7,13 +7,13 @@ namespace Dynamo.Http;
 /// <summary>A secondary index query, shared by the HTTP and Protocol Buffers APIs.</summary>
 internal sealed record IndexQuery
 {
-    private IndexQuery(IndexRange range, bool isRange) => (Range, IsOfRange) = (range, isRange);
+    private IndexQuery(IndexRange range, bool isRange) => (Range, IsRange) = (range, isRange);
 
     /// <summary>The term range and the position to resume after.</summary>
     public IndexRange Range { get; private init; }
 
     /// <summary>Whether this is a range query rather than an exact match.</summary>
-    public bool IsOfRange { get; }
+    public bool IsRange { get; }
 
     /// <summary>A regular expression for terms; "" for none.</summary>
     public string Pattern { get; private init; } = "";
@@ -28,7 +28,7 @@ internal sealed record IndexQuery
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>Whether results include each match's term.</summary>
-    public bool ShowsTerms => ReturnTerms && IsOfRange && !IndexField.IsOfAll(Range.Field);
+    public bool IncludesTerms => ReturnTerms && IsRange && !IndexField.IsOfAll(Range.Field);
 
     /// <summary>Parses a query. Returns an error message, or "". The node validates it again.</summary>
     /// <param name="bucket">The bucket, in the form of <see cref="Key.Bucket"/>.</param>
@@ -44,7 +44,7 @@ internal sealed record IndexQuery
         field = field.ToLowerInvariant();
         if (IndexHeader.Check(field) is { Length: > 0 } unknown) return unknown;
         foreach (var bound in (byte[][])[from, to ?? from])
-            if (!IndexField.TryRead(field, bound, out _)) return IndexField.NoNumber(field, KeyText.Of(bound));
+            if (!IndexField.TryRead(field, bound, out _)) return IndexField.InvalidIntegerMessage(field, KeyText.Of(bound));
         IndexField.TryRead(field, from, out var lowest);
         IndexField.TryRead(field, to ?? from, out var highest);
         if (pattern.Length > 0 && IndexField.IsOfNumbers(field)) return "Can not use term regular expression in integer query";
@@ -83,7 +83,7 @@ internal sealed record IndexQuery
     /// <summary>Returns the token for the next page, or null if there were fewer than max_results matches.</summary>
     /// <remarks>Like Riak, it returns a token after a full page even if no more results follow.</remarks>
     public string? Continuation(long count, IndexPlace last) =>
-        count > 0 && count == MaxResults ? IndexContinuation.Write(Range.Field, IsOfRange, last) : null;
+        count > 0 && count == MaxResults ? IndexContinuation.Write(Range.Field, IsRange, last) : null;
 
     /// <summary>Returns a match's term in client form, with integers as decimal text.</summary>
     public byte[] TermOf(IndexPlace match) => IndexField.Write(Range.Field, match.Term.Span);

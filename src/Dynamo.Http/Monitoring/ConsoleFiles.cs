@@ -20,19 +20,19 @@ internal static class ConsoleFiles
     public static IEnumerable<string> Names => Files.Keys;
 
     /// <summary>Handles GET /console/{name}.</summary>
-    public static Task Get(Exchange ctx)
+    public static Task Get(HttpRequestContext ctx)
     {
-        if (!Files.TryGetValue(ctx.Target.Segments[1], out var file)) return Answer.Text(ctx, 404, "The console has no such file.");
+        if (!Files.TryGetValue(ctx.Target.Segments[1], out var file)) return HttpResponses.Text(ctx, 404, "The console has no such file.");
         ctx.Response.Headers.ETag = file.ETag;
-        return new Preconditions(ctx.Request.Headers).OnRead(file.ETag.Trim('"'), DateTimeOffset.MaxValue) == Verdict.NotModified
-            ? Answer.Empty(ctx, 304)
+        return new Preconditions(ctx.Request.Headers).OnRead(file.ETag.Trim('"'), DateTimeOffset.MaxValue) == PreconditionResult.NotModified
+            ? HttpResponses.Empty(ctx, 304)
             : Send(ctx, file);
     }
 
     /// <summary>Serves the console page. Like Riak's page at /, it has no ETag.</summary>
-    public static Task Page(Exchange ctx) => Send(ctx, Files["index.html"]);
+    public static Task Page(HttpRequestContext ctx) => Send(ctx, Files["index.html"]);
 
-    private static Task Send(Exchange ctx, ConsoleFile file)
+    private static Task Send(HttpRequestContext ctx, ConsoleFile file)
     {
         var headers = ctx.Response.Headers;
         headers.ContentSecurityPolicy = Policy;
@@ -41,7 +41,7 @@ internal static class ConsoleFiles
         headers["Referrer-Policy"] = "no-referrer";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
-        return Answer.Bytes(ctx.Http, 200, file.ContentType, file.Bytes);
+        return HttpResponses.Bytes(ctx.Http, 200, file.ContentType, file.Bytes);
     }
 
     private static SortedDictionary<string, ConsoleFile> Load()
@@ -89,9 +89,9 @@ internal static class RootPage
     ];
 
     /// <summary>Returns whether a request for / negotiates the console page.</summary>
-    public static bool IsForPeople(HttpRequest request) => Negotiate(request) == "text/html";
+    public static bool WantsHtml(HttpRequest request) => Negotiate(request) == "text/html";
 
-    public static Task Get(Exchange ctx)
+    public static Task Get(HttpRequestContext ctx)
     {
         ctx.Response.Headers.Vary = "Accept";
         switch (Negotiate(ctx.Request))
@@ -99,7 +99,7 @@ internal static class RootPage
             case "application/json":
                 ctx.Response.Headers.Link = string.Join(
                     ", ", Resources.Select(static r => $"<{r.Path}>; rel=\"{r.Name}\""));
-                return Answer.Json(ctx, static json =>
+                return HttpResponses.Json(ctx, static json =>
                 {
                     // Riak repeats property names in this object, and its clients expect that.
                     json.WriteStartObject();
@@ -109,10 +109,10 @@ internal static class RootPage
             case "text/html":
                 return ConsoleFiles.Page(ctx);
             default:
-                return Answer.Text(ctx, 406, "This resource is available as text/html or application/json, which the Accept header excludes.");
+                return HttpResponses.Text(ctx, 406, "This resource is available as text/html or application/json, which the Accept header excludes.");
         }
     }
 
     private static string? Negotiate(HttpRequest request) =>
-        Accepted.Best(request.Headers.Accept, "text/html", "application/json");
+        ContentNegotiation.Best(request.Headers.Accept, "text/html", "application/json");
 }

@@ -16,19 +16,19 @@ internal static class StatsEndpoint
 
     private static readonly string[] Puts = ["put", "delete", "increment"];
 
-    public static async Task Get(Exchange ctx, MinuteWindow window)
+    public static async Task Get(HttpRequestContext ctx, MinuteWindow window)
     {
-        var type = Accepted.Best(ctx.Request.Headers.Accept, "application/json", "text/plain");
+        var type = ContentNegotiation.Best(ctx.Request.Headers.Accept, "application/json", "text/plain");
         if (type is null)
         {
-            await Answer.Text(ctx, 406, "Statistics are application/json or text/plain, which the Accept header excludes.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 406, "Statistics are application/json or text/plain, which the Accept header excludes.").ConfigureAwait(false);
             return;
         }
 
         var (status, reading) = (await ctx.Node.Status().ConfigureAwait(false), ctx.Node.Reading());
-        var body = Answer.JsonBytes(json => Write(json, ctx.Node, status, reading, window.Oldest()), indented: type == "text/plain");
+        var body = HttpResponses.JsonBytes(json => Write(json, ctx.Node, status, reading, window.Oldest()), indented: type == "text/plain");
         ctx.Response.Headers.Vary = "Accept";
-        await Answer.Bytes(ctx.Http, 200, type, body).ConfigureAwait(false);
+        await HttpResponses.Bytes(ctx.Http, 200, type, body).ConfigureAwait(false);
     }
 
     private static void Write(Utf8JsonWriter json, INodePort node, NodeStatus status, NodeReading reading, NodeReading? before)
@@ -115,8 +115,8 @@ internal static class StatsEndpoint
 /// <summary>GET /metrics: all node metrics in the Prometheus text format, version 0.0.4.</summary>
 internal static class MetricsEndpoint
 {
-    public static Task Get(Exchange ctx) =>
-        Answer.Bytes(ctx.Http, 200, "text/plain; version=0.0.4; charset=utf-8", Encoding.UTF8.GetBytes(Write(ctx.Node.Reading())));
+    public static Task Get(HttpRequestContext ctx) =>
+        HttpResponses.Bytes(ctx.Http, 200, "text/plain; version=0.0.4; charset=utf-8", Encoding.UTF8.GetBytes(Write(ctx.Node.Reading())));
 
     /// <summary>Formats the metrics of a node and its process.</summary>
     public static string Write(NodeReading node)
@@ -238,17 +238,17 @@ internal sealed class MinuteWindow : IAsyncDisposable
 internal static class HealthEndpoints
 {
     /// <summary>Responds with 200 whenever the process is responsive.</summary>
-    public static Task Live(Exchange ctx) => Answer.Text(ctx, 200, "The process works.");
+    public static Task Live(HttpRequestContext ctx) => HttpResponses.Text(ctx, 200, "The process works.");
 
     /// <summary>Responds with 200 if the node accepts requests, otherwise with 503 and the reason.</summary>
-    public static async Task Ready(Exchange ctx)
+    public static async Task Ready(HttpRequestContext ctx)
     {
-        var reason = await WhyNot(ctx.Node).ConfigureAwait(false);
-        await Answer.Text(ctx, reason.Length == 0 ? 200 : 503, reason.Length == 0 ? $"{ctx.Node.Self} takes requests." : reason).ConfigureAwait(false);
+        var reason = await NotReadyReason(ctx.Node).ConfigureAwait(false);
+        await HttpResponses.Text(ctx, reason.Length == 0 ? 200 : 503, reason.Length == 0 ? $"{ctx.Node.Self} takes requests." : reason).ConfigureAwait(false);
     }
 
     /// <summary>Returns the reason why the node is not ready, or "" if it is ready.</summary>
-    public static async Task<string> WhyNot(INodePort node)
+    public static async Task<string> NotReadyReason(INodePort node)
     {
         try
         {

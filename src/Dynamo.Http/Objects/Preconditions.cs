@@ -9,7 +9,7 @@ using Microsoft.Net.Http.Headers;
 namespace Dynamo.Http;
 
 /// <summary>The result of evaluating a read's preconditions.</summary>
-internal enum Verdict
+internal enum PreconditionResult
 {
     /// <summary>Respond normally.</summary>
     Proceed,
@@ -38,7 +38,7 @@ internal sealed record Preconditions
     }
 
     /// <summary>Whether a write must be preceded by a read.</summary>
-    public bool ConcernWrites => HasIfMatch || HasIfNoneMatch || _ifUnmodifiedSince is not null;
+    public bool AppliesToWrites => HasIfMatch || HasIfNoneMatch || _ifUnmodifiedSince is not null;
 
     public bool HasIfMatch => _ifMatch.Length > 0;
 
@@ -47,11 +47,11 @@ internal sealed record Preconditions
     /// <summary>Evaluates the preconditions for a read of an existing value.</summary>
     /// <param name="etag">The ETag of the selected representation, without quotes.</param>
     /// <param name="modified">The modification time, in whole seconds.</param>
-    public Verdict OnRead(string etag, DateTimeOffset modified)
+    public PreconditionResult OnRead(string etag, DateTimeOffset modified)
     {
-        if (HasIfMatch ? !MatchesState(_ifMatch, Vtag.StateOf(etag)) : _ifUnmodifiedSince < modified) return Verdict.Failed;
+        if (HasIfMatch ? !MatchesState(_ifMatch, Vtag.StateOf(etag)) : _ifUnmodifiedSince < modified) return PreconditionResult.Failed;
         var unchanged = HasIfNoneMatch ? MatchesTag(_ifNoneMatch, etag) : _ifModifiedSince >= modified;
-        return unchanged ? Verdict.NotModified : Verdict.Proceed;
+        return unchanged ? PreconditionResult.NotModified : PreconditionResult.Proceed;
     }
 
     /// <summary>Returns whether a write may proceed. The ETag is null if there is no live value.</summary>
@@ -143,18 +143,18 @@ internal static class Vtag
 /// <param name="Modified">The modification time.</param>
 /// <param name="Context">The causal context for replacing this state. A tombstone has one too.</param>
 /// <param name="Failure">The failure of the read, or null if it succeeded.</param>
-internal sealed record CurrentState(string? Etag, DateTimeOffset Modified, ReadOnlyMemory<byte> Context, Outcome? Failure = null)
+internal sealed record CurrentKeyState(string? Etag, DateTimeOffset Modified, ReadOnlyMemory<byte> Context, Outcome? Failure = null)
 {
-    public static async Task<CurrentState> Read(INodePort node, Key key, GetOptions options) =>
+    public static async Task<CurrentKeyState> Read(INodePort node, Key key, GetOptions options) =>
         await DataTarget.ReadValue(node, key, options with { PlainContext = true }).ConfigureAwait(false) switch
         {
-            Found found => new CurrentState(Vtag.Of(found.Siblings), found.Siblings.Max(ValueHeaders.Modified), found.Context),
+            Found found => new CurrentKeyState(Vtag.Of(found.Siblings), found.Siblings.Max(ValueHeaders.Modified), found.Context),
             // Only fallbacks responded, and the owners may hold a value.
-            NotFound { IsWithoutOwners: true } => new CurrentState(null, default, default, new Unavailable(QuorumKind.PR, 1, 0)),
-            NotFound notFound => new CurrentState(null, default, notFound.Context),
-            var failure => new CurrentState(null, default, default, failure),
+            NotFound { IsWithoutOwners: true } => new CurrentKeyState(null, default, default, new Unavailable(QuorumKind.PR, 1, 0)),
+            NotFound notFound => new CurrentKeyState(null, default, notFound.Context),
+            var failure => new CurrentKeyState(null, default, default, failure),
         };
 
     /// <summary>Returns whether a live value exists and has exactly the versions of the given context.</summary>
-    public bool IsStill(ReadOnlyMemory<byte> context) => Etag is not null && ContextCodec.AreOfSameVersions(Context.Span, context.Span);
+    public bool MatchesContext(ReadOnlyMemory<byte> context) => Etag is not null && ContextCodec.AreOfSameVersions(Context.Span, context.Span);
 }

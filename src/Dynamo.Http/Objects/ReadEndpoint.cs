@@ -10,49 +10,49 @@ namespace Dynamo.Http;
 /// <summary>GET and HEAD of a key.</summary>
 internal static class ReadEndpoint
 {
-    public static async Task Get(Exchange ctx)
+    public static async Task Get(HttpRequestContext ctx)
     {
         var error = OperationQuery.Read(ctx.Target, ctx.Node.Properties(ctx.Bucket).NVal, out var query);
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
         var outcome = await DataTarget.ReadValue(ctx.Node, ctx.Key, query.Get with { PlainContext = true }).ConfigureAwait(false);
-        if (outcome is Found { IsWithoutOwners: true }) Answer.MarkWithoutOwners(ctx);
-        await (outcome is Found found ? WriteFound(ctx, found, query.Vtag) : Answer.Failure(ctx, outcome)).ConfigureAwait(false);
+        if (outcome is Found { IsWithoutOwners: true }) HttpResponses.MarkWithoutOwners(ctx);
+        await (outcome is Found found ? WriteFound(ctx, found, query.Vtag) : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static Task WriteFound(Exchange ctx, Found found, string? vtag)
+    private static Task WriteFound(HttpRequestContext ctx, Found found, string? vtag)
     {
         var siblings = found.Siblings;
         if (!string.IsNullOrEmpty(vtag))
         {
             siblings = siblings.RemoveAll(sibling => Vtag.Of(sibling.Dot) != vtag);
-            if (siblings.IsEmpty) return Answer.NotFound(ctx);
+            if (siblings.IsEmpty) return HttpResponses.NotFound(ctx);
         }
 
         var single = siblings.Length == 1;
         var best = single
-            ? Accepted.Best(ctx.Request.Headers.Accept, ValueHeaders.ContentType(siblings[0].Value!))
-            : Accepted.Best(ctx.Request.Headers.Accept, "text/plain", "multipart/mixed");
+            ? ContentNegotiation.Best(ctx.Request.Headers.Accept, ValueHeaders.ContentType(siblings[0].Value!))
+            : ContentNegotiation.Best(ctx.Request.Headers.Accept, "text/plain", "multipart/mixed");
         if (best is null)
-            return Answer.Text(ctx, 406, single
+            return HttpResponses.Text(ctx, 406, single
                 ? $"The value is {ValueHeaders.ContentType(siblings[0].Value!)}, which the Accept header excludes."
                 : "There are siblings, shown as text/plain or multipart/mixed, which the Accept header excludes.");
 
         var etag = single || best == "text/plain" ? Vtag.Of(siblings) : Vtag.AsMultipart(Vtag.Of(siblings));
         switch (new Preconditions(ctx.Request.Headers).OnRead(etag, siblings.Max(ValueHeaders.Modified)))
         {
-            case Verdict.Failed:
-                return Answer.Text(ctx, 412, "Precondition failed.");
-            case Verdict.NotModified:
-                return ObjectAnswer.NotModified(ctx, siblings, found.Context, etag);
+            case PreconditionResult.Failed:
+                return HttpResponses.Text(ctx, 412, "Precondition failed.");
+            case PreconditionResult.NotModified:
+                return ObjectResponse.NotModified(ctx, siblings, found.Context, etag);
             default:
                 return single
-                    ? ObjectAnswer.Single(ctx, siblings[0], found.Context)
-                    : ObjectAnswer.Siblings(ctx, siblings, found.Context, best == "text/plain"
+                    ? ObjectResponse.Single(ctx, siblings[0], found.Context)
+                    : ObjectResponse.Siblings(ctx, siblings, found.Context, best == "text/plain"
                         ? SiblingsBody.List(siblings)
                         : SiblingsBody.Multipart(siblings, ctx.BucketPath(ctx.Bucket)));
         }
@@ -60,9 +60,9 @@ internal static class ReadEndpoint
 }
 
 /// <summary>Writes object responses: a single value, or siblings with status 300.</summary>
-internal static class ObjectAnswer
+internal static class ObjectResponse
 {
-    public static async Task Single(Exchange ctx, Sibling sibling, ReadOnlyMemory<byte> context, int status = 200)
+    public static async Task Single(HttpRequestContext ctx, Sibling sibling, ReadOnlyMemory<byte> context, int status = 200)
     {
         var value = sibling.Value!;
         ctx.Response.StatusCode = status;
@@ -78,7 +78,7 @@ internal static class ObjectAnswer
     }
 
     public static async Task Siblings(
-        Exchange ctx, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, SiblingsBody body)
+        HttpRequestContext ctx, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, SiblingsBody body)
     {
         ctx.Response.StatusCode = StatusCodes.Status300MultipleChoices;
         var etag = Vtag.Of(siblings);
@@ -91,22 +91,22 @@ internal static class ObjectAnswer
     }
 
     /// <summary>Responds with 304, including the headers that can change while the value does not.</summary>
-    public static Task NotModified(Exchange ctx, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, string etag)
+    public static Task NotModified(HttpRequestContext ctx, ImmutableArray<Sibling> siblings, ReadOnlyMemory<byte> context, string etag)
     {
         SetCommonHeaders(ctx, context, etag);
         if (siblings is [var single]) SetTtlHeader(ctx, single);
-        return Answer.Empty(ctx, 304);
+        return HttpResponses.Empty(ctx, 304);
     }
 
-    private static void SetCommonHeaders(Exchange ctx, ReadOnlyMemory<byte> context, string etag)
+    private static void SetCommonHeaders(HttpRequestContext ctx, ReadOnlyMemory<byte> context, string etag)
     {
-        Answer.SetContext(ctx, context);
+        HttpResponses.SetContext(ctx, context);
         ctx.Response.Headers.ETag = $"\"{etag}\"";
         // Accept selects among 200, 300 and 406 and controls sandboxing, so caches must key on it.
         ctx.Response.Headers.Vary = "Accept";
     }
 
-    private static void SetTtlHeader(Exchange ctx, Sibling sibling)
+    private static void SetTtlHeader(HttpRequestContext ctx, Sibling sibling)
     {
         if (sibling.ExpiresAt <= 0) return;
         var left = DateTimeOffset.UnixEpoch.AddMicroseconds(sibling.ExpiresAt) - DateTimeOffset.UtcNow;
@@ -114,7 +114,7 @@ internal static class ObjectAnswer
     }
 
     // Stored HTML must not run with the console's origin when a browser opens it.
-    private static void Sandbox(Exchange ctx)
+    private static void Sandbox(HttpRequestContext ctx)
     {
         if (!ctx.Request.Headers.Accept.ToString().Contains("html", StringComparison.OrdinalIgnoreCase)) return;
         ctx.Response.Headers.ContentSecurityPolicy = "sandbox";
@@ -193,7 +193,7 @@ internal sealed class SiblingsBody
 }
 
 /// <summary>Content negotiation based on the Accept header.</summary>
-internal static class Accepted
+internal static class ContentNegotiation
 {
     /// <summary>
     /// Returns the offered type with the highest quality, breaking ties by specificity and then by order. Returns null

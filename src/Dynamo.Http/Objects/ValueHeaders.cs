@@ -21,28 +21,28 @@ internal static class ValueHeaders
     /// <summary>Does the same for raw headers with one byte per character; see <see cref="HeaderText"/>.</summary>
     public static string Read(IHeaderDictionary headers, out Value value)
     {
-        var metadata = new KeptMetadata();
+        var metadata = new ValueMetadataBuilder();
         var indexes = new IndexHeader();
         var error = "";
         foreach (var (name, text) in headers)
         {
             if (name.Length > MetaPrefix.Length && name.StartsWith(MetaPrefix, StringComparison.OrdinalIgnoreCase))
-                metadata.Keep(name[MetaPrefix.Length..], string.Join(", ", text.ToArray()));
-            else if (IndexHeader.IsOne(name) && error.Length == 0)
+                metadata.Add(name[MetaPrefix.Length..], string.Join(", ", text.ToArray()));
+            else if (IndexHeader.IsIndexHeader(name) && error.Length == 0)
                 error = indexes.Read(name, text);
         }
 
-        if (error.Length == 0) error = indexes.Keep(metadata);
+        if (error.Length == 0) error = indexes.WriteTo(metadata);
         var links = "";
         if (error.Length == 0) error = LinkHeader.Read(headers.Link, out links);
-        metadata.KeepLinks(links);
+        metadata.AddLinks(links);
         var encoding = HeaderText.Read(headers.ContentEncoding.ToString());
         value = new Value
         {
-            // SingleHeaders has already reduced this to one value.
+            // SingleValueHeaders has already reduced this to one value.
             ContentType = HeaderText.Read(headers.ContentType.ToString()),
             ContentEncoding = encoding.Equals("identity", StringComparison.OrdinalIgnoreCase) ? "" : encoding,
-            Metadata = metadata.Done(),
+            Metadata = metadata.Build(),
         };
         return value.ContentType.Length == 0 ? "Missing Content-Type request header" : error.Length > 0 ? error : value.Check();
     }
@@ -51,7 +51,7 @@ internal static class ValueHeaders
     public static string ContentType(Value value) =>
         value.ContentType.Length == 0 ? Value.DefaultContentType
             : value.Metadata.TryGetValue(StoredHeader.CharsetEntry, out var charset) ? HeaderText.Write($"{value.ContentType}; charset={charset}")
-            : HeaderText.Write(SingleHeaders.Type(value.ContentType) ?? value.ContentType);
+            : HeaderText.Write(SingleValueHeaders.SingleContentType(value.ContentType) ?? value.ContentType);
 
     /// <summary>
     /// Returns the encoding, metadata and index headers. Values can be written through other APIs, so names and
@@ -73,7 +73,7 @@ internal static class ValueHeaders
         var up = $"<{bucketPath}>; rel=\"up\"";
         var links = LinkHeader.Of(value);
         if (links.Length == 0) return up;
-        links = LinkHeader.InFormOf(bucketPath, links);
+        links = LinkHeader.ToUrlStyle(bucketPath, links);
         return $"{HeaderText.Write(links, StoredHeader.Latin(value).Contains(LinkHeader.Entry))}, {up}";
     }
 
@@ -91,8 +91,8 @@ internal static class LinkHeader
     /// <summary>The metadata entry that stores a value's links.</summary>
     public const string Entry = StoredHeader.Prefix + "Link";
 
-    /// <summary>The entry used instead when the links are compressed; see <see cref="LongText"/>.</summary>
-    public const string PackedEntry = Entry + "-deflate";
+    /// <summary>The entry used instead when the links are compressed; see <see cref="MetadataCompression"/>.</summary>
+    public const string CompressedEntry = Entry + "-deflate";
 
     /// <summary>Parses a request's links. Returns Riak's error message, or "".</summary>
     public static string Read(StringValues header, out string links)
@@ -114,11 +114,11 @@ internal static class LinkHeader
 
     /// <summary>Returns a value's stored links, or "".</summary>
     public static string Of(Value value) =>
-        value.Metadata.TryGetValue(PackedEntry, out var packed) ? LongText.Unpack(packed) : value.Metadata.GetValueOrDefault(Entry, "");
+        value.Metadata.TryGetValue(CompressedEntry, out var packed) ? MetadataCompression.Decompress(packed) : value.Metadata.GetValueOrDefault(Entry, "");
 
     /// <summary>Formats a link to a key.</summary>
     public static string Write(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> key, ReadOnlySpan<byte> tag) =>
-        $"</buckets/{Percent.Encode(bucket)}/keys/{Percent.Encode(key)}>; riaktag=\"{Percent.Encode(tag)}\"";
+        $"</buckets/{PercentEncoding.Encode(bucket)}/keys/{PercentEncoding.Encode(key)}>; riaktag=\"{PercentEncoding.Encode(tag)}\"";
 
     /// <summary>Extracts the links that point to keys. Other links can be represented only in the header.</summary>
     public static IEnumerable<(byte[] Bucket, byte[] Key, byte[] Tag)> ToKeys(string links)
@@ -135,13 +135,13 @@ internal static class LinkHeader
             };
             var at = link.IndexOf(tagged, end, StringComparison.OrdinalIgnoreCase);
             var tag = at < 0 ? "" : link[(at + tagged.Length)..].Split(';')[0].Trim().Trim('"');
-            if (bucket.Length > 0 && Percent.TryDecode(bucket, false, out var bucketBytes) && Percent.TryDecode(key, false, out var keyBytes)
-                && Percent.TryDecode(tag, false, out var tagBytes)) yield return (bucketBytes, keyBytes, tagBytes);
+            if (bucket.Length > 0 && PercentEncoding.TryDecode(bucket, false, out var bucketBytes) && PercentEncoding.TryDecode(key, false, out var keyBytes)
+                && PercentEncoding.TryDecode(tag, false, out var tagBytes)) yield return (bucketBytes, keyBytes, tagBytes);
         }
     }
 
     /// <summary>Rewrites links to keys in the request's URL style, /buckets/b/keys/k or /riak/b/k.</summary>
-    public static string InFormOf(string bucketPath, string links)
+    public static string ToUrlStyle(string bucketPath, string links)
     {
         var isLegacy = bucketPath.StartsWith("/riak/", StringComparison.Ordinal);
         return string.Join(", ", Split(links).Select(link =>
@@ -198,33 +198,33 @@ internal static class LinkHeader
 }
 
 /// <summary>Builds a value's metadata from user entries, links and index entries.</summary>
-internal sealed class KeptMetadata
+internal sealed class ValueMetadataBuilder
 {
     private readonly ImmutableSortedDictionary<string, string>.Builder _entries = Value.NoMetadata.ToBuilder();
     private readonly List<string> _latin = [];
 
     /// <summary>Adds an entry from a raw value with one byte per character; see <see cref="HeaderText"/>.</summary>
-    public void Keep(string entry, string bytes)
+    public void Add(string entry, string bytes)
     {
         _entries[entry] = HeaderText.Read(bytes, out var isLatin);
         if (isLatin && !_latin.Contains(entry)) _latin.Add(entry);
     }
 
     /// <summary>Adds the terms, in client form, of a lowercase index field. Returns an error message, or "".</summary>
-    public string KeepIndex(string field, IEnumerable<byte[]> terms) =>
+    public string AddIndex(string field, IEnumerable<byte[]> terms) =>
         IndexHeader.Check(field) is { Length: > 0 } error ? error : IndexText.Write(_entries, field, terms);
 
     /// <summary>Adds links in header format, compressing them if they are long.</summary>
-    public void KeepLinks(string links)
+    public void AddLinks(string links)
     {
         if (links.Length == 0) return;
-        Keep(LinkHeader.Entry, links);
-        if (LongText.Pack(_entries[LinkHeader.Entry]) is not { } packed) return;
+        Add(LinkHeader.Entry, links);
+        if (MetadataCompression.Compress(_entries[LinkHeader.Entry]) is not { } packed) return;
         _entries.Remove(LinkHeader.Entry);
-        _entries[LinkHeader.PackedEntry] = packed;
+        _entries[LinkHeader.CompressedEntry] = packed;
     }
 
-    public ImmutableSortedDictionary<string, string> Done()
+    public ImmutableSortedDictionary<string, string> Build()
     {
         if (_latin.Count > 0) _entries[StoredHeader.LatinEntry] = string.Join('\n', _latin);
         return _entries.ToImmutable();

@@ -10,15 +10,15 @@ internal static class WriteEndpoints
     // Riak's conditional header, which carries the context of the value to replace.
     private const string IfNotModified = "X-Riak-If-Not-Modified";
 
-    public static Task Put(Exchange ctx) => Store(ctx, created: false);
+    public static Task Put(HttpRequestContext ctx) => Store(ctx, created: false);
 
-    public static Task Create(Exchange ctx)
+    public static Task Create(HttpRequestContext ctx)
     {
         ctx.NamedKey = Key.Of(ctx.Type, TypedBucket.BucketOf(ctx.Bucket), Vtag.Random());
         return Store(ctx, created: true);
     }
 
-    public static async Task Delete(Exchange ctx)
+    public static async Task Delete(HttpRequestContext ctx)
     {
         if (!TryReadQuery(ctx, out var query, out var context, out var rejection))
         {
@@ -39,23 +39,23 @@ internal static class WriteEndpoints
         var outcome = await ctx.Node.Execute(new DeleteRequest(ctx.Key, writeContext, query.Put, query.Get)).ConfigureAwait(false);
         if (outcome is Stored stored)
         {
-            Answer.SetContext(ctx, stored.Context);
-            await Answer.Done(ctx, "text/html").ConfigureAwait(false);
+            HttpResponses.SetContext(ctx, stored.Context);
+            await HttpResponses.Success(ctx, "text/html").ConfigureAwait(false);
             return;
         }
 
-        await Answer.Failure(ctx, outcome).ConfigureAwait(false);
+        await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
     }
 
     // Riak clients delete CRDTs through the object API.
-    private static async Task DeleteData(Exchange ctx, OperationQuery query, ReadOnlyMemory<byte> context)
+    private static async Task DeleteData(HttpRequestContext ctx, OperationQuery query, ReadOnlyMemory<byte> context)
     {
-        var error = DataTarget.TryName(ctx.Node, ctx.Key, out var target);
+        var error = DataTarget.Resolve(ctx.Node, ctx.Key, out var target);
         var outcome = error.Length > 0 ? new BadRequest(error) : await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
-        await (outcome is Stored ? Answer.Done(ctx, "text/html") : Answer.Failure(ctx, outcome)).ConfigureAwait(false);
+        await (outcome is Stored ? HttpResponses.Success(ctx, "text/html") : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static async Task Store(Exchange ctx, bool created)
+    private static async Task Store(HttpRequestContext ctx, bool created)
     {
         if (!TryReadQuery(ctx, out var query, out var context, out var rejection))
         {
@@ -73,14 +73,14 @@ internal static class WriteEndpoints
 
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
         var limit = ctx.Options.MaxValueBytes;
         if (await BodyReader.Read(ctx.Request, limit, ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
-            await Answer.Text(ctx, 413, $"The value exceeds the limit of {limit} bytes.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 413, $"The value exceeds the limit of {limit} bytes.").ConfigureAwait(false);
             return;
         }
 
@@ -97,36 +97,36 @@ internal static class WriteEndpoints
         var outcome = await ctx.Node.Execute(new PutRequest(ctx.Key, writeContext, value, query.Put with { Ttl = ttl })).ConfigureAwait(false);
         // Echo the TTL, so that the client can detect an older node, which would silently ignore it.
         if (outcome is Stored && ttl is { } appliedTtl) ctx.Response.Headers[TtlText.Header] = TtlText.Write(appliedTtl);
-        await (outcome is Stored stored ? Acknowledge(ctx, stored, created) : Answer.Failure(ctx, outcome)).ConfigureAwait(false);
+        await (outcome is Stored stored ? Acknowledge(ctx, stored, created) : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static Task Acknowledge(Exchange ctx, Stored stored, bool created)
+    private static Task Acknowledge(HttpRequestContext ctx, Stored stored, bool created)
     {
         if (created) ctx.Response.Headers.Location = ctx.KeyPath(ctx.Key);
         switch (stored.Siblings)
         {
             case []:
-                Answer.SetContext(ctx, stored.Context);
-                if (!created) return Answer.Done(ctx, ctx.Request.ContentType);
+                HttpResponses.SetContext(ctx, stored.Context);
+                if (!created) return HttpResponses.Success(ctx, ctx.Request.ContentType);
                 ctx.Response.ContentLength = 0;
-                return Answer.Done(ctx, ctx.Request.ContentType, 201);
+                return HttpResponses.Success(ctx, ctx.Request.ContentType, 201);
             case [var single]:
-                return ObjectAnswer.Single(ctx, single, stored.Context, created ? 201 : 200);
+                return ObjectResponse.Single(ctx, single, stored.Context, created ? 201 : 200);
             default:
-                return ObjectAnswer.Siblings(
+                return ObjectResponse.Siblings(
                     ctx, stored.Siblings, stored.Context,
                     SiblingsBody.Multipart(stored.Siblings, ctx.BucketPath(ctx.Bucket)));
         }
     }
 
     private static bool TryReadQuery(
-        Exchange ctx, out OperationQuery query, out ReadOnlyMemory<byte> context, out Task rejection)
+        HttpRequestContext ctx, out OperationQuery query, out ReadOnlyMemory<byte> context, out Task rejection)
     {
         context = default;
         rejection = Task.CompletedTask;
         var error = OperationQuery.ReadWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query);
         if (error.Length == 0) error = ReadContext(ctx.Request, "X-Riak-Vclock", out context);
-        if (error.Length > 0) rejection = Answer.Text(ctx, 400, error);
+        if (error.Length > 0) rejection = HttpResponses.Text(ctx, 400, error);
         return error.Length == 0;
     }
 
@@ -144,34 +144,34 @@ internal static class WriteEndpoints
     // (If-Match, X-Riak-If-Not-Modified, or If-None-Match with no live value) writes with the context just read. Other
     // conditions do not reveal which versions the client has seen.
     private static async Task<(bool Allowed, ReadOnlyMemory<byte> Context)> CheckConditions(
-        Exchange ctx, OperationQuery query, ReadOnlyMemory<byte> context)
+        HttpRequestContext ctx, OperationQuery query, ReadOnlyMemory<byte> context)
     {
         var conditions = new Preconditions(ctx.Request.Headers);
         var hasIfNotModified = ctx.Request.Headers.ContainsKey(IfNotModified);
-        if (!conditions.ConcernWrites && !hasIfNotModified) return (true, context);
+        if (!conditions.AppliesToWrites && !hasIfNotModified) return (true, context);
         var error = ReadContext(ctx.Request, IfNotModified, out var expected);
         if (error.Length > 0)
         {
-            await Answer.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
             return (false, default);
         }
 
-        var current = await CurrentState.Read(ctx.Node, ctx.Key, query.Get).ConfigureAwait(false);
+        var current = await CurrentKeyState.Read(ctx.Node, ctx.Key, query.Get).ConfigureAwait(false);
         if (current.Failure is not null)
         {
-            await Answer.Failure(ctx, current.Failure).ConfigureAwait(false);
+            await HttpResponses.Failure(ctx, current.Failure).ConfigureAwait(false);
             return (false, default);
         }
 
         if (!conditions.AllowWrite(current.Etag, current.Modified))
         {
-            await Answer.Text(ctx, 412, "Precondition failed; nothing was stored.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 412, "Precondition failed; nothing was stored.").ConfigureAwait(false);
             return (false, default);
         }
 
-        if (hasIfNotModified && !current.IsStill(expected))
+        if (hasIfNotModified && !current.MatchesContext(expected))
         {
-            await Answer.Text(ctx, 409, $"The current value does not match {IfNotModified}; nothing was stored.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 409, $"The current value does not match {IfNotModified}; nothing was stored.").ConfigureAwait(false);
             return (false, default);
         }
 

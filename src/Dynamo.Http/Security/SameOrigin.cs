@@ -20,7 +20,7 @@ internal static class SameOrigin
                 + "have the proxy send one of those as the Host header, or configure a bearer token.";
         if (request.Method is "GET" or "HEAD") return "";
         var origin = request.Headers.Origin;
-        return origin.Count == 0 || (SingleHeaders.One(origin) is { } one && IsSame(one, request.Host.Value ?? ""))
+        return origin.Count == 0 || (SingleValueHeaders.One(origin) is { } one && IsSame(one, request.Host.Value ?? ""))
             ? ""
             : "Cross-origin writes are not allowed: the Origin header does not match the Host header.";
     }
@@ -36,7 +36,7 @@ internal static class SameOrigin
 
     private static bool IsForeignName(HttpRequest request, HttpOptions options)
     {
-        if (options.AsksForToken || !request.Host.HasValue) return false;
+        if (options.RequiresToken || !request.Host.HasValue) return false;
         if (request.Headers.AcceptLanguage.Count + request.Headers.Origin.Count == 0) return false;
         if (request.HttpContext.Connection.LocalIpAddress is not { } reached || !IPAddress.IsLoopback(reached)) return false;
         var name = request.Host.Host;

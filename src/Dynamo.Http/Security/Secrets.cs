@@ -20,8 +20,8 @@ internal sealed class Secrets : IDisposable
     private readonly ILogger _log;
     private readonly string _server;
     private readonly ImmutableArray<Grant> _fixed;
-    private readonly List<(AccessToken Token, RenewedFile<TokenFile> File)> _files = [];
-    private readonly RenewedFile<ServerCertificate>? _certificate;
+    private readonly List<(AccessToken Token, ReloadableFile<TokenFile> File)> _files = [];
+    private readonly ReloadableFile<ServerCertificate>? _certificate;
     private readonly ITimer? _timer;
     private Grant[] _grants = [];
 
@@ -33,7 +33,7 @@ internal sealed class Secrets : IDisposable
     public Secrets(INodePort node, HttpOptions options, string server)
     {
         (_node, _log, _server) = (node, options.Log, server);
-        AsksForToken = options.AsksForToken;
+        RequiresToken = options.RequiresToken;
         _fixed = [
             .. options.BearerToken is { } one ? [Grant.Of("", Right.Administer, one)] : Array.Empty<Grant>(),
             .. options.Tokens.Where(static t => t.File.Length == 0).Select(static t => Grant.Of(t.Name, t.May, t.Token))];
@@ -50,7 +50,7 @@ internal sealed class Secrets : IDisposable
             _certificate = Open(
                 path, (byte[] saved, out string error) => ServerCertificate.Read(saved, options, out error),
                 $"Cannot serve HTTPS on port {options.Port}: the certificate");
-            node.ReportCertificate(_certificate.Now.Expiry);
+            node.ReportCertificate(_certificate.Current.Expiry);
         }
 
         if (_files.Count > 0 || _certificate is not null)
@@ -58,10 +58,10 @@ internal sealed class Secrets : IDisposable
     }
 
     /// <summary>Whether clients must present a token.</summary>
-    public bool AsksForToken { get; }
+    public bool RequiresToken { get; }
 
     /// <summary>New TLS options for one connection, or null if TLS is not configured.</summary>
-    public SslServerAuthenticationOptions? Tls => _certificate is not { Now: var current } ? null : new()
+    public SslServerAuthenticationOptions? Tls => _certificate is not { Current: var current } ? null : new()
     {
         ServerCertificateContext = current.Context,
         // Never negotiate anything older than TLS 1.2, whatever the system allows.
@@ -72,22 +72,22 @@ internal sealed class Secrets : IDisposable
     /// <remarks>Compares against every token in constant time. If several match, the highest permission wins.</remarks>
     public Grant? Find(ReadOnlySpan<byte> hash)
     {
-        if (!AsksForToken) return Grant.Everything;
+        if (!RequiresToken) return Grant.Unrestricted;
         Grant? found = null;
         foreach (var grant in Volatile.Read(ref _grants))
-            if (CryptographicOperations.FixedTimeEquals(hash, grant.Hash) && !(found?.May >= grant.May)) found = grant;
+            if (CryptographicOperations.FixedTimeEquals(hash, grant.Hash) && !(found?.Permission >= grant.Permission)) found = grant;
         return found;
     }
 
     public void Dispose() => _timer?.Dispose();
 
-    private static RenewedFile<T> Open<T>(string file, FileReader<T> read, string errorPrefix)
+    private static ReloadableFile<T> Open<T>(string file, FileReader<T> read, string errorPrefix)
         where T : class =>
-        RenewedFile<T>.Open(file, read, out var error) ?? throw new HttpStartException($"{errorPrefix} {file} {error}.");
+        ReloadableFile<T>.Open(file, read, out var error) ?? throw new HttpStartException($"{errorPrefix} {file} {error}.");
 
     private void RebuildGrants() => Volatile.Write(ref _grants, [
         .. _fixed,
-        .. _files.SelectMany(static f => f.File.Now.Tokens.Select(token => Grant.Of(f.Token.Name, f.Token.May, token)))]);
+        .. _files.SelectMany(static f => f.File.Current.Tokens.Select(token => Grant.Of(f.Token.Name, f.Token.May, token)))]);
 
     // Polls do not queue up behind one that a slow disk blocks.
     private void CheckFiles()
@@ -99,13 +99,13 @@ internal sealed class Secrets : IDisposable
             {
                 if (file.Check() is not { } error) continue;
                 if (error.Length == 0) RebuildGrants();
-                LogChange(error, file.Path, $"{file.Now} from {file.Path}");
+                LogChange(error, file.Path, $"{file.Current} from {file.Path}");
                 if (error.Length == 0) LogWarnings(file);
             }
 
             if (_certificate is null) return;
             var certificateError = _certificate.Check();
-            var expiry = _certificate.Now.Expiry;
+            var expiry = _certificate.Current.Expiry;
             // Reported on every poll: a node that restarts behind a running server starts with empty telemetry.
             _node.ReportCertificate(expiry);
             if (certificateError is not null)
@@ -128,9 +128,9 @@ internal sealed class Secrets : IDisposable
                 $"{_server} keeps using the previous content of {file}: the file {error}.");
     }
 
-    private void LogWarnings(RenewedFile<TokenFile> file)
+    private void LogWarnings(ReloadableFile<TokenFile> file)
     {
-        foreach (var warning in file.Now.Warnings(file.Path))
+        foreach (var warning in file.Current.Warnings(file.Path))
             Log(EventLevel.Warning, EventNames.TokenFileWarning, file.Path, warning);
     }
 
@@ -188,14 +188,14 @@ public sealed record AccessToken(string Name, Right May)
 }
 
 /// <summary>Authenticates requests by <c>Bearer</c> token or <c>Basic</c> password. The user name is ignored.</summary>
-internal static class Login
+internal static class TokenAuthentication
 {
     private static readonly StringValues Bearer = "Bearer";
     private static readonly StringValues BearerOrBasic = new(["Bearer", "Basic realm=\"Dynamo\", charset=\"UTF-8\""]);
 
     /// <summary>Returns the request's grant, or null if its token is missing or unknown.</summary>
-    public static Grant? Of(HttpRequest request, Secrets secrets) =>
-        !secrets.AsksForToken ? Grant.Everything
+    public static Grant? Authenticate(HttpRequest request, Secrets secrets) =>
+        !secrets.RequiresToken ? Grant.Unrestricted
         : ExtractToken(request.Headers.Authorization.ToString()) is { } presented ? secrets.Find(Grant.HashOf(presented)) : null;
 
     /// <summary>Responds with a 401 challenge.</summary>
@@ -203,11 +203,11 @@ internal static class Login
     /// Browsers, recognised by Accept-Language, are not offered Basic: it would open their login dialog instead of the
     /// console's token prompt.
     /// </remarks>
-    public static Task Ask(HttpContext http)
+    public static Task Challenge(HttpContext http)
     {
         http.Response.Headers.WWWAuthenticate =
             http.Request.Headers.AcceptLanguage.Count > 0 ? Bearer : BearerOrBasic;
-        return Answer.Text(http, 401, ExtractToken(http.Request.Headers.Authorization.ToString()) is null
+        return HttpResponses.Text(http, 401, ExtractToken(http.Request.Headers.Authorization.ToString()) is null
             ? "This node requires a bearer token in the Authorization header; with Basic authentication, send it as the password."
             : "The bearer token is not valid on this node.");
     }
@@ -227,18 +227,18 @@ internal static class Login
 
 /// <summary>The permission granted to a token's holder.</summary>
 /// <param name="Name">The token's label, or "".</param>
-/// <param name="May">The permission level.</param>
+/// <param name="Permission">The permission level.</param>
 /// <param name="Hash">The token's hash.</param>
-internal sealed record Grant(string Name, Right May, byte[] Hash)
+internal sealed record Grant(string Name, Right Permission, byte[] Hash)
 {
     /// <summary>The grant for all clients when authentication is disabled.</summary>
-    public static Grant Everything { get; } = new("", Right.Administer, []);
+    public static Grant Unrestricted { get; } = new("", Right.Administer, []);
 
     /// <summary>The grant for unauthenticated clients.</summary>
-    public static Grant Nothing { get; } = new("", Right.None, []);
+    public static Grant Anonymous { get; } = new("", Right.None, []);
 
     /// <summary>The grant for loading the console page, which holds no data.</summary>
-    public static Grant Page { get; } = new("", Right.Read, []);
+    public static Grant ConsolePage { get; } = new("", Right.Read, []);
 
     public static Grant Of(string name, Right may, string token) => new(name, may, HashOf(Encoding.UTF8.GetBytes(token)));
 
@@ -246,8 +246,8 @@ internal sealed record Grant(string Name, Right May, byte[] Hash)
     public static byte[] HashOf(ReadOnlySpan<byte> token) => SHA256.HashData(token);
 
     /// <summary>Returns an error message if the grant lacks the permission, or "".</summary>
-    public string Refuse(Right needed) =>
-        needed <= May ? "" : $"The token \"{Name}\" may {Word(May)}; this needs one that may {Word(needed)}.";
+    public string Authorize(Right needed) =>
+        needed <= Permission ? "" : $"The token \"{Name}\" may {Word(Permission)}; this needs one that may {Word(needed)}.";
 
     private static string Word(Right right) => right.ToString().ToLowerInvariant();
 }

@@ -19,17 +19,17 @@ internal static class BodyReader
     private const int PreallocationFactor = 16;
 
     /// <summary>The error message for an incomplete body.</summary>
-    public const string CutShort = "The body is truncated or malformed; nothing was stored.";
+    public const string TruncatedBodyMessage = "The body is truncated or malformed; nothing was stored.";
 
     // Bodies are often handwritten, and these relaxations are unambiguous.
     private static readonly JsonDocumentOptions Lenient = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
 
     /// <summary>Parses UTF-8 or UTF-16 JSON, allowing a byte-order mark, comments and trailing commas.</summary>
-    /// <exception cref="JsonException">The body is not valid JSON; <see cref="Cause"/> describes the error.</exception>
-    public static JsonDocument Json(ReadOnlyMemory<byte> body) => JsonDocument.Parse(SavedText.Decode(body.Span), Lenient);
+    /// <exception cref="JsonException">The body is not valid JSON; <see cref="DescribeJsonError"/> describes the error.</exception>
+    public static JsonDocument ParseJson(ReadOnlyMemory<byte> body) => JsonDocument.Parse(SavedText.Decode(body.Span), Lenient);
 
     /// <summary>Returns an error message with the position and cause of a JSON syntax error.</summary>
-    public static string Cause(ReadOnlyMemory<byte> body, JsonException ex)
+    public static string DescribeJsonError(ReadOnlyMemory<byte> body, JsonException ex)
     {
         var text = SavedText.Decode(body.Span);
         if (string.IsNullOrWhiteSpace(text)) return "The body is empty.";
@@ -47,7 +47,7 @@ internal static class BodyReader
     {
         if (request.ContentLength > limit) return null;
         var body = await ReadAll(request, limit, cancel).ConfigureAwait(false);
-        if (body is not null) request.HttpContext.Features.Get<RequestLines>()?.BodyEnded();
+        if (body is not null) request.HttpContext.Features.Get<RequestLineInterceptor>()?.BodyEnded();
         return body;
     }
 

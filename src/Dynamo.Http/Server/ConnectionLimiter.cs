@@ -22,17 +22,17 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
 
     // Counting open descriptors takes a millisecond, so evict in batches instead of once per connection.
     private const int EvictionBatchSize = 32;
-    private readonly LinkedList<Place> _idle = [];
+    private readonly LinkedList<ConnectionSlot> _idle = [];
     private int _hasWarned, _rejectionsInFlight, _freeSlots;
 
     /// <summary>The process-wide limiter.</summary>
-    public static ConnectionLimiter OfProcess { get; } = new(new FileReserve(8).IsTouched);
+    public static ConnectionLimiter Shared { get; } = new(new FileReserve(8).IsExceeded);
 
     /// <summary>Wraps a transport so that every accepted connection passes through this limiter.</summary>
     /// <param name="transport">The transport to wrap.</param>
     /// <param name="log">Receives a single warning when descriptors first run low.</param>
     /// <param name="rejection">The bytes sent to a rejected connection; empty if the client expects TLS.</param>
-    public IConnectionListenerFactory Before(IConnectionListenerFactory transport, ILogger log, byte[] rejection) => new Transport(this, transport, log, rejection);
+    public IConnectionListenerFactory Wrap(IConnectionListenerFactory transport, ILogger log, byte[] rejection) => new Transport(this, transport, log, rejection);
 
     private bool Admit(ConnectionContext connection, ILogger log, byte[] rejection)
     {
@@ -43,10 +43,10 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
             return false;
         }
 
-        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket) LostPeer.Notice(socket);
-        var slot = new Place(this, connection);
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket) TcpKeepAlive.Enable(socket);
+        var slot = new ConnectionSlot(this, connection);
         connection.Features.Set(slot);
-        connection.ConnectionClosed.UnsafeRegister(static slot => ((Place)slot!).Leave(), slot);
+        connection.ConnectionClosed.UnsafeRegister(static slot => ((ConnectionSlot)slot!).RemoveFromIdleList(), slot);
         return true;
     }
 
@@ -72,7 +72,7 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
                 LogLevel.Warning, new EventId(0, EventNames.ConnectionsRefused),
                 $"The process is near its limit of {OpenFiles.Limit} open files: idle connections are closed and new ones are rejected. Raise the limit (LimitNOFILE, ulimit -n).",
                 null, static (message, _) => message);
-        List<Place> oldest = [];
+        List<ConnectionSlot> oldest = [];
         lock (_idle)
         {
             while (oldest.Count < EvictionBatchSize && _idle.First is { } first)
@@ -82,39 +82,39 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
             }
         }
 
-        OpenFiles.CountRefused(Math.Max(oldest.Count, 1));
-        oldest.ForEach(static slot => slot.End());
+        OpenFiles.CountRejected(Math.Max(oldest.Count, 1));
+        oldest.ForEach(static slot => slot.Evict());
         Volatile.Write(ref _freeSlots, oldest.Count - 1);
         return oldest.Count > 0;
     }
 
     /// <summary>A connection's slot in the limiter. It starts out idle and can be evicted.</summary>
-    internal sealed class Place
+    internal sealed class ConnectionSlot
     {
         private readonly ConnectionLimiter _limiter;
         private readonly ConnectionContext _connection;
-        private readonly LinkedListNode<Place> _entry;
+        private readonly LinkedListNode<ConnectionSlot> _entry;
         private volatile bool _isActive;
 
-        public Place(ConnectionLimiter limiter, ConnectionContext connection)
+        public ConnectionSlot(ConnectionLimiter limiter, ConnectionContext connection)
         {
-            (_limiter, _connection, _entry) = (limiter, connection, new LinkedListNode<Place>(this));
+            (_limiter, _connection, _entry) = (limiter, connection, new LinkedListNode<ConnectionSlot>(this));
             lock (limiter._idle) limiter._idle.AddLast(_entry);
         }
 
         /// <summary>Exempts the connection from eviction, after it has sent an authorized request.</summary>
-        public void Keep()
+        public void MarkActive()
         {
             if (_isActive) return;
             _isActive = true;
-            Leave();
+            RemoveFromIdleList();
         }
 
         /// <summary>Aborts the connection to free its descriptor.</summary>
-        public void End() => _connection.Abort(new ConnectionAbortedException("Idle connection evicted: too many open files."));
+        public void Evict() => _connection.Abort(new ConnectionAbortedException("Idle connection evicted: too many open files."));
 
         /// <summary>Removes the connection from the idle list.</summary>
-        public void Leave()
+        public void RemoveFromIdleList()
         {
             lock (_limiter._idle)
                 if (_entry.List is not null) _limiter._idle.Remove(_entry);
@@ -157,7 +157,7 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
             catch (Exception ex)
 #pragma warning restore CA1031
             {
-                OpenFiles.CountRefused();
+                OpenFiles.CountRejected();
                 await limiter.Reject(connection, []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (!_isFailing)
                     log.Log(

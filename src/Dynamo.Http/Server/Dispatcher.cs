@@ -29,33 +29,33 @@ internal sealed class Dispatcher : IAsyncDisposable
     {
         try
         {
-            http.Response.Headers.CacheControl = Answer.NoCache;
-            var slot = http.Features.Get<ConnectionLimiter.Place>();
-            var raw = http.Features.Get<RequestLines>()?.Target ?? http.Features.Get<IHttpRequestFeature>()!.RawTarget;
+            http.Response.Headers.CacheControl = HttpResponses.NoCache;
+            var slot = http.Features.Get<ConnectionLimiter.ConnectionSlot>();
+            var raw = http.Features.Get<RequestLineInterceptor>()?.Target ?? http.Features.Get<IHttpRequestFeature>()!.RawTarget;
             var target = RequestTarget.Parse(raw);
             // Without authentication, any request exempts the connection from eviction.
-            if (!_secrets.AsksForToken) slot?.Keep();
+            if (!_secrets.RequiresToken) slot?.MarkActive();
             if (_shutdownMessage.Length > 0) http.Response.Headers.Connection = "close";
             if (_shutdownMessage.Length > 0 && target.Segments is not (["ping"] or ["health", "live"] or ["metrics"]))
             {
                 http.Response.Headers.RetryAfter = "1";
-                await Answer.Text(http, 503, _shutdownMessage).ConfigureAwait(false);
+                await HttpResponses.Text(http, 503, _shutdownMessage).ConfigureAwait(false);
             }
-            else if (SingleHeaders.Tidy(http.Request.Headers) is { Length: > 0 } duplicateError)
-                await Answer.Text(http, 400, duplicateError).ConfigureAwait(false);
-            else if (MeantFor.Refuse(http.Request.Headers, _node) is { Length: > 0 } misdirected)
-                await MeantFor.Respond(http, _node, misdirected).ConfigureAwait(false);
+            else if (SingleValueHeaders.Normalize(http.Request.Headers) is { Length: > 0 } duplicateError)
+                await HttpResponses.Text(http, 400, duplicateError).ConfigureAwait(false);
+            else if (TargetNodeCheck.Check(http.Request.Headers, _node) is { Length: > 0 } misdirected)
+                await TargetNodeCheck.Respond(http, _node, misdirected).ConfigureAwait(false);
             else if (target.Segments is ["ping"] or ["health", _])
-                await Run(http, target, Grant.Nothing).ConfigureAwait(false);
+                await Run(http, target, Grant.Anonymous).ConfigureAwait(false);
             else if (SameOrigin.Check(http.Request, _options) is { Length: > 0 } originError)
-                await Answer.Text(http, 403, originError).ConfigureAwait(false);
-            else if ((IsConsole(http.Request, target) ? Grant.Page : Login.Of(http.Request, _secrets)) is { } grant)
+                await HttpResponses.Text(http, 403, originError).ConfigureAwait(false);
+            else if ((IsConsole(http.Request, target) ? Grant.ConsolePage : TokenAuthentication.Authenticate(http.Request, _secrets)) is { } grant)
             {
-                if (grant != Grant.Page) slot?.Keep();
+                if (grant != Grant.ConsolePage) slot?.MarkActive();
                 await RunLimited(http, target, grant).ConfigureAwait(false);
             }
             else
-                await Login.Ask(http).ConfigureAwait(false);
+                await TokenAuthentication.Challenge(http).ConfigureAwait(false);
         }
         catch (BadHttpRequestException ex)
         {
@@ -88,7 +88,7 @@ internal sealed class Dispatcher : IAsyncDisposable
         {
             if (Interlocked.Increment(ref _inFlight) > _options.MaxConcurrentRequests)
             {
-                await Answer.Overloaded(http, $"The node is serving {_options.MaxConcurrentRequests} requests, its limit.").ConfigureAwait(false);
+                await HttpResponses.Overloaded(http, $"The node is serving {_options.MaxConcurrentRequests} requests, its limit.").ConfigureAwait(false);
                 return;
             }
 
@@ -103,36 +103,36 @@ internal sealed class Dispatcher : IAsyncDisposable
     private Task Run(HttpContext http, RequestTarget target, Grant grant)
     {
         if (_routes.Find(target.Segments) is not { } route)
-            return Answer.Text(http, 404, "There is nothing at this path.");
-        if (route.Methods.Needs(http.Request.Method) is not { } needed)
+            return HttpResponses.Text(http, 404, "There is nothing at this path.");
+        if (route.Methods.RequiredRight(http.Request.Method) is not { } needed)
         {
             http.Response.Headers.Allow = route.Methods.Allow;
-            return Answer.Text(http, 405, $"{Printable(http.Request.Method)} is not allowed here; use {route.Methods.Allow}.");
+            return HttpResponses.Text(http, 405, $"{Printable(http.Request.Method)} is not allowed here; use {route.Methods.Allow}.");
         }
 
-        if (grant.Refuse(needed) is { Length: > 0 } rejection) return Answer.Text(http, 403, rejection);
+        if (grant.Authorize(needed) is { Length: > 0 } rejection) return HttpResponses.Text(http, 403, rejection);
 
-        HttpTraces.Name(route, target.Segments);
+        HttpTraces.SetRoute(route, target.Segments);
         // Shed load before reading the body.
-        if (route.IsAboutKey && _node.Refusal() is { } overloaded) return Answer.Overloaded(http, overloaded.Sentence);
-        var ctx = new Exchange(http, _node, _options, target);
-        return PathNames.MustWait(ctx, route) ? RunAfterSettings(ctx, route) : DecodeAndRun(ctx, route);
+        if (route.AccessesKeys && _node.Refusal() is { } overloaded) return HttpResponses.Overloaded(http, overloaded.Sentence);
+        var ctx = new HttpRequestContext(http, _node, _options, target);
+        return PathParameters.NeedsPlusSetting(ctx, route) ? RunAfterSettings(ctx, route) : DecodeAndRun(ctx, route);
     }
 
-    private static async Task RunAfterSettings(Exchange ctx, Route route)
+    private static async Task RunAfterSettings(HttpRequestContext ctx, Route route)
     {
-        await PathNames.Wait(ctx).ConfigureAwait(false);
+        await PathParameters.WaitForPlusSetting(ctx).ConfigureAwait(false);
         await DecodeAndRun(ctx, route).ConfigureAwait(false);
     }
 
-    private static Task DecodeAndRun(Exchange ctx, Route route) =>
-        PathNames.ReadType(ctx, route) is { Length: > 0 } unknown ? Answer.Text(ctx, 404, unknown)
-        : PathNames.Read(ctx, route) is { Length: > 0 } error ? Answer.Text(ctx, 400, error) : route.Run(ctx);
+    private static Task DecodeAndRun(HttpRequestContext ctx, Route route) =>
+        PathParameters.ReadType(ctx, route) is { Length: > 0 } unknown ? HttpResponses.Text(ctx, 404, unknown)
+        : PathParameters.Read(ctx, route) is { Length: > 0 } error ? HttpResponses.Text(ctx, 400, error) : route.Run(ctx);
 
     // The console's files hold no data and need no token. The page sends one with its API requests.
     private static bool IsConsole(HttpRequest request, RequestTarget target) => target.Segments switch
     {
-        [] => RootPage.IsForPeople(request),
+        [] => RootPage.WantsHtml(request),
         ["console", _] => true,
         _ => false,
     };
@@ -148,8 +148,8 @@ internal sealed class Dispatcher : IAsyncDisposable
         try
         {
             http.Response.Clear();
-            http.Response.Headers.CacheControl = Answer.NoCache;
-            await Answer.Text(http, status, message).ConfigureAwait(false);
+            http.Response.Headers.CacheControl = HttpResponses.NoCache;
+            await HttpResponses.Text(http, status, message).ConfigureAwait(false);
         }
         catch (Exception ex) when (ex is IOException or OperationCanceledException or InvalidOperationException)
         {
@@ -161,7 +161,7 @@ internal sealed class Dispatcher : IAsyncDisposable
     {
         408 => "Timed out reading the request body.",
         413 => "The body is too large.",
-        _ => BodyReader.CutShort,
+        _ => BodyReader.TruncatedBodyMessage,
     };
 
     private static string Printable(string method) => method.Length <= 32 ? method : "This method";

@@ -20,7 +20,7 @@ internal static class HeaderText
         isLatin = false;
         if (Ascii.IsValid(bytes)) return bytes;
         var raw = Encoding.Latin1.GetBytes(bytes);
-        isLatin = !Percent.TryText(raw, out var text);
+        isLatin = !PercentEncoding.TryDecodeUtf8(raw, out var text);
         return isLatin ? LatinText.Read(raw) : text;
     }
 
@@ -46,7 +46,7 @@ internal static class HeaderText
 /// Normalizes single-valued headers. A client and a proxy may each add the same header, so equal duplicates are
 /// collapsed and conflicting ones are rejected.
 /// </summary>
-internal static class SingleHeaders
+internal static class SingleValueHeaders
 {
     private const string ContentType = "Content-Type";
 
@@ -55,11 +55,11 @@ internal static class SingleHeaders
     [
         (ContentType, 0), ("Authorization", int.MaxValue), ("If-Modified-Since", 1), ("If-Unmodified-Since", 1),
         ("X-Riak-Vclock", 0), ("X-Riak-If-Not-Modified", 0), (TtlText.Header, int.MaxValue),
-        (MeantFor.Node, 0), (MeantFor.Cluster, 0),
+        (TargetNodeCheck.Node, 0), (TargetNodeCheck.Cluster, 0),
     ];
 
     /// <summary>Reduces each of these headers to one value. Returns an error message, or "".</summary>
-    public static string Tidy(IHeaderDictionary headers)
+    public static string Normalize(IHeaderDictionary headers)
     {
         foreach (var (name, commas) in All)
         {
@@ -75,7 +75,7 @@ internal static class SingleHeaders
     public static string? One(StringValues texts) => One(texts, 0, isType: false);
 
     /// <summary>Returns the single distinct content type, or null if there are several.</summary>
-    public static string? Type(string header) => header.Contains(',') ? One(header, 0, isType: true) : header;
+    public static string? SingleContentType(string header) => header.Contains(',') ? One(header, 0, isType: true) : header;
 
     private static string? One(StringValues texts, int commas, bool isType)
     {

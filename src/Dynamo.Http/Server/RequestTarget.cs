@@ -71,11 +71,11 @@ internal sealed class RequestTarget
     // Malformed encoding is left as is, so that the parameter's own validation reports it by name.
     private static string DecodeComponent(string text) =>
         text.AsSpan().IndexOfAny('%', '+') < 0 ? text
-        : Percent.TryDecode(text, plusIsSpace: true, out var bytes) ? Encoding.UTF8.GetString(bytes) : text;
+        : PercentEncoding.TryDecode(text, plusIsSpace: true, out var bytes) ? Encoding.UTF8.GetString(bytes) : text;
 }
 
 /// <summary>Percent-encoding of arbitrary bytes (RFC 3986, section 2.1).</summary>
-internal static class Percent
+internal static class PercentEncoding
 {
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
@@ -131,7 +131,7 @@ internal static class Percent
     }
 
     /// <summary>Attempts to decode bytes as strict UTF-8.</summary>
-    public static bool TryText(ReadOnlySpan<byte> bytes, out string text)
+    public static bool TryDecodeUtf8(ReadOnlySpan<byte> bytes, out string text)
     {
         if (!System.Text.Unicode.Utf8.IsValid(bytes))
         {
@@ -145,60 +145,60 @@ internal static class Percent
 }
 
 /// <summary>Reads the bucket and the key that a path names.</summary>
-internal static class PathNames
+internal static class PathParameters
 {
     // The plus_in_keys setting is agreed as soon as a new cluster's nodes connect. A node that lost its disk learns it
     // from its peers.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(6), PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Returns whether the path contains '+' while the plus_in_keys setting is still unknown.</summary>
-    public static bool MustWait(Exchange ctx, Route route) =>
-        route.BucketAt > 0 && Array.Exists(ctx.Target.Segments, static segment => segment.Contains('+')) && PlusIn(ctx.Node) == PlusInKeys.Undecided;
+    public static bool NeedsPlusSetting(HttpRequestContext ctx, Route route) =>
+        route.BucketSegment > 0 && Array.Exists(ctx.Target.Segments, static segment => segment.Contains('+')) && PlusSetting(ctx.Node) == PlusInKeys.Undecided;
 
     /// <summary>Waits for the plus_in_keys setting. After the timeout, '+' is treated as a literal.</summary>
-    public static async Task Wait(Exchange ctx)
+    public static async Task WaitForPlusSetting(HttpRequestContext ctx)
     {
-        for (var started = Stopwatch.GetTimestamp(); PlusIn(ctx.Node) == PlusInKeys.Undecided && Stopwatch.GetElapsedTime(started) < MaxWait;)
+        for (var started = Stopwatch.GetTimestamp(); PlusSetting(ctx.Node) == PlusInKeys.Undecided && Stopwatch.GetElapsedTime(started) < MaxWait;)
             await Task.Delay(PollInterval, ctx.Aborted).ConfigureAwait(false);
     }
 
     /// <summary>Returns the cluster's plus_in_keys setting.</summary>
-    public static PlusInKeys PlusIn(INodePort node) => ClusterSettings.PlusOf(node.Properties(ClusterSettings.Bucket));
+    public static PlusInKeys PlusSetting(INodePort node) => ClusterSettings.PlusOf(node.Properties(ClusterSettings.Bucket));
 
     /// <summary>Validates a client's bucket name. Returns an error message, or "".</summary>
     public static string CheckBucket(string bucket) =>
         bucket == ClusterSettings.Bucket ? "This bucket name is reserved for the cluster's settings." : Key.CheckBucket(bucket);
 
     /// <summary>Decodes the bucket type. Returns "" if it is active, otherwise Riak's error message.</summary>
-    public static string ReadType(Exchange ctx, Route route)
+    public static string ReadType(HttpRequestContext ctx, Route route)
     {
         var typeName = ctx.Target.Type is { } segment ? Decode(ctx, segment) : TypedBucket.Default;
         // The admin key endpoints take the type as a query parameter.
-        if (ctx.Target.Segments is ["admin", ..] && route.BucketAt > 0 && ctx.Target.Query("type") is { Length: > 0 } named) typeName = named;
+        if (ctx.Target.Segments is ["admin", ..] && route.BucketSegment > 0 && ctx.Target.Query("type") is { Length: > 0 } named) typeName = named;
         if (typeName == TypedBucket.Default) return "";
         ctx.Type = typeName;
-        return ctx.Node.BucketTypes.GetValueOrDefault(typeName) is { IsActive: true } ? "" : BucketTypes.Unknown(typeName);
+        return ctx.Node.BucketTypes.GetValueOrDefault(typeName) is { IsActive: true } ? "" : BucketTypes.UnknownTypeMessage(typeName);
     }
 
     /// <summary>Decodes a bucket type name. An undecodable segment is returned as is and matches no type.</summary>
-    public static string Decode(Exchange ctx, string segment) =>
-        Percent.TryDecode(segment, PlusIn(ctx.Node) == PlusInKeys.Blank, out var bytes) && Percent.TryText(bytes, out var text) ? text : segment;
+    public static string Decode(HttpRequestContext ctx, string segment) =>
+        PercentEncoding.TryDecode(segment, PlusSetting(ctx.Node) == PlusInKeys.Blank, out var bytes) && PercentEncoding.TryDecodeUtf8(bytes, out var text) ? text : segment;
 
     /// <summary>Decodes the bucket and key into the request context. Returns an error message, or "".</summary>
-    public static string Read(Exchange ctx, Route route)
+    public static string Read(HttpRequestContext ctx, Route route)
     {
-        if (route.BucketAt == 0) return "";
-        var plusIsSpace = PlusIn(ctx.Node) == PlusInKeys.Blank;
-        if (!Percent.TryDecode(ctx.Target.Segments[route.BucketAt], plusIsSpace, out var bucket))
+        if (route.BucketSegment == 0) return "";
+        var plusIsSpace = PlusSetting(ctx.Node) == PlusInKeys.Blank;
+        if (!PercentEncoding.TryDecode(ctx.Target.Segments[route.BucketSegment], plusIsSpace, out var bucket))
             return "The bucket has a % that is not followed by two hexadecimal digits.";
-        if (!Percent.TryText(bucket, out var text))
+        if (!PercentEncoding.TryDecodeUtf8(bucket, out var text))
             return "The bucket is not valid UTF-8 text; a bucket's name must be, while a key may have any bytes.";
         if (CheckBucket(text) is { Length: > 0 } error) return error;
         error = TypedBucket.TryName(ctx.Type, text, out var named);
         if (error.Length > 0) return error;
         ctx.Bucket = named;
-        if (route.KeyAt == 0) return "";
-        if (!Percent.TryDecode(ctx.Target.Segments[route.KeyAt], plusIsSpace, out var name))
+        if (route.KeySegment == 0) return "";
+        if (!PercentEncoding.TryDecode(ctx.Target.Segments[route.KeySegment], plusIsSpace, out var name))
             return "The key has a % that is not followed by two hexadecimal digits.";
         if (!Key.TryCreate(ctx.Type, text, KeyText.Bytes(name), out var key, out var keyError)) return keyError;
         ctx.NamedKey = key;

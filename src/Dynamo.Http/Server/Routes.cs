@@ -7,17 +7,17 @@ namespace Dynamo.Http;
 /// <remarks>Segments are matched while still percent-encoded.</remarks>
 internal sealed class Routes(MinuteWindow window)
 {
-    private static readonly Methods Open = new((Right.None, "GET, HEAD"));
-    private static readonly Methods Read = new((Right.Read, "GET, HEAD"));
-    private static readonly Methods AnyObject = new((Right.Read, "HEAD, GET"), (Right.Write, "POST, PUT, DELETE"));
-    private static readonly Methods ReadOrPost = new((Right.Read, "GET, HEAD"), (Right.Write, "POST"));
-    private static readonly Methods Administer = new((Right.Administer, "POST"));
-    private static readonly Methods ReadOrAdminister = new((Right.Read, "GET, HEAD"), (Right.Administer, "POST"));
-    private static readonly Methods ReadOrSet = new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT"));
+    private static readonly RouteMethods Open = new((Right.None, "GET, HEAD"));
+    private static readonly RouteMethods Read = new((Right.Read, "GET, HEAD"));
+    private static readonly RouteMethods AnyObject = new((Right.Read, "HEAD, GET"), (Right.Write, "POST, PUT, DELETE"));
+    private static readonly RouteMethods ReadOrPost = new((Right.Read, "GET, HEAD"), (Right.Write, "POST"));
+    private static readonly RouteMethods Administer = new((Right.Administer, "POST"));
+    private static readonly RouteMethods ReadOrAdminister = new((Right.Read, "GET, HEAD"), (Right.Administer, "POST"));
+    private static readonly RouteMethods ReadOrSet = new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT"));
 
     private readonly Route _root = new(Read, 0, 0, RootPage.Get);
     private readonly Route _console = new(Open, 0, 0, ConsoleFiles.Get);
-    private readonly Route _ping = new(Open, 0, 0, static ctx => Answer.Bytes(ctx.Http, 200, "text/html", "OK"u8.ToArray()));
+    private readonly Route _ping = new(Open, 0, 0, static ctx => HttpResponses.Bytes(ctx.Http, 200, "text/html", "OK"u8.ToArray()));
     private readonly Route _stats = new(Read, 0, 0, ctx => StatsEndpoint.Get(ctx, window));
     private readonly Route _metrics = new(Read, 0, 0, MetricsEndpoint.Get);
 
@@ -25,10 +25,10 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _keys = new(ReadOrPost, 1, 0, static ctx =>
         ctx.IsMethod("POST") ? WriteEndpoints.Create(ctx) : ListEndpoints.Keys(ctx));
 
-    private readonly Route _object = new(AnyObject, 1, 3, ObjectOf) { IsAboutKey = true };
+    private readonly Route _object = new(AnyObject, 1, 3, ObjectOf) { AccessesKeys = true };
     private readonly Route _counter = new(ReadOrPost, 1, 3, static ctx =>
         ctx.IsMethod("POST") ? CounterEndpoint.Add(ctx) : CounterEndpoint.Get(ctx))
-    { IsAboutKey = true };
+    { AccessesKeys = true };
 
     private readonly Route _dataType = new(new((Right.Read, "GET, HEAD"), (Right.Write, "POST, DELETE")), 1, 3, static ctx => ctx.Request.Method switch
     {
@@ -36,13 +36,13 @@ internal sealed class Routes(MinuteWindow window)
         "DELETE" => DataTypeEndpoint.Delete(ctx),
         _ => DataTypeEndpoint.Get(ctx),
     })
-    { IsAboutKey = true };
+    { AccessesKeys = true };
 
-    private readonly Route _index = new(Read, 1, 0, IndexEndpoint.Get) { IsAboutKey = true };
+    private readonly Route _index = new(Read, 1, 0, IndexEndpoint.Get) { AccessesKeys = true };
 
     private readonly Route _owners = new(Read, 1, 3, Preflist.Get);
 
-    private readonly Route _newDataType = new(new((Right.Write, "POST")), 1, 0, DataTypeEndpoint.Create) { IsAboutKey = true };
+    private readonly Route _newDataType = new(new((Right.Write, "POST")), 1, 0, DataTypeEndpoint.Create) { AccessesKeys = true };
 
     private readonly Route _props = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT, DELETE")), 1, 0, static ctx => ctx.Request.Method switch
     {
@@ -53,14 +53,14 @@ internal sealed class Routes(MinuteWindow window)
 
     private readonly Route _typeProps = new(ReadOrSet, 0, 0, TypeEndpoints.Properties);
 
-    private readonly Route _oldBucket = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT"), (Right.Write, "POST")), 1, 0, static ctx => ctx.Request.Method switch
+    private readonly Route _legacyBucket = new(new((Right.Read, "GET, HEAD"), (Right.Administer, "PUT"), (Right.Write, "POST")), 1, 0, static ctx => ctx.Request.Method switch
     {
         "PUT" => PropertiesEndpoint.Put(ctx),
         "POST" => WriteEndpoints.Create(ctx),
-        _ => ListEndpoints.OldBucket(ctx),
+        _ => ListEndpoints.LegacyBucket(ctx),
     });
 
-    private readonly Route _oldObject = new(AnyObject, 1, 2, ObjectOf) { IsAboutKey = true };
+    private readonly Route _legacyObject = new(AnyObject, 1, 2, ObjectOf) { AccessesKeys = true };
 
     private readonly Route _cluster = new(Read, 0, 0, AdminEndpoints.Cluster);
     private readonly Route _ring = new(Read, 0, 0, AdminEndpoints.Ring);
@@ -68,8 +68,8 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _repair = new(ReadOrAdminister, 0, 0, static ctx => AdminEndpoints.Repair(ctx));
     private readonly Route _backup = new(ReadOrAdminister, 0, 0, BackupEndpoint.Run);
     private readonly Route _image = new(Administer, 0, 0, ImageEndpoint.Read);
-    private readonly Route _readVersions = new(new((Right.Read, "POST")), 0, 0, VersionsEndpoint.Read) { IsAboutKey = true };
-    private readonly Route _mergeVersions = new(Administer, 0, 0, VersionsEndpoint.Merge) { IsAboutKey = true };
+    private readonly Route _readVersions = new(new((Right.Read, "POST")), 0, 0, VersionsEndpoint.Read) { AccessesKeys = true };
+    private readonly Route _mergeVersions = new(Administer, 0, 0, VersionsEndpoint.Merge) { AccessesKeys = true };
     private readonly Route _settings = new(ReadOrSet, 0, 0, SettingsEndpoint.Run);
     private readonly Route _types = new(Read, 0, 0, TypeEndpoints.List);
     private readonly Route _typeChange = new(Administer, 0, 0, TypeEndpoints.Change);
@@ -105,9 +105,9 @@ internal sealed class Routes(MinuteWindow window)
         ["buckets", _, "index", _] or ["buckets", _, "index", _, _] or ["buckets", _, "index", _, _, _] => _index,
         ["buckets", _, "props"] => _props,
         ["types", _, "props"] => _typeProps,
-        ["riak", _] => _oldBucket,
-        ["riak", _, ""] => _oldBucketWithSlash,
-        ["riak", _, _] => _oldObject,
+        ["riak", _] => _legacyBucket,
+        ["riak", _, ""] => _legacyBucketWithSlash,
+        ["riak", _, _] => _legacyObject,
         ["admin", "cluster"] => _cluster,
         ["admin", "cluster", "join" or "leave" or "remove" or "replace" or "weight"] => _change,
         ["admin", "cluster", "clear"] => _clear,
@@ -132,7 +132,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "local", _, _] => _local,
         ["admin", "inspect", _, _] => _inspect,
         ["ping" or "stats" or "metrics", ""] or ["buckets", _, "props", ""] or ["types", _, "props", ""] => Find(segments[..^1]),
-        _ => NotHere.Find(segments),
+        _ => UnsupportedRoutes.Find(segments),
     };
 
     // As in Riak, GET /buckets/b/keys/ lists keys and POST generates one. PUT and DELETE fail with an empty-key error.
@@ -143,16 +143,16 @@ internal sealed class Routes(MinuteWindow window)
         _ => KeyIsEmpty(ctx),
     });
 
-    private readonly Route _oldBucketWithSlash = new(AnyObject, 1, 0, static ctx => ctx.Request.Method switch
+    private readonly Route _legacyBucketWithSlash = new(AnyObject, 1, 0, static ctx => ctx.Request.Method switch
     {
-        "GET" or "HEAD" => ListEndpoints.OldBucket(ctx),
+        "GET" or "HEAD" => ListEndpoints.LegacyBucket(ctx),
         "POST" => WriteEndpoints.Create(ctx),
         _ => KeyIsEmpty(ctx),
     });
 
-    private static Task KeyIsEmpty(Exchange ctx) => Answer.Text(ctx, 400, "The key is empty; a key has 1 to 4096 bytes.");
+    private static Task KeyIsEmpty(HttpRequestContext ctx) => HttpResponses.Text(ctx, 400, "The key is empty; a key has 1 to 4096 bytes.");
 
-    private static Task ObjectOf(Exchange ctx) => ctx.Request.Method switch
+    private static Task ObjectOf(HttpRequestContext ctx) => ctx.Request.Method switch
     {
         "PUT" or "POST" => WriteEndpoints.Put(ctx),
         "DELETE" => WriteEndpoints.Delete(ctx),
@@ -162,18 +162,18 @@ internal sealed class Routes(MinuteWindow window)
 
 /// <summary>A route: its methods, path parameters and handler.</summary>
 /// <param name="Methods">The allowed methods and their required permissions.</param>
-/// <param name="BucketAt">The index of the bucket segment; 0 for none.</param>
-/// <param name="KeyAt">The index of the key segment; 0 for none.</param>
+/// <param name="BucketSegment">The index of the bucket segment; 0 for none.</param>
+/// <param name="KeySegment">The index of the key segment; 0 for none.</param>
 /// <param name="Run">The request handler.</param>
-internal sealed record Route(Methods Methods, int BucketAt, int KeyAt, Func<Exchange, Task> Run)
+internal sealed record Route(RouteMethods Methods, int BucketSegment, int KeySegment, Func<HttpRequestContext, Task> Run)
 {
     /// <summary>Whether the route accesses keys and is subject to load shedding. Administration never is.</summary>
-    public bool IsAboutKey { get; init; }
+    public bool AccessesKeys { get; init; }
 }
 
 /// <summary>The HTTP methods that a route allows, each with its required permission.</summary>
 /// <param name="groups">Comma-separated method names, grouped by permission.</param>
-internal sealed class Methods(params (Right Needs, string Names)[] groups)
+internal sealed class RouteMethods(params (Right Needs, string Names)[] groups)
 {
     private readonly (string Name, Right Needs)[] _all =
         [.. groups.SelectMany(static group => group.Names.Split(", ").Select(name => (name, group.Needs)))];
@@ -182,7 +182,7 @@ internal sealed class Methods(params (Right Needs, string Names)[] groups)
     public string Allow { get; } = string.Join(", ", groups.Select(static group => group.Names));
 
     /// <summary>Returns the permission that a method requires, or null if the method is not allowed.</summary>
-    public Right? Needs(string method)
+    public Right? RequiredRight(string method)
     {
         foreach (var (name, needs) in _all)
             if (name == method) return needs;
@@ -191,7 +191,7 @@ internal sealed class Methods(params (Right Needs, string Names)[] groups)
 }
 
 /// <summary>The context of one HTTP request, with its bucket and key decoded and validated.</summary>
-internal sealed class Exchange(HttpContext http, INodePort node, HttpOptions options, RequestTarget target)
+internal sealed class HttpRequestContext(HttpContext http, INodePort node, HttpOptions options, RequestTarget target)
 {
     public HttpContext Http { get; } = http;
 
@@ -221,31 +221,31 @@ internal sealed class Exchange(HttpContext http, INodePort node, HttpOptions opt
     public CancellationToken Aborted => Http.RequestAborted;
 
     /// <summary>Whether the path uses the legacy form, /riak/bucket/key.</summary>
-    public bool IsOldForm => Target.Segments is ["riak", ..];
+    public bool IsLegacyPath => Target.Segments is ["riak", ..];
 
     public bool IsMethod(string method) => string.Equals(Request.Method, method, StringComparison.Ordinal);
 
     /// <summary>Returns a bucket's path in the request's URL style. As in Riak, the type is omitted.</summary>
-    public string BucketPath(string bucket) => (IsOldForm ? "/riak/" : "/buckets/") + Encode(TypedBucket.BucketOf(bucket));
+    public string BucketPath(string bucket) => (IsLegacyPath ? "/riak/" : "/buckets/") + Encode(TypedBucket.BucketOf(bucket));
 
     /// <summary>Returns a key's path in the request's URL style; the resource is "keys" or "datatypes".</summary>
     public string KeyPath(Key key, string resource = "keys") =>
         (Target.Type is null && Type == TypedBucket.Default ? "" : "/types/" + Encode(Type))
-        + BucketPath(key.Bucket) + (IsOldForm ? "/" : $"/{resource}/") + Percent.Encode(key.Name);
+        + BucketPath(key.Bucket) + (IsLegacyPath ? "/" : $"/{resource}/") + PercentEncoding.Encode(key.Name);
 
-    private static string Encode(string text) => Percent.Encode(System.Text.Encoding.UTF8.GetBytes(text));
+    private static string Encode(string text) => PercentEncoding.Encode(System.Text.Encoding.UTF8.GetBytes(text));
 }
 
 /// <summary>Routes that return a specific error for unsupported Riak features and unescaped slashes.</summary>
-internal static class NotHere
+internal static class UnsupportedRoutes
 {
-    private static readonly Methods Any = new((Right.Read, "HEAD, GET, POST, PUT, DELETE"));
+    private static readonly RouteMethods Any = new((Right.Read, "HEAD, GET, POST, PUT, DELETE"));
 
     private static readonly Route MapReduce = NotImplemented("MapReduce is not supported; read or list the keys and compute in the client.");
     private static readonly Route Search = NotImplemented("Search is not supported.");
     private static readonly Route LinkWalks = NotImplemented("Link walking is not supported; links are stored and returned, so follow them in the client.");
 
-    private static readonly Route SlashInKey = new(Any, 0, 0, static ctx => Answer.Text(
+    private static readonly Route SlashInKey = new(Any, 0, 0, static ctx => HttpResponses.Text(
         ctx, 404, "There is nothing at this path. A slash in a bucket, a key or a term is written %2F."));
 
     /// <summary>Returns the error route for a path, or null if Riak has no such path either.</summary>
@@ -264,14 +264,14 @@ internal static class NotHere
     private static bool IsStep(string segment) => segment.Count(static c => c == ',') == 2;
 
     private static Route NotImplemented(string message) =>
-        new(Any, 0, 0, ctx => Answer.Text(ctx, StatusCodes.Status501NotImplemented, message));
+        new(Any, 0, 0, ctx => HttpResponses.Text(ctx, StatusCodes.Status501NotImplemented, message));
 }
 
 /// <summary>Rejects requests whose headers name a different node or cluster, before they have any effect.</summary>
 /// <remarks>
 /// An address can lead to an unintended node: through another machine's loopback address, a proxy or a stale DNS name.
 /// </remarks>
-internal static class MeantFor
+internal static class TargetNodeCheck
 {
     /// <summary>The header that names the intended node, or in a rejection the responding node.</summary>
     public const string Node = "X-Dynamo-Node";
@@ -280,7 +280,7 @@ internal static class MeantFor
     public const string Cluster = "X-Dynamo-Cluster";
 
     /// <summary>Returns an error message if the request is misdirected, or "".</summary>
-    public static string Refuse(IHeaderDictionary headers, INodePort localNode)
+    public static string Check(IHeaderDictionary headers, INodePort localNode)
     {
         if (headers.TryGetValue(Node, out var node) && node.ToString().Trim() is { Length: > 0 } name && name != localNode.Self.Name)
             return $"This is {localNode.Self}, and the request is meant for {Printable(name)}. Nothing was done.";
@@ -292,7 +292,7 @@ internal static class MeantFor
     public static Task Respond(HttpContext http, INodePort localNode, string message)
     {
         http.Response.Headers[Node] = localNode.Self.Name;
-        return Answer.Text(http, 421, message);
+        return HttpResponses.Text(http, 421, message);
     }
 
     private static string Printable(string name) => name.Length <= 64 ? name : "another node";

@@ -139,7 +139,7 @@ internal sealed class CertificateFile : IDisposable
     /// <param name="now">The time that the certificate must be valid at; null for any.</param>
     /// <param name="error">Such as "cannot be read: …", without a full stop.</param>
     public static CertificateFile? Read(string file, string password, DateTimeOffset? now, out string error) =>
-        RenewedFile<CertificateFile>.Open(file, (byte[] saved, out string why) => Read(saved, password, now, out why), out error)?.Now;
+        ReloadableFile<CertificateFile>.Open(file, (byte[] saved, out string why) => Read(saved, password, now, out why), out error)?.Current;
 
     /// <summary>Parses the content of a file.</summary>
     /// <inheritdoc cref="Read(string, string, DateTimeOffset?, out string)"/>
@@ -198,7 +198,7 @@ internal sealed record CertificateOptions
     public const string CommonName = "dynamo-node";
 
     /// <summary>The maximum validity in days, about the longest that browsers and systems accept.</summary>
-    public const int MostDays = 825;
+    public const int MaxDays = 825;
 
     /// <summary>The output directory.</summary>
     public required string Folder { get; init; }
@@ -224,7 +224,7 @@ internal sealed record CertificateOptions
         List<string> errors = [];
         if (Name.Length is 0 or > 64 || Name.StartsWith('.') || Name == "ca" || Name.Any(static c => !(char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')))
             errors.Add($"--name is '{Name}'; it must be 1 to 64 letters, digits, '-', '_' or '.', and not 'ca'.");
-        if (Days is < 1 or > MostDays) errors.Add($"--days is {Days}; it must be 1 to {MostDays}.");
+        if (Days is < 1 or > MaxDays) errors.Add($"--days is {Days}; it must be 1 to {MaxDays}.");
         foreach (var host in Hosts)
             if (!IPAddress.TryParse(host, out _) && Uri.CheckHostName(host) != UriHostNameType.Dns)
                 errors.Add($"'{host}' is not a host name or an IP address.");

@@ -47,7 +47,7 @@ internal sealed class CausalModel
     /// Returns the version that an acknowledged write created, according to the context that it returned: several if
     /// its tombstone cannot be distinguished from others, and none if it was never durable.
     /// </summary>
-    public IReadOnlyList<VersionSeen> Own(Operation write) => write.Kind == OperationKind.Put
+    public IReadOnlyList<VersionSeen> VersionsCreatedBy(Operation write) => write.Kind == OperationKind.Put
         ? [.. (_versionsByPut.GetValueOrDefault(write.Id) ?? []).Where(version => write.Returned?.Covers(version.Dot) == true)]
         : _tombstonesByDelete.GetValueOrDefault(write) ?? [];
 
@@ -77,13 +77,13 @@ internal sealed class CausalModel
     /// Returns whether a reader may have seen a version's tombstone in a buffer before it was durable.
     /// </summary>
     public bool MayBeDeletedInBuffers(VersionSeen version, Operation reader) => _key.IsBuffered && _key.Operations.Exists(delete =>
-        delete.Kind == OperationKind.Delete && delete.Given.Covers(version.Dot) && !(delete.Began > reader.Ended) && Own(delete).Count == 0);
+        delete.Kind == OperationKind.Delete && delete.Given.Covers(version.Dot) && !(delete.Began > reader.Ended) && VersionsCreatedBy(delete).Count == 0);
 
     // The context that a blind delete returns covers only what the delete read, and its own tombstone.
     private bool MayReplace(Operation write, VersionSeen version) => write.Kind switch
     {
         OperationKind.Get => false,
-        OperationKind.BlindDelete => write.Returned?.Covers(version.Dot) == true && !Own(write).Contains(version),
+        OperationKind.BlindDelete => write.Returned?.Covers(version.Dot) == true && !VersionsCreatedBy(write).Contains(version),
         _ => write.Given.Covers(version.Dot),
     };
 
@@ -185,14 +185,14 @@ internal sealed class ClientsView
         foreach (var last in key.Operations)
         {
             if (last is not { AtTheEnd: true, Outcome: Found or NotFound }) continue;
-            AtTheEnd ??= [];
-            foreach (var shown in last.Shown) AtTheEnd.Add(Operation.IdOf(shown.Value));
+            FinalPuts ??= [];
+            foreach (var shown in last.Shown) FinalPuts.Add(Operation.IdOf(shown.Value));
             _lastClock = Math.Max(_lastClock, last.FastestClock);
         }
     }
 
     /// <summary>The ids of the puts whose values are visible after healing, or null if the final read failed.</summary>
-    public SortedSet<int>? AtTheEnd { get; }
+    public SortedSet<int>? FinalPuts { get; }
 
     /// <summary>Returns the puts whose values a client had read or written when it received this context.</summary>
     public IReadOnlyCollection<int> Seen(ReadOnlyMemory<byte> context) =>
@@ -200,7 +200,7 @@ internal sealed class ClientsView
 
     /// <summary>Returns whether a copy of a write must have survived the faults, if it was ever stored.</summary>
     /// <remarks>With write buffers, a write that no disk acknowledged may be lost at any time.</remarks>
-    public bool IsKept(Operation write) =>
+    public bool MustSurviveFaults(Operation write) =>
         _key.KeepsWhat(write.IsAcknowledgedWrite ? write.Needed : _key.IsBuffered ? 0 : 1, write.Began);
 
     /// <summary>Returns the puts whose values may be absent at the end: replaced, destroyed or expired.</summary>
@@ -214,9 +214,9 @@ internal sealed class ClientsView
             if (write.Kind is OperationKind.Get or OperationKind.Increment) continue;
             if (write.Kind == OperationKind.Put)
             {
-                if (!IsKept(write) || HasExpired(write)) gone.Add(write.Id);
+                if (!MustSurviveFaults(write) || HasExpired(write)) gone.Add(write.Id);
                 // A put that is neither present nor accounted for never took effect, so it replaced nothing.
-                if (AtTheEnd?.Contains(write.Id) != true && !gone.Contains(write.Id)) continue;
+                if (FinalPuts?.Contains(write.Id) != true && !gone.Contains(write.Id)) continue;
             }
 
             gone.UnionWith(Seen(write.GivenToken));

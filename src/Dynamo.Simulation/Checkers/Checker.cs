@@ -64,7 +64,7 @@ public sealed class Verdict
 
 /// <summary>Decodes how often each increment was applied from a counter's value.</summary>
 /// <remarks>Successive increments are ±1, ±8, ±64 and so on, so each has its own base-8 digit.</remarks>
-internal static class Digits
+internal static class IncrementDigits
 {
     /// <summary>Returns the increment that follows <paramref name="before"/> earlier ones.</summary>
     public static long Next(int before, bool down) => (down ? -1 : 1) * (1L << (3 * before));

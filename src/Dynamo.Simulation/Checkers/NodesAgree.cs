@@ -58,7 +58,7 @@ public sealed class ReplicasConverge : Checker
         }
     }
 
-    private static string Describe(Record? record) => record is null ? "damaged" : Story.Of(record);
+    private static string Describe(Record? record) => record is null ? "damaged" : TraceFormatter.Of(record);
 }
 
 /// <summary>
@@ -208,7 +208,7 @@ public sealed class ContextsCoverWhatWasRead : Checker
                 if (operation.Returned is not { } returned) continue;
                 List<VersionSeen> covered = [.. key.Versions.Where(version => returned.Covers(version.Dot))];
                 CheckShown(operation, returned, verdict);
-                if (operation.Kind == OperationKind.BlindDelete && key.IsBuffered && model.Own(operation).Count == 0) continue;
+                if (operation.Kind == OperationKind.BlindDelete && key.IsBuffered && model.VersionsCreatedBy(operation).Count == 0) continue;
                 if (operation.Kind == OperationKind.Get || operation.ReturnsBody)
                     CheckRead(operation, covered, model, key.LastWriteWins, verdict);
                 else if (operation.Kind != OperationKind.BlindDelete)
@@ -241,7 +241,7 @@ public sealed class ContextsCoverWhatWasRead : Checker
 
     private void CheckWritten(Operation operation, List<VersionSeen> covered, CausalModel model, Verdict verdict)
     {
-        var own = model.Own(operation);
+        var own = model.VersionsCreatedBy(operation);
         foreach (var version in covered)
         {
             if (own.Contains(version) || operation.Given.Covers(version.Dot)) continue;
@@ -363,12 +363,12 @@ public sealed class WhatStaysIsFound : Checker
         }
 
         foreach (var data in history.DataTypes)
-            foreach (var asked in data.Asked)
+            foreach (var asked in data.ElementQueries)
             {
                 if (asked.Outcome is not NotFound { IsWithoutOwners: false }) continue;
                 var row = history.Of(data.Key.At(asked.Path));
                 if (data.Operations.Find(add => add.IsAcknowledged && add.Ended < asked.Began && Overlap(add.Owners, asked.Replicas)
-                    && add.Steps.Any(step => step.Path == asked.Path) && row.KeepsWhat(add.Needed, add.Began, asked.Ended)) is { } there
+                    && add.Steps.Any(step => step.Path == asked.Path) && row.KeepsWhat(add.RequiredCopies, add.Began, asked.Ended)) is { } there
                     && !data.Operations.Exists(static o => o.Steps.Any(static step => step.IsRemove)))
                     verdict.Add(this, $"At {asked.Began / 1e6:F6} {asked.Path} was reported missing, though {there} had stored it at {there.Owners} owners.");
             }

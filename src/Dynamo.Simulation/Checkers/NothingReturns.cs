@@ -21,7 +21,7 @@ public sealed class NothingIsResurrected : Checker
             var present = key.Versions.Where(model.IsPresent).ToList();
             foreach (var write in key.Operations)
             {
-                if (!write.IsAcknowledgedWrite || model.Own(write) is not [{ WasDestroyed: false } own]) continue;
+                if (!write.IsAcknowledgedWrite || model.VersionsCreatedBy(write) is not [{ WasDestroyed: false } own]) continue;
                 if (history.IsBuffered && !own.WasDurable) continue;
                 foreach (var version in present)
                 {
@@ -54,10 +54,10 @@ public sealed class ReplacedValuesStayAway : Checker
                     is { Value: > 1 } twice)
                     verdict.Add(this, $"{operation} was shown the value of put {twice.Key} {twice.Value} times.");
             var view = new ClientsView(key);
-            if (view.AtTheEnd is not { } end) continue;
+            if (view.FinalPuts is not { } end) continue;
             foreach (var write in key.Operations)
             {
-                if (!write.IsAcknowledgedWrite || write.GivenToken.IsEmpty || !view.IsKept(write)) continue;
+                if (!write.IsAcknowledgedWrite || write.GivenToken.IsEmpty || !view.MustSurviveFaults(write)) continue;
                 foreach (var seen in view.Seen(write.GivenToken).Where(end.Contains))
                 {
                     verdict.Resurrected++;
@@ -83,7 +83,7 @@ public sealed class RemovedPlacesStayAway : Checker
     {
         foreach (var data in history.DataTypes)
         {
-            if (data.AtTheEnd is not { } end) continue;
+            if (data.FinalValue is not { } end) continue;
             var steps = data.Operations.SelectMany(static o => o.Steps.Select(step => (Operation: o, Step: step))).ToList();
             var removes = steps.FindAll(static s => s.Step.IsRemove);
             foreach (var puts in steps.Where(static s => !s.Step.IsRemove).GroupBy(static s => s.Step.Path))
@@ -91,8 +91,8 @@ public sealed class RemovedPlacesStayAway : Checker
                 if (puts.Count() > 1) continue;
                 var (put, step) = puts.Single();
                 var row = history.Of(data.Key.At(step.Path));
-                bool IsKept(DataOperation update) => update.IsAcknowledged && row.KeepsWhat(update.Needed, update.Began);
-                var isThere = end.Places.ContainsKey(step.Path);
+                bool IsKept(DataOperation update) => update.IsAcknowledged && row.KeepsWhat(update.RequiredCopies, update.Began);
+                var isThere = end.Entries.ContainsKey(step.Path);
                 var removers = removes.FindAll(r => step.Path.Bytes.StartsWith(r.Step.Path.Bytes)).ConvertAll(static r => r.Operation);
                 if (!isThere && removers.Count == 0 && IsKept(put))
                 {
@@ -100,7 +100,7 @@ public sealed class RemovedPlacesStayAway : Checker
                     verdict.Add(this, $"{put} wrote {step} at {step.Path} of {data.Key.ToPlain()}, which is gone but was never removed.");
                 }
 
-                if (!isThere || removers.Find(r => r != put && r.Given?.Places.ContainsKey(step.Path) == true && IsKept(r))
+                if (!isThere || removers.Find(r => r != put && r.Given?.Entries.ContainsKey(step.Path) == true && IsKept(r))
                     is not { } remover) continue;
                 verdict.Resurrected++;
                 verdict.Add(this, $"{step.Path} of {data.Key.ToPlain()} is there, though {remover} had seen and removed it.");

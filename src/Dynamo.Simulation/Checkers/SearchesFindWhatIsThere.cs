@@ -69,7 +69,7 @@ public sealed class SearchesFindWhatIsThere : Checker
 
     private static bool MustBeFound(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
     {
-        if (search.AtTheEnd && view.AtTheEnd is { } end) return end.Contains(put.Id) && put.Ttl is null;
+        if (search.AtTheEnd && view.FinalPuts is { } end) return end.Contains(put.Id) && put.Ttl is null;
         if (!put.IsAcknowledgedWrite || !(put.Ended < search.Began) || !IsVisibleTo(search, put) || !key.KeepsWhat(put.Needed, put.Began, search.Ended)) return false;
         if (put.Ttl is { } ttl && put.SlowestClock + Microseconds(ttl) <= search.FastestClock) return false;
         return !key.Operations.Exists(write => write != put && write.Began < search.Ended && IsWrite(write)
@@ -79,7 +79,7 @@ public sealed class SearchesFindWhatIsThere : Checker
     private static bool MayBeFound(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
     {
         if (put.Began > search.Ended || LatestExpiryOf(put) <= search.SlowestClock) return false;
-        if (search.AtTheEnd && view.AtTheEnd is { } end) return end.Contains(put.Id) || put.Ttl is not null;
+        if (search.AtTheEnd && view.FinalPuts is { } end) return end.Contains(put.Id) || put.Ttl is not null;
         return !key.Operations.Exists(write => write != put && write.IsAcknowledgedWrite && write.Ended < search.Began
             && IsVisibleTo(search, write) && key.KeepsWhat(write.Needed, write.Began, search.Ended)
             && (key.LastWriteWins ? ClientsView.IsSurelyLater(write, put) && put.Ended is not null : view.Seen(write.GivenToken).Contains(put.Id)));

@@ -15,7 +15,7 @@ namespace Dynamo.Simulation;
 /// faults, if a remove (or its read) began after every write to the entry had ended.</item>
 /// </list>
 /// An add attempted at two nodes counts as two adds. No counter increment may be applied twice (see
-/// <see cref="Digits"/>). Entries with a version destroyed by faults are exempt, as are buffered updates with DW = 0.
+/// <see cref="IncrementDigits"/>). Entries with a version destroyed by faults are exempt, as are buffered updates with DW = 0.
 /// </remarks>
 public sealed class SetsAndMapsMerge : Checker
 {
@@ -30,7 +30,7 @@ public sealed class SetsAndMapsMerge : Checker
             var changes = data.Operations.SelectMany(static o => o.Steps.Select(step => new Change(o, step)))
                 .ToLookup(static change => change.Step.Path);
             foreach (var operation in data.Operations) CheckShown(data.Key, operation, changes, verdict);
-            if (data.AtTheEnd is not { } end) continue;
+            if (data.FinalValue is not { } end) continue;
             List<Change> removes = [.. changes.SelectMany(static all => all)
                 .Where(static change => change.Step.IsRemove)];
             foreach (var all in changes)
@@ -46,9 +46,9 @@ public sealed class SetsAndMapsMerge : Checker
         }
     }
 
-    private void CheckLost(RunHistory history, Entry entry, DataSeen end, Verdict verdict)
+    private void CheckLost(RunHistory history, Entry entry, ObservedData end, Verdict verdict)
     {
-        var isThere = end.Places.TryGetValue(entry.Path, out var shown);
+        var isThere = end.Entries.TryGetValue(entry.Path, out var shown);
         var times = entry.Path.Kind == DataKind.Counter ? CountsOf(shown, entry.Puts).Times : null;
         for (var i = 0; i < entry.Puts.Count; i++)
         {
@@ -60,11 +60,11 @@ public sealed class SetsAndMapsMerge : Checker
         }
     }
 
-    private void CheckResurrected(RunHistory history, Entry entry, DataSeen end, Verdict verdict)
+    private void CheckResurrected(RunHistory history, Entry entry, ObservedData end, Verdict verdict)
     {
         // The end of a write is known only if at least two of the three replicas acknowledged it.
         var lastPut = entry.Puts.Count > 0
-            && entry.Puts.TrueForAll(static p => p.Operation is { IsAcknowledged: true, Needed: > 1 })
+            && entry.Puts.TrueForAll(static p => p.Operation is { IsAcknowledged: true, RequiredCopies: > 1 })
             ? entry.Puts.Max(static p => p.Operation.Ended!.Value)
             : long.MaxValue;
         var live = history.Of(entry.Key.At(entry.Path))
@@ -75,7 +75,7 @@ public sealed class SetsAndMapsMerge : Checker
             var seen = remove.Given?.Versions(entry.Path);
             var isCovered = live.Any(version => seen?.Covers(version.Dot) == true);
             var isLast = history.IsCalm && (remove.Given?.From ?? remove.Began) > lastPut;
-            if (!isCovered && !(isLast && end.Places.ContainsKey(entry.Path))) continue;
+            if (!isCovered && !(isLast && end.Entries.ContainsKey(entry.Path))) continue;
             verdict.Resurrected++;
             verdict.Add(this, $"{entry} is there, though {remove} had seen and removed it.");
         }
@@ -85,7 +85,7 @@ public sealed class SetsAndMapsMerge : Checker
     private void CheckShown(Key key, DataOperation operation, ILookup<DataPath, Change> changes, Verdict verdict)
     {
         if (operation.Returned is not { } shown) return;
-        foreach (var (path, text) in shown.Places)
+        foreach (var (path, text) in shown.Entries)
         {
             var entry = new Entry(
                 key, path, [.. changes[path].Where(c => !c.Step.IsRemove && c.Operation.Began <= operation.Ended)], []);
@@ -109,7 +109,7 @@ public sealed class SetsAndMapsMerge : Checker
     }
 
     private static bool IsDurablyAcknowledged(RunHistory history, DataOperation update) =>
-        update.IsAcknowledged && !(history.IsBuffered && update.Needed == 0);
+        update.IsAcknowledged && !(history.IsBuffered && update.RequiredCopies == 0);
 
     // The latest start time of a write to the entry that this remove may have observed.
     private static long LatestSeen(DataOperation remove, DataPath entry) =>
@@ -117,7 +117,7 @@ public sealed class SetsAndMapsMerge : Checker
         : given.Versions(entry).IsEmpty ? long.MinValue
         : given.Until;
 
-    private static (int[] Times, Int128 Left) CountsOf(string? shown, List<Change> increments) => Digits.Read(
+    private static (int[] Times, Int128 Left) CountsOf(string? shown, List<Change> increments) => IncrementDigits.Read(
         shown is null ? 0 : Int128.Parse(shown, CultureInfo.InvariantCulture),
         increments.ConvertAll(static change => change.Step.Delta));
 

@@ -26,7 +26,7 @@ public sealed class AcknowledgedWritesSurvive : Checker
             foreach (var write in key.Operations)
             {
                 if (!write.IsAcknowledgedWrite) continue;
-                var own = model.Own(write);
+                var own = model.VersionsCreatedBy(write);
                 if (own.Any(model.Survives)) continue;
                 if (own.Count == 0 && key.LastWriteWins && write.DurableAt > 0) continue;
                 if (history.IsBuffered && write.Needed == 0 && !own.Any(static version => version.WasDurable)) continue;
@@ -77,7 +77,7 @@ public sealed class AcknowledgedValuesStay : Checker
         foreach (var key in history.Keys)
         {
             var view = new ClientsView(key);
-            if (view.AtTheEnd is not { } end) continue;
+            if (view.FinalPuts is not { } end) continue;
             var mayBeGone = view.MayBeGone();
             foreach (var put in key.Operations)
             {
@@ -107,8 +107,8 @@ public sealed class LatestWriteWins : Checker
             var view = new ClientsView(key);
             foreach (var put in key.Operations)
             {
-                if (put.Kind != OperationKind.Put || view.AtTheEnd?.Contains(put.Id) != true) continue;
-                if (key.Operations.Find(write => write.IsAcknowledgedWrite && ClientsView.IsSurelyLater(write, put) && view.IsKept(write))
+                if (put.Kind != OperationKind.Put || view.FinalPuts?.Contains(put.Id) != true) continue;
+                if (key.Operations.Find(write => write.IsAcknowledgedWrite && ClientsView.IsSurelyLater(write, put) && view.MustSurviveFaults(write))
                     is not { } later) continue;
                 verdict.Resurrected++;
                 verdict.Add(this, $"The value of {put} is there, though {later} came after it.");
@@ -194,7 +194,7 @@ public sealed class CountersCountOnce : Checker
         bool isBuffered = false)
     {
         var value = Counter.ValueOf(siblings) ?? 0;
-        var (counted, rest) = Digits.Read(value, [.. increments.Select(static o => o.Delta)]);
+        var (counted, rest) = IncrementDigits.Read(value, [.. increments.Select(static o => o.Delta)]);
         foreach (var (increment, times) in increments.Zip(counted))
         {
             var min = isTheEnd && increment.Outcome is Stored && !(isBuffered && increment.Needed == 0) ? 1 : 0;

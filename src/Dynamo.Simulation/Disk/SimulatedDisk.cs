@@ -42,7 +42,7 @@ internal sealed class SimulatedDisk : INodeStore
     public int RowsInFlight => _waiting.Take(_inFlight).Sum(static write => write.Changes.Count);
 
     /// <summary>Whether any writes are not yet synced.</summary>
-    public bool HasWaiting => _waiting.Count > 0;
+    public bool HasQueuedWrites => _waiting.Count > 0;
 
     /// <inheritdoc/>
     public int Backlog => _waiting.Count - _inFlight;
@@ -59,7 +59,7 @@ internal sealed class SimulatedDisk : INodeStore
     public long FailedTransactions => _mutant?.OnFailures(_failures) ?? _failures;
 
     /// <summary>Whether syncs report success but leave the data in a volatile cache.</summary>
-    public bool Lies { get; set; }
+    public bool FakesSyncs { get; set; }
 
     /// <summary>Called before each read to decide whether it fails; null if reads never fail.</summary>
     public Func<bool>? ReadFails { get; set; }
@@ -99,7 +99,7 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var write in done)
         {
             foreach (var change in fails ? [] : write.Changes) Apply(change);
-            var followsFailure = write.Asked.Count == 0 && write.Failures != _failures;
+            var followsFailure = write.Requested.Count == 0 && write.Failures != _failures;
             ended.Add((write, fails || followsFailure ? new WriteResult("The disk failed.") : WriteResult.Durable));
         }
 
@@ -120,7 +120,7 @@ internal sealed class SimulatedDisk : INodeStore
 
     private void Apply(StoreChange change)
     {
-        if (Lies) _cached.Add((change, _image.Before(change)));
+        if (FakesSyncs) _cached.Add((change, _image.Before(change)));
         _image.Apply(change);
     }
 
@@ -358,14 +358,14 @@ internal sealed class SimulatedDisk : INodeStore
             _cached.Clear();
         }
 
-        Lies = false;
+        FakesSyncs = false;
         return (reached, lost);
     }
 
     /// <summary>Replaces the disk with an empty one, and returns the rows that were lost.</summary>
     public List<(Key Key, VersionVector Clock, bool ByLie)> Wipe()
     {
-        List<(Key, VersionVector, bool)> lost = [.. _image.Knowledge().Select(static row => (row.Key, row.Clock, false))];
+        List<(Key, VersionVector, bool)> lost = [.. _image.RowClocks().Select(static row => (row.Key, row.Clock, false))];
         _image = new StoreImage();
         _corruptValues.Clear();
         _cached.Clear();
@@ -392,7 +392,7 @@ internal sealed class SimulatedDisk : INodeStore
     }
 
     /// <summary>Writes initial data to a new disk before its node starts.</summary>
-    public void Begin(IReadOnlyList<StoreChange> changes)
+    public void Initialize(IReadOnlyList<StoreChange> changes)
     {
         foreach (var change in changes) _image.Apply(change);
     }
@@ -449,8 +449,8 @@ internal sealed class SimulatedDisk : INodeStore
 
 /// <summary>A write that is not yet synced.</summary>
 /// <param name="Id">The id that the state machine assigned.</param>
-/// <param name="Asked">The changes that the state machine requested.</param>
+/// <param name="Requested">The changes that the state machine requested.</param>
 /// <param name="Changes">The changes actually written, which a mutant may have altered.</param>
 /// <param name="Failures">The number of failed syncs when the write was queued.</param>
 internal readonly record struct DiskWrite(
-    WriteId Id, IReadOnlyList<StoreChange> Asked, IReadOnlyList<StoreChange> Changes, int Failures);
+    WriteId Id, IReadOnlyList<StoreChange> Requested, IReadOnlyList<StoreChange> Changes, int Failures);

@@ -41,7 +41,7 @@ internal sealed class StoreImage
         _hints.TryGetValue(owner, out var rows) ? rows.KeysAfter(after) : [];
 
     /// <summary>Enumerates the key and vector clock of every record and hint, and the owner of each hint.</summary>
-    public IEnumerable<(Key Key, VersionVector Clock, NodeId HintFor)> Knowledge()
+    public IEnumerable<(Key Key, VersionVector Clock, NodeId HintFor)> RowClocks()
     {
         foreach (var rows in _records.Values)
             foreach (var key in rows.KeysAfter(null)) yield return (key, rows.Find(key)!.Record.Clock, default);

@@ -138,10 +138,10 @@ internal sealed class DataOperation
     public ImmutableArray<DataStep> Steps { get; init; } = [];
 
     /// <summary>The response whose context was sent with the request; null if there was none.</summary>
-    public DataSeen? Given { get; init; }
+    public ObservedData? Given { get; init; }
 
     /// <summary>How many nodes must hold an update durably before it is acknowledged.</summary>
-    public int Needed { get; init; }
+    public int RequiredCopies { get; init; }
 
     /// <inheritdoc cref="Operation.Owners"/>
     public int Owners { get; init; }
@@ -153,7 +153,7 @@ internal sealed class DataOperation
     public Outcome? Outcome { get; set; }
 
     /// <summary>The value and context in the response; null if it had none.</summary>
-    public DataSeen? Returned { get; set; }
+    public ObservedData? Returned { get; set; }
 
     public bool IsAcknowledged => !Steps.IsEmpty && Outcome is Stored;
 
@@ -179,30 +179,30 @@ internal sealed record DataHistory(Key Key)
     public List<DataOperation> Operations { get; } = [];
 
     /// <summary>The membership queries for single elements.</summary>
-    public List<ElementAsked> Asked { get; } = [];
+    public List<ElementQuery> ElementQueries { get; } = [];
 
     /// <summary>The value after all faults have healed; null if the final read failed.</summary>
-    public DataSeen? AtTheEnd { get; set; }
+    public ObservedData? FinalValue { get; set; }
 }
 
 /// <summary>A query for whether a set contains an element, with its R and its times in virtual microseconds.</summary>
-internal sealed record ElementAsked(DataPath Path, int Replicas, long Began, long Ended, Outcome? Outcome);
+internal sealed record ElementQuery(DataPath Path, int Replicas, long Began, long Ended, Outcome? Outcome);
 
 /// <summary>The value and context of a set or map in one response.</summary>
 /// <param name="From">In a run without faults, the response reflects every update that ended before this time.</param>
 /// <param name="Until">The response reflects no update that began after this time.</param>
 /// <param name="Token">The context as an opaque token.</param>
-/// <param name="Places">Every element, and every field with its value.</param>
+/// <param name="Entries">Every element, and every field with its value.</param>
 /// <param name="Versions">Returns the versions of an entry that the context covers.</param>
-internal sealed record DataSeen(
-    long From, long Until, ReadOnlyMemory<byte> Token, IReadOnlyDictionary<DataPath, string> Places,
+internal sealed record ObservedData(
+    long From, long Until, ReadOnlyMemory<byte> Token, IReadOnlyDictionary<DataPath, string> Entries,
     Func<DataPath, VersionVector> Versions)
 {
     /// <summary>The value of an enabled flag.</summary>
     public const string On = "on";
 
     /// <summary>Flattens a set or map into its elements and fields.</summary>
-    public static Dictionary<DataPath, string> PlacesOf(DataValue? root)
+    public static Dictionary<DataPath, string> EntriesOf(DataValue? root)
     {
         var places = new Dictionary<DataPath, string>();
         if (root is not null) List(root, DataPath.Root(root.Kind));

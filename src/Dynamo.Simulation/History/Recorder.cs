@@ -77,7 +77,7 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     }
 
     /// <summary>Records a queued write, noting removals and hints for keys that the node does not own.</summary>
-    public void Asked(SimulatedNode node, IReadOnlyList<StoreChange> changes, long now)
+    public void WriteQueued(SimulatedNode node, IReadOnlyList<StoreChange> changes, long now)
     {
         foreach (var change in changes)
         {
@@ -132,7 +132,7 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     }
 
     /// <summary>Records that a write was reported durable, which makes the node responsible for its hints.</summary>
-    public void Promised(NodeId node, IReadOnlyList<StoreChange> asked)
+    public void ReportedDurable(NodeId node, IReadOnlyList<StoreChange> asked)
     {
         foreach (var change in asked)
         {
@@ -169,7 +169,7 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
         if (lost.Count == 0) return;
         foreach (var (key, _, byLie) in lost) History.Of(key).CopiesLost.Add(new CopyLost(node, now, byLie));
         var left = new Dictionary<Key, List<VersionVector>>();
-        foreach (var (key, clock, hintFor) in disks.SelectMany(static disk => disk.Knowledge()))
+        foreach (var (key, clock, hintFor) in disks.SelectMany(static disk => disk.RowClocks()))
         {
             // A hint that its owner has acknowledged may be removed at any time, so it does not count as a copy.
             if (_everOwned.TryGetValue((hintFor, key), out var known) && known.Descends(clock)) continue;

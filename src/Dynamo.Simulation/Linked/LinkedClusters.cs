@@ -45,7 +45,7 @@ internal sealed class LinkedClusters
         {
             Environment = environment,
             NotLive = notLive,
-            Verdict = notLive is null ? run._workload.Judge() : new Verdict(),
+            Verdict = notLive is null ? run._workload.Verify() : new Verdict(),
             Acknowledged = run._workload.History.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = run.Both.Max(static side => side.Recorder.History.SiblingsSeen),
             HintsLeft = run.Both.Sum(static side => side.HintsLeft),
@@ -78,15 +78,15 @@ internal sealed class LinkedClusters
         _faultsHere.HealAll();
         _faultsThere.HealAll();
         _here.Run((10 * Second) + (long)_here.Environment.LongDelay.TotalMicroseconds);
-        if (!RunUntil(() => _faultsHere.ChangesAreOver && _faultsThere.ChangesAreOver && Both.All(static side => side.HasOneRing),
+        if (!RunUntil(() => _faultsHere.MembershipChangesDone && _faultsThere.MembershipChangesDone && Both.All(static side => side.HasOneRing),
                 () => Both.Sum(static side => side.TransfersLeft)))
             return $"A ring is not settled after everything healed: {_here.DescribeRings()} | {_there.DescribeRings()}.";
-        if (!RunUntil(() => Both.All(static side => side.HasCalmed), () => Both.Sum(static side => side.HintsLeft)))
+        if (!RunUntil(() => Both.All(static side => side.IsQuiescent), () => Both.Sum(static side => side.HintsLeft)))
             return $"{Both.Sum(static side => side.HintsLeft)} hints and {Both.Sum(static side => side.RequestsLeft)} requests are left after everything healed.";
         // The second pass lets the last delayed messages arrive when no tombstone is left to suppress them.
         for (var pass = 0; pass < 2; pass++)
         {
-            if (pass > 0) _here.Run(Simulator.LongestLateness);
+            if (pass > 0) _here.Run(Simulator.MaxDuplicateDelay);
             if (!RunUntil(() => _workload.Differing == 0 && _workload.Tombstones == 0, () => _workload.Differing + _workload.Tombstones))
                 return $"{_workload.Differing} keys differ and {_workload.Tombstones} tombstones are left after everything healed: {_workload.DescribeDifference()}";
         }
@@ -95,7 +95,7 @@ internal sealed class LinkedClusters
         return null;
     }
 
-    private static bool Link(Simulator side, Simulator with, string name, ulong number) => side.Askable is { Count: > 0 } nodes && side.Change(
+    private static bool Link(Simulator side, Simulator with, string name, ulong number) => side.ClientTargets is { Count: > 0 } nodes && side.Change(
         nodes[0], at => new MembershipChange.Link(new ClusterLink(name, with.ClusterId, number, ""), new ChangeOrigin(nodes[0].Name, "simulated", at)),
         force: false).Length == 0;
 
@@ -106,7 +106,7 @@ internal sealed class LinkedClusters
         var direction = _random.Below(3);
         if (direction != 1) _here.LinkCutUntil = until;
         if (direction != 2) _there.LinkCutUntil = until;
-        if (_here.Trace.Tells) _here.Trace.Tell(_here.Now, "", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
+        if (_here.Trace.Tells) _here.Trace.WriteLine(_here.Now, "", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
         ScheduleCut();
     });
 

@@ -12,7 +12,7 @@ internal sealed class LinkedWorkload
     private readonly Simulator _here, _there;
     private readonly Prng _random;
     private readonly List<Key> _keys = [];
-    private readonly List<(DataHistory History, UpdateDraw Updates)> _data = [];
+    private readonly List<(DataHistory History, DataUpdateGenerator Updates)> _data = [];
     private readonly Dictionary<Key, List<ReadOnlyMemory<byte>>> _contexts = [];
     private readonly List<string> _rejections = [];
     private int _begun, _inFlight, _increments;
@@ -35,7 +35,7 @@ internal sealed class LinkedWorkload
         {
             var data = new DataHistory(Key.OfData(TypedBucket.Default, "data", $"{kind}"));
             History.DataTypes.Add(data);
-            _data.Add((data, new UpdateDraw(_random, kind, isLarge: false)));
+            _data.Add((data, new DataUpdateGenerator(_random, kind, isLarge: false)));
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class LinkedWorkload
             foreach (var (data, _) in _data)
             {
                 var read = new DataOperation { Id = data.Operations.Count + 1, Client = "end", Began = side.Now };
-                Send(side, members[0], data, read, new GetRequest(data.Key, GetOptions.None), () => data.AtTheEnd = read.Returned);
+                Send(side, members[0], data, read, new GetRequest(data.Key, GetOptions.None), () => data.FinalValue = read.Returned);
             }
         }
 
@@ -91,7 +91,7 @@ internal sealed class LinkedWorkload
     }
 
     /// <summary>Runs the black-box checkers, and checks that both clusters return the same values.</summary>
-    public Verdict Judge()
+    public Verdict Verify()
     {
         foreach (var side in (Simulator[])[_here, _there])
             foreach (var history in side.Recorder.History.AllKeys)
@@ -121,7 +121,7 @@ internal sealed class LinkedWorkload
     {
         foreach (var key in AllKeys)
             if (Merged(key) is null or { IsDeleted: true })
-                return $"{key}: {string.Join(" | ", Held(key).Select(static held => $"{held.Owner} {Story.Of(held.Record)}"))}";
+                return $"{key}: {string.Join(" | ", Held(key).Select(static held => $"{held.Owner} {TraceFormatter.Of(held.Record)}"))}";
         return "";
     }
 
@@ -129,7 +129,7 @@ internal sealed class LinkedWorkload
     {
         if (_begun >= _here.Environment.Operations) return;
         var side = _random.Chance(0.5) ? _here : _there;
-        var candidates = side.Answering;
+        var candidates = side.ResponsiveTargets;
         if (candidates.Count == 0)
         {
             _here.After(ThinkTime(), () => NextOperation(client));
@@ -148,7 +148,7 @@ internal sealed class LinkedWorkload
 
         if (roll < 32 && _increments < MaxIncrements)
         {
-            var add = Begin(client, OperationKind.Increment, Visits, default, needed: 2, delta: Digits.Next(_increments++, down: _random.Chance(0.3)));
+            var add = Begin(client, OperationKind.Increment, Visits, default, needed: 2, delta: IncrementDigits.Next(_increments++, down: _random.Chance(0.3)));
             Send(side, node, add, new IncrementRequest(Visits, add.Delta, PutOptions.None), Ended);
             return;
         }
@@ -201,7 +201,7 @@ internal sealed class LinkedWorkload
     private void Send(Simulator side, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
     {
         _inFlight++;
-        if (side.Trace.Tells) side.Trace.Tell(side.Now, operation.Client, $"{operation} at {node.Name}");
+        if (side.Trace.Tells) side.Trace.WriteLine(side.Now, operation.Client, $"{operation} at {node.Name}");
         side.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
@@ -212,7 +212,7 @@ internal sealed class LinkedWorkload
             operation.FastestClock = Math.Max(_here.Clocks.Fastest, _there.Clocks.Fastest);
             operation.Shown = outcome switch { Found found => found.Siblings, Stored stored => stored.Siblings, _ => [] };
             if (WorkloadClient.TokenOf(outcome) is { IsEmpty: false } token) _contexts[operation.Key].Add(token.ToArray());
-            if (side.Trace.Tells) side.Trace.Tell(side.Now, operation.Client, $"{operation.Id}: {Story.Of(outcome)}");
+            if (side.Trace.Tells) side.Trace.WriteLine(side.Now, operation.Client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             ended();
         });
     }
@@ -223,7 +223,7 @@ internal sealed class LinkedWorkload
         var (data, updates) = _data[_random.Below(_data.Count)];
         var (update, steps) = _random.Chance(0.35) ? (null, []) : updates.Next();
         var given = update is not null && _random.Chance(0.8) ? data.Operations.FindLast(static o => o.Returned is not null)?.Returned : null;
-        var operation = new DataOperation { Id = data.Operations.Count + 1, Client = client, Began = side.Now, Given = given, Needed = 2, Steps = steps };
+        var operation = new DataOperation { Id = data.Operations.Count + 1, Client = client, Began = side.Now, Given = given, RequiredCopies = 2, Steps = steps };
         ClientRequest request = update is null ? new GetRequest(data.Key, GetOptions.None) : update.ToRequest(data.Key, given?.Token ?? default, PutOptions.None);
         Send(side, node, data, operation, request, ended);
     }
@@ -232,7 +232,7 @@ internal sealed class LinkedWorkload
     {
         data.Operations.Add(operation);
         _inFlight++;
-        if (side.Trace.Tells) side.Trace.Tell(side.Now, operation.Client, $"{operation.Id} of {data.Key.ToPlain()}: {Story.Of(operation)} at {node.Name}");
+        if (side.Trace.Tells) side.Trace.WriteLine(side.Now, operation.Client, $"{operation.Id} of {data.Key.ToPlain()}: {TraceFormatter.Of(operation)} at {node.Name}");
         side.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
@@ -241,8 +241,8 @@ internal sealed class LinkedWorkload
             (operation.Outcome, operation.Ended) = (outcome, side.Now);
             if (outcome is Found or NotFound)
             {
-                var places = DataSeen.PlacesOf(DataValue.Of(outcome is Found found ? found.Siblings : ImmutableArray<Sibling>.Empty));
-                operation.Returned = new DataSeen(operation.Began, side.Now, WorkloadClient.TokenOf(outcome), places, static _ => VersionVector.Empty);
+                var places = ObservedData.EntriesOf(DataValue.Of(outcome is Found found ? found.Siblings : ImmutableArray<Sibling>.Empty));
+                operation.Returned = new ObservedData(operation.Began, side.Now, WorkloadClient.TokenOf(outcome), places, static _ => VersionVector.Empty);
             }
 
             ended();

@@ -19,7 +19,7 @@ internal sealed partial class Simulator
     }
 
     /// <summary>The maximum extra delay of a duplicated cross-cluster message, in microseconds.</summary>
-    public const long LongestLateness = 20_000_000;
+    public const long MaxDuplicateDelay = 20_000_000;
 
     /// <summary>The virtual time until which messages to the other cluster are dropped.</summary>
     public long LinkCutUntil { get; set; }
@@ -37,17 +37,17 @@ internal sealed partial class Simulator
         if (_linked is not null) _linked.Now = now;
     }
 
-    private void Cross(SimulatedNode node, NodeId to, Message message)
+    private void SendToRemoteCluster(SimulatedNode node, NodeId to, Message message)
     {
         if (Neighbour is not { } neighbour || node.Machine?.Membership.State.Link is not { } link || LinkCutUntil > Now) return;
-        if ((_mutant is null ? message : _mutant.OnCross(node.Name, message)) is not { } crossing) return;
+        if ((_mutant is null ? message : _mutant.OnRemoteSend(node.Name, message)) is not { } crossing) return;
         var bytes = _wire.Encode(crossing);
         var delay = LinkDelay + _diskRandom.Below((int)(LinkDelay / 2) + 1000);
-        var (id, from, receiver) = (link.Id, node.Name, Abroad.OwnNameOf(to));
-        neighbour.After(delay, () => neighbour.HearAbroad(id, from, receiver, bytes));
+        var (id, from, receiver) = (link.Id, node.Name, RemoteCluster.UnqualifiedNameOf(to));
+        neighbour.After(delay, () => neighbour.ReceiveFromRemoteCluster(id, from, receiver, bytes));
         // Simulates a reconnect, after which unacknowledged messages are sent again.
         if (_diskRandom.Chance(crossing is ForwardMerge ? 0.15 : 0.01))
-            neighbour.After(delay + _diskRandom.Below((int)LongestLateness), () => neighbour.HearAbroad(id, from, receiver, bytes));
+            neighbour.After(delay + _diskRandom.Below((int)MaxDuplicateDelay), () => neighbour.ReceiveFromRemoteCluster(id, from, receiver, bytes));
     }
 
     /// <summary>Returns the status of a node's replication barrier, or null if the node is down.</summary>
@@ -59,19 +59,19 @@ internal sealed partial class Simulator
     }
 
     /// <summary>Delivers a message from the remote cluster to a node.</summary>
-    public void HearAbroad(ulong link, NodeId from, NodeId to, byte[] bytes)
+    public void ReceiveFromRemoteCluster(ulong link, NodeId from, NodeId to, byte[] bytes)
     {
         var node = to.IsNone ? _nodes.Find(static any => any is { IsGone: false, Machine: not null })
             : _indexByName.TryGetValue(to.Name, out var index) ? _nodes[index] : null;
         if (node?.Machine is null) return;
         if (node.PausedUntil > Now)
         {
-            After(node.PausedUntil - Now, () => HearAbroad(link, from, node.Name, bytes));
+            After(node.PausedUntil - Now, () => ReceiveFromRemoteCluster(link, from, node.Name, bytes));
             return;
         }
 
         var message = SimulatedWire.Decode(bytes);
-        if (Trace.Tells && Story.Of(message) is { } description) Trace.Tell(Now, node.Name.Name, $"receives from remote {from}: {description}");
+        if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from remote {from}: {description}");
         Step(node, (machine, now, effects) => machine.OnMessage(link, from, message, now, effects));
     }
 }

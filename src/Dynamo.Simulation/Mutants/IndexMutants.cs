@@ -24,13 +24,13 @@ internal sealed class KeepIndexRows : Mutant
     }
 }
 
-internal sealed class IndexWithoutEnd : Mutant
+internal sealed class IndexIgnoresExpiry : Mutant
 {
     public override IReadOnlyList<IndexRow> OnIndex(SimulatedDisk disk, IndexRange range, int limit, IReadOnlyList<IndexRow> rows) =>
         [.. rows.Select(static row => row with { Ends = long.MaxValue })];
 }
 
-internal sealed class GoOnBehindTerm : Mutant
+internal sealed class SkipRestOfTerm : Mutant
 {
     private static readonly byte[] Highest = [.. Enumerable.Repeat(byte.MaxValue, 100)];
 
@@ -48,7 +48,7 @@ internal sealed class ConcealHints : Mutant
 internal sealed class IndexFirstOwner : Mutant
 {
     private readonly Dictionary<(NodeId Asker, Key Key), Record> _first = [];
-    private readonly Dictionary<(NodeId Asker, NodeId Asked, RequestId Id), ImmutableArray<KeyIn>> _asked = [];
+    private readonly Dictionary<(NodeId Asker, NodeId Asked, RequestId Id), ImmutableArray<PartitionedKey>> _asked = [];
 
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
@@ -59,7 +59,7 @@ internal sealed class IndexFirstOwner : Mutant
                 foreach (var (_, key) in get.Keys) _first.Remove((from, key));
                 break;
             case OutlineGetReply { Failed: false } reply when _asked.TryGetValue((to, from, reply.Id), out var keys):
-                return [(from, to, reply with { Outlines = [.. reply.Outlines.Select((outline, i) => First(to, keys[i].Key, outline))] })];
+                return [(from, to, reply with { Metadata = [.. reply.Metadata.Select((outline, i) => First(to, keys[i].Key, outline))] })];
         }
 
         return [(from, to, message)];

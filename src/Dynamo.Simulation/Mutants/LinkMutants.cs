@@ -5,15 +5,15 @@ namespace Dynamo.Simulation;
 
 internal sealed class LinkReapOverObjections : Mutant
 {
-    public override Message? OnCross(NodeId from, Message message) => message is ReapReply reply ? reply with { No = [] } : message;
+    public override Message? OnRemoteSend(NodeId from, Message message) => message is ReapReply reply ? reply with { No = [] } : message;
 }
 
-internal sealed class LinkFenceInWordOnly : Mutant
+internal sealed class LinkFakeFence : Mutant
 {
     private readonly HashSet<RequestId> _asked = [];
     private long _number;
 
-    public override Message? OnCross(NodeId from, Message message)
+    public override Message? OnRemoteSend(NodeId from, Message message)
     {
         if (message is ReapAsk { Stage: ReapStage.Fence } ask)
         {
@@ -28,7 +28,7 @@ internal sealed class LinkFenceInWordOnly : Mutant
 
 internal sealed class LinkDropSibling : Mutant
 {
-    public override Message? OnCross(NodeId from, Message message) =>
+    public override Message? OnRemoteSend(NodeId from, Message message) =>
         message is ForwardMerge { Record: { Rows: null, Siblings.Length: > 1 } record } merge
         && Record.TryCreate(record.Clock, record.Siblings[..1], out var less) ? merge with { Record = less } : message;
 }
@@ -36,10 +36,10 @@ internal sealed class LinkDropSibling : Mutant
 internal sealed class LinkReplaceNotMerge : Mutant
 {
     private readonly Dictionary<Key, VersionVector> _known = [];
-    private readonly Dictionary<RequestId, ImmutableArray<KeyIn>> _asked = [];
+    private readonly Dictionary<RequestId, ImmutableArray<PartitionedKey>> _asked = [];
 
     // Makes the record that is sent replace every version that the other cluster reported.
-    public override Message? OnCross(NodeId from, Message message)
+    public override Message? OnRemoteSend(NodeId from, Message message)
     {
         switch (message)
         {
@@ -47,7 +47,7 @@ internal sealed class LinkReplaceNotMerge : Mutant
                 _asked[get.Id] = get.Keys;
                 break;
             case OutlineGetReply reply when _asked.TryGetValue(reply.Id, out var keys):
-                for (var i = 0; i < reply.Outlines.Length; i++) _known[keys[i].Key] = reply.Outlines[i].Clock;
+                for (var i = 0; i < reply.Metadata.Length; i++) _known[keys[i].Key] = reply.Metadata[i].Clock;
                 break;
             case ForwardMerge { Record: { Rows: null } record } merge when _known.TryGetValue(merge.Key, out var known)
                 && Record.TryCreate(record.Clock.Merge(known), record.Siblings, out var all):
@@ -58,9 +58,9 @@ internal sealed class LinkReplaceNotMerge : Mutant
     }
 }
 
-internal sealed class LinkBuryTombstones : Mutant
+internal sealed class LinkDropTombstones : Mutant
 {
-    public override Message? OnCross(NodeId from, Message message) =>
+    public override Message? OnRemoteSend(NodeId from, Message message) =>
         message is ForwardMerge { Record: { Rows: null, IsDeleted: true } record } merge && Record.TryCreate(record.Clock, [], out var bare)
             ? merge with { Record = bare } : message;
 }
@@ -68,6 +68,6 @@ internal sealed class LinkBuryTombstones : Mutant
 /// <summary>Sends records across the link with their values' dots but without their causal history.</summary>
 internal sealed class LinkShortenClocks : Mutant
 {
-    public override Message? OnCross(NodeId from, Message message) =>
+    public override Message? OnRemoteSend(NodeId from, Message message) =>
         message is ForwardMerge { Record: { Rows: null, IsDeleted: false } record } merge ? merge with { Record = record.Shorten() } : message;
 }

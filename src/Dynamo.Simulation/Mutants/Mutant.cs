@@ -11,7 +11,7 @@ internal abstract class Mutant
     public virtual bool ReportsEarly => false;
 
     /// <summary>Whether members being replaced are treated as dead even though they respond.</summary>
-    public virtual bool TakesForDead => false;
+    public virtual bool TreatsReplacedAsDead => false;
 
     /// <summary>Returns the settings that a node starts with.</summary>
     public virtual NodeSettings OnSettings(NodeSettings settings) => settings;
@@ -21,7 +21,7 @@ internal abstract class Mutant
         [(from, to, message)];
 
     /// <summary>Returns the message to deliver to the linked cluster, or null to drop it.</summary>
-    public virtual Message? OnCross(NodeId from, Message message) => message;
+    public virtual Message? OnRemoteSend(NodeId from, Message message) => message;
 
     /// <summary>Returns the changes to write. The original changes are still reported as written.</summary>
     public virtual IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) => changes;
@@ -111,7 +111,7 @@ public sealed class PlantedBug
         new("count-twice", "calm", "one increment in ten is carried out twice",
             static random => new CountTwice(random)),
         new("hand-to-two", "calm", "an increment is forwarded once for every ticket received",
-            static _ => new HandToTwo()),
+            static _ => new ForwardIncrementTwice()),
         new("start-from-sum", "calm", "an increment starts from the sum of all entries in its row",
             static _ => new StartFromSum()),
         new("lose-add", FaultProfile.Data, "one element or field in twenty is acknowledged and not written",
@@ -131,13 +131,13 @@ public sealed class PlantedBug
         new("reap-over-objections", "slow", "tombstones are reaped despite other nodes' objections",
             static _ => new ReapOverObjections()),
         new("fence-in-word-only", "late", "fences are reported as advanced but are not",
-            static _ => new FenceInWordOnly()),
+            static _ => new FakeFence()),
         new("restore-all", FaultProfile.Restore, "a backup is restored unchanged, ignoring what was reaped since",
             static _ => new RestoreAll()),
         new("forget-membership", FaultProfile.Churn, "the membership state is reported durable but not written",
             static _ => new ForgetMembership()),
         new("switch-in-word-only", FaultProfile.Churn, "every node appears to have finished its transfers and switched to the latest ring",
-            static _ => new SwitchInWordOnly()),
+            static _ => new FakeRingSwitch()),
         new("lose-commit", FaultProfile.Churn, "one node never gossips its latest membership commit",
             static _ => new LoseCommit()),
         new("write-under-one-ring", FaultProfile.Churn, "a put is not written to nodes that own the key only in the pending ring",
@@ -147,7 +147,7 @@ public sealed class PlantedBug
         new("reapply-change", FaultProfile.Churn, "the first membership change is committed again by a node that gossips it",
             static _ => new ReapplyChange()),
         new("let-go-early", FaultProfile.Expiry, "a value is discarded as soon as it expires by the local clock",
-            static _ => new LetGoEarly()),
+            static _ => new DiscardExpiredEarly()),
         new("forget-expired", FaultProfile.Expiry, "the row of a value that has expired is removed at once, without a tombstone",
             static _ => new ForgetExpired()),
         new("expire-never", FaultProfile.Expiry, "replicas are not told when a value expires",
@@ -159,21 +159,21 @@ public sealed class PlantedBug
         new("link-reap-over-objections", FaultProfile.Linked, "tombstones are reaped despite the linked cluster's objections",
             static _ => new LinkReapOverObjections()),
         new("link-fence-in-word-only", FaultProfile.Linked, "the linked cluster's fences are reported as advanced but are not",
-            static _ => new LinkFenceInWordOnly()),
+            static _ => new LinkFakeFence()),
         new("link-drop-sibling", FaultProfile.Linked, "one sibling of several crosses the link",
             static _ => new LinkDropSibling()),
         new("link-replace-not-merge", FaultProfile.Linked, "what crosses the link replaces what the other side has",
             static _ => new LinkReplaceNotMerge()),
         new("link-bury-tombstones", FaultProfile.Linked, "a delete crosses the link without its tombstone",
-            static _ => new LinkBuryTombstones()),
+            static _ => new LinkDropTombstones()),
         new("link-shorten-clocks", FaultProfile.Linked, "a value crosses the link without its causal history",
             static _ => new LinkShortenClocks()),
         new("keep-index-rows", FaultProfile.Indexes, "the index keeps the terms of replaced versions",
             static _ => new KeepIndexRows()),
         new("index-without-end", FaultProfile.Indexes, "the index does not know when a value expires",
-            static _ => new IndexWithoutEnd()),
+            static _ => new IndexIgnoresExpiry()),
         new("go-on-behind-term", FaultProfile.Indexes, "the next page skips the remaining keys of the last term",
-            static _ => new GoOnBehindTerm()),
+            static _ => new SkipRestOfTerm()),
         new("conceal-hints", FaultProfile.Indexes, "nodes do not report which owners they hold hints for",
             static _ => new ConcealHints()),
         new("index-first-owner", FaultProfile.Indexes, "when owners disagree about a key, the first response wins",

@@ -242,7 +242,7 @@ internal sealed class ReapOverObjections : Mutant
         [(from, to, message is ReapReply reply ? reply with { No = [] } : message)];
 }
 
-internal sealed class FenceInWordOnly : Mutant
+internal sealed class FakeFence : Mutant
 {
     private readonly HashSet<RequestId> _fenceRequests = [];
     private long _number;
@@ -282,7 +282,7 @@ internal sealed class SkipComparison : Mutant
         message is PropertyDigests or GossipDigest { ClusterId.Length: > 0 } ? [] : [(from, to, message)];
 }
 
-internal sealed class SwitchInWordOnly : Mutant
+internal sealed class FakeRingSwitch : Mutant
 {
     // Reports every member as having acknowledged, confirmed and switched to the latest ring.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)

@@ -10,7 +10,7 @@ internal sealed class HandOverPuts : Mutant
 
 internal sealed class ReplaceAsDead : Mutant
 {
-    public override bool TakesForDead => true;
+    public override bool TreatsReplacedAsDead => true;
 }
 
 internal sealed class ConcealEmptiness : Mutant
@@ -29,7 +29,7 @@ internal sealed class CountTwice(Prng random) : Mutant
     public override bool Repeats(ClientRequest request) => request is IncrementRequest && random.Chance(0.1);
 }
 
-internal sealed class HandToTwo : Mutant
+internal sealed class ForwardIncrementTwice : Mutant
 {
     private readonly Dictionary<(NodeId Asker, RequestId Id), ForwardIncrement> _asked = [];
 
@@ -113,10 +113,10 @@ internal sealed class RemoveUnseen : Mutant
 
 internal sealed class CountFieldTwice(Prng random) : Mutant
 {
-    public override bool Repeats(ClientRequest request) => UpdateOf(request)?.Counts == true && random.Chance(0.1);
+    public override bool Repeats(ClientRequest request) => UpdateOf(request)?.ChangesCounter == true && random.Chance(0.1);
 }
 
-internal sealed class LetGoEarly : Mutant
+internal sealed class DiscardExpiredEarly : Mutant
 {
     public override NodeSettings OnSettings(NodeSettings settings) => settings with { MaxClockSkew = TimeSpan.Zero };
 

@@ -28,11 +28,11 @@ internal sealed class BoundedStaleness
     public int Draws { get; init; } = 200_000;
 
     /// <summary>The latency environments to measure.</summary>
-    public IReadOnlyList<StalenessScene> Scenes { get; init; } = StalenessScene.All;
+    public IReadOnlyList<StalenessScenario> Scenarios { get; init; } = StalenessScenario.All;
 
     public PaperReport Run()
     {
-        List<Result> results = [.. Scenes.Select(Measure)];
+        List<Result> results = [.. Scenarios.Select(Measure)];
         var worst = results.Max(static r => r.Error);
         return new PaperReport
         {
@@ -92,13 +92,13 @@ internal sealed class BoundedStaleness
     // A logarithmic axis has no place for time 0.
     private static IEnumerable<Point> Plotted(Result result) => result.Points.Where(static p => p.After >= 10);
 
-    private Result Measure(StalenessScene scene, int number)
+    private Result Measure(StalenessScenario scene, int number)
     {
         var random = new Prng(Seed + (ulong)number);
         var first = new StalenessRace(scene, Nodes, random.Next());
         for (var i = 0; i < Calibration; i++) first.Run(after: i % 2 == 0 ? 0 : 1_000);
         var model = new StalenessModel(first.Samples, Nodes, Draws, new Prng(random.Next()));
-        var when = model.When(0.999);
+        var when = model.DelayFor(0.999);
         var races = new StalenessRace(scene, Nodes, random.Next());
         // Quadratic spacing puts most points where the curve still rises. The next to last is the time for 99.9%.
         var points = Enumerable.Range(0, Points + 1)
@@ -110,7 +110,7 @@ internal sealed class BoundedStaleness
 
     private sealed record Point(long After, double Predicted, double Measured);
 
-    private sealed record Result(StalenessScene Scene, long When, List<Point> Points)
+    private sealed record Result(StalenessScenario Scene, long When, List<Point> Points)
     {
         public double Error => Math.Sqrt(Points.Average(static p => (p.Predicted - p.Measured) * (p.Predicted - p.Measured)));
     }
@@ -152,7 +152,7 @@ internal sealed class StalenessModel
             for (var o = 0; o < N; o++)
                 owners[o] = new OwnerLatencies(
                     o == 0 ? 0 : One(samples.Writes), One(samples.Syncs), One(samples.Syncs),
-                    o == 0 ? 0 : One(samples.Acknowledgements), o == reader ? 0 : One(samples.Reads), o == reader ? 0 : One(samples.Answers));
+                    o == 0 ? 0 : One(samples.Acknowledgements), o == reader ? 0 : One(samples.Reads), o == reader ? 0 : One(samples.Responses));
             _draws[i] = new Draw(owners);
         }
     }
@@ -163,7 +163,7 @@ internal sealed class StalenessModel
     /// <summary>
     /// Returns the shortest delay, in microseconds, that reaches <paramref name="probability"/> (0..1).
     /// </summary>
-    public long When(double probability)
+    public long DelayFor(double probability)
     {
         if (Consistent(0) >= probability) return 0;
         long low = 0, high = 1;
@@ -213,7 +213,7 @@ internal sealed class StalenessRace
     private readonly Prng _random;
     private int _races;
 
-    public StalenessRace(StalenessScene scene, int nodes, ulong seed)
+    public StalenessRace(StalenessScenario scene, int nodes, ulong seed)
     {
         _random = new Prng(seed);
         var times = new Prng(_random.Next());
@@ -222,7 +222,7 @@ internal sealed class StalenessRace
             nodes, 64,
             new PaperTiming
             {
-                Link = message => message is null ? 0 : RecordSample(message, (message is ReplicaPut ? scene.Write : scene.Other).Draw(times)),
+                Link = message => message is null ? 0 : RecordSample(message, (message is ReplicaPut ? scene.Write : scene.Other).Sample(times)),
                 Sync = _ => RecordSample(Samples.Syncs, SyncTime(scene, times)),
             },
             _random.Next(), settings);
@@ -250,7 +250,7 @@ internal sealed class StalenessRace
         return read is Found;
     }
 
-    private static long SyncTime(StalenessScene scene, Prng times)
+    private static long SyncTime(StalenessScenario scene, Prng times)
     {
         var mean = (int)(scene.SyncMilliseconds * 1000);
         return mean == 0 ? 0 : (mean / 2) + times.Below(mean);
@@ -262,7 +262,7 @@ internal sealed class StalenessRace
         ReplicaPut { Reason: PutReason.Write } => RecordSample(Samples.Writes, time),
         ReplicaPutReply => RecordSample(Samples.Acknowledgements, time),
         ReplicaGet or ReplicaDigest => RecordSample(Samples.Reads, time),
-        ReplicaGetReply or ReplicaDigestReply => RecordSample(Samples.Answers, time),
+        ReplicaGetReply or ReplicaDigestReply => RecordSample(Samples.Responses, time),
         _ => time,
     };
 
@@ -282,7 +282,7 @@ internal sealed class LatencySamples
 
     public List<long> Reads { get; } = [];
 
-    public List<long> Answers { get; } = [];
+    public List<long> Responses { get; } = [];
 
     public List<long> Syncs { get; } = [];
 }

@@ -99,7 +99,7 @@ internal sealed class CoordinationCost
         var at = 0.0;
         for (var i = 0; i < Requests; i++)
         {
-            at += Draws.Exponential(random, MicrosecondsBetween);
+            at += RandomDistributions.Exponential(random, MicrosecondsBetween);
             var key = i % 2 == 0 ? Key.Of("carts", $"read{random.Below(KeysToRead)}") : Key.Of("carts", $"write{i}");
             var any = world.Nodes[random.Below(Nodes)];
             Action request = (i % 2, isClientDriven) switch
@@ -140,7 +140,7 @@ internal sealed class CoordinationCost
 
     private static long Link(Prng random)
     {
-        var time = 1_000 + Draws.Exponential(random, LinkTail);
+        var time = 1_000 + RandomDistributions.Exponential(random, LinkTail);
         if (random.Chance(StallProbability)) time += random.Below((int)LongestStall);
         return (long)time;
     }

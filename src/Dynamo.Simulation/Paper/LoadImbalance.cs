@@ -40,7 +40,7 @@ internal sealed class LoadImbalance
     public PaperReport Run()
     {
         var random = new Prng(Seed);
-        var tokens = TokenRing.Draw(Nodes, Tokens, random);
+        var tokens = TokenRing.Generate(Nodes, Tokens, random);
         var ring = Cluster.RingOf(Cluster.Founding(Nodes, Partitions));
         ImmutableArray<HalfHour> day = [.. Enumerable.Range(0, Windows).Select(i => Count(i, tokens, ring, random))];
         List<HalfHour> byLoad = [.. day.OrderBy(static h => h.Load).ThenBy(static h => h.Hour)];
@@ -118,7 +118,7 @@ internal sealed class LoadImbalance
     }
 
     // P(n >= x) = 1/x^2, truncated: most keys are requested once, and a few very often.
-    private static int Popularity(Prng random) => (int)Math.Min(MaxRequestsPerKey, 1 / Math.Sqrt(Draws.Unit(random)));
+    private static int Popularity(Prng random) => (int)Math.Min(MaxRequestsPerKey, 1 / Math.Sqrt(RandomDistributions.Unit(random)));
 
     private static double OutOfBalance(long[] load)
     {

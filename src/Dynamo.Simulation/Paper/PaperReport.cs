@@ -144,7 +144,7 @@ public sealed record ChartVersion(
     string Name, string Clock, string Note, int Column, int Row, ImmutableArray<string> Parents);
 
 /// <summary>Random distributions that <see cref="Prng"/> does not provide.</summary>
-internal static class Draws
+internal static class RandomDistributions
 {
     /// <summary>Returns a uniformly distributed number in (0, 1].</summary>
     public static double Unit(Prng random) => ((random.Next() >> 11) + 1) * (1.0 / (1UL << 53));
@@ -162,10 +162,10 @@ internal static class Draws
 internal sealed record Latency(double Body, double Scale, double Shape, double Rate)
 {
     /// <summary>Samples a latency, in microseconds.</summary>
-    public long Draw(Prng random)
+    public long Sample(Prng random)
     {
         var isBody = random.Chance(Body);
-        return (long)(1000 * (isBody ? Scale * Math.Pow(Draws.Unit(random), -1 / Shape) : Draws.Exponential(random, 1 / Rate)));
+        return (long)(1000 * (isBody ? Scale * Math.Pow(RandomDistributions.Unit(random), -1 / Shape) : RandomDistributions.Exponential(random, 1 / Rate)));
     }
 }
 
@@ -175,12 +175,12 @@ internal sealed record Latency(double Body, double Scale, double Shape, double R
 /// <param name="Other">The latency of an acknowledgment, a read request and a read response (A, R, S).</param>
 /// <param name="SyncMilliseconds">The mean sync time; 0 if <paramref name="Write"/> includes it.</param>
 /// <param name="Published">The published time to 99.9% consistency, in milliseconds; null if there is none.</param>
-internal sealed record StalenessScene(string Name, Latency Write, Latency Other, double SyncMilliseconds, double? Published)
+internal sealed record StalenessScenario(string Name, Latency Write, Latency Other, double SyncMilliseconds, double? Published)
 {
     private static readonly Latency Ssd = new(0.9122, 0.235, 10, 1.66);
 
     /// <summary>The published environments, and one that models syncs separately from network latency.</summary>
-    public static IReadOnlyList<StalenessScene> All { get; } =
+    public static IReadOnlyList<StalenessScenario> All { get; } =
     [
         new("LNKD-SSD", Ssd, Ssd, 0, 1.85),
         new("LNKD-DISK", new Latency(0.38, 1.05, 1.51, 0.183), Ssd, 0, 45.5),

@@ -118,7 +118,7 @@ internal sealed class PaperWorld
             var partition = new PartitionId(index);
             foreach (var owner in Ring.PreferenceList(partition, BucketProperties.Standard.NVal))
             {
-                _nodes[owner].Disk.Begin([new StoreChange.PutLease(partition, new GenerationLease(1, 1))]);
+                _nodes[owner].Disk.Initialize([new StoreChange.PutLease(partition, new GenerationLease(1, 1))]);
                 var replica = _nodes[owner].ReplicaOf(partition);
                 replica.Start(_effects);
                 ApplyEffects(_nodes[owner], replica);
@@ -206,7 +206,7 @@ internal sealed class PaperWorld
         After(_timing.Sync(node.Disk.RowsInFlight), () =>
         {
             var ended = node.Disk.EndSync(fails: false);
-            if (node.Disk.HasWaiting) Sync(node);
+            if (node.Disk.HasQueuedWrites) Sync(node);
             foreach (var (write, result) in ended)
             {
                 Step(node, n =>

@@ -109,7 +109,7 @@ internal sealed class PartitioningEfficiency
         var random = new Prng(Seed);
         foreach (var each in Tokens)
         {
-            var rings = Enumerable.Range(0, Draws).Select(_ => TokenRing.Draw(Nodes, each, random)).ToList();
+            var rings = Enumerable.Range(0, Draws).Select(_ => TokenRing.Generate(Nodes, each, random)).ToList();
             one.Add(Point.Of(1, each, Nodes * each * TokenBytes, rings.Select(static ring => Efficiency(ring.Served(N)))));
             two.Add(Point.Of(2, each, Nodes * each * TokenBytes, rings.Select(ring => Efficiency(new TokenPartitions(ring, Q).Served(N)))));
         }
@@ -173,7 +173,7 @@ internal sealed class TokenRing
     public int Count => _tokens.Length;
 
     /// <summary>Generates a ring with <paramref name="each"/> random tokens per node.</summary>
-    public static TokenRing Draw(int nodes, int each, Prng random) => new(
+    public static TokenRing Generate(int nodes, int each, Prng random) => new(
         nodes,
         Enumerable.Range(0, nodes * each).Select(i => (new Token(new UInt128(random.Next(), random.Next())), i % nodes)));
 

@@ -116,7 +116,7 @@ internal sealed class WriteBuffer
         var at = 0.0;
         for (var i = 0; i < Writes; i++)
         {
-            at += Draws.Exponential(random, 1e6 / (PeakPerSecond * Load(hour)));
+            at += RandomDistributions.Exponential(random, 1e6 / (PeakPerSecond * Load(hour)));
             var name = $"{hour}.{i}";
             var any = world.Nodes[random.Below(Nodes)];
             world.After((long)at, () => Put(world, any, name, mode.Durable, latencies));

@@ -4,7 +4,7 @@ namespace Dynamo.Simulation;
 
 /// <summary>Clients that increment a few counters and occasionally read them.</summary>
 /// <remarks>
-/// Each increment has its own base-8 digit; see <see cref="Digits"/> and <see cref="CountersCountOnce"/>.
+/// Each increment has its own base-8 digit; see <see cref="IncrementDigits"/> and <see cref="CountersCountOnce"/>.
 /// </remarks>
 internal sealed class CounterWorkload
 {
@@ -50,7 +50,7 @@ internal sealed class CounterWorkload
     {
         var at = _begun[key];
         if (at >= MaxIncrements) return;
-        var candidates = _simulator.Askable;
+        var candidates = _simulator.ClientTargets;
         if (candidates.Count == 0)
         {
             _simulator.After(ThinkTime(), () => NextOperation(client, key));
@@ -60,7 +60,7 @@ internal sealed class CounterWorkload
         var node = candidates[_random.Below(candidates.Count)];
         var reads = _random.Chance(0.3);
         if (!reads) _begun[key]++;
-        var delta = reads ? 0 : Digits.Next(at, down: _random.Chance(0.3));
+        var delta = reads ? 0 : IncrementDigits.Next(at, down: _random.Chance(0.3));
         var options = reads ? PutOptions.None : RandomOptions();
         var operation = new Operation
         {
@@ -75,7 +75,7 @@ internal sealed class CounterWorkload
         _simulator.Recorder.History.Add(operation);
         _inFlight++;
         if (_simulator.Trace.Tells)
-            _simulator.Trace.Tell(
+            _simulator.Trace.WriteLine(
                 _simulator.Now, client, $"{operation.Id}: {(reads ? "get" : $"add {delta} to")} {key} at {node.Name}");
         ClientRequest request = reads ? new GetRequest(key, GetOptions.None) : new IncrementRequest(key, delta, options);
         _simulator.Request(node, request, outcome =>
@@ -84,7 +84,7 @@ internal sealed class CounterWorkload
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
             operation.Ended ??= _simulator.Now;
             _inFlight--;
-            if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{operation.Id}: {Story.Of(outcome)}");
+            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             _simulator.After(ThinkTime(), () => NextOperation(client, key));
         });
     }

@@ -13,7 +13,7 @@ internal sealed class DataWorkload
     private const int ClientsPerKey = 3, MaxUpdates = 30;
     private readonly Simulator _simulator;
     private readonly Prng _random;
-    private readonly List<(DataHistory History, UpdateDraw Updates)> _all = [];
+    private readonly List<(DataHistory History, DataUpdateGenerator Updates)> _all = [];
     private int _inFlight;
 
     public DataWorkload(Simulator simulator)
@@ -26,7 +26,7 @@ internal sealed class DataWorkload
             var history = new DataHistory(Key.OfData(type, "data", $"d{i}"));
             simulator.Recorder.History.DataTypes.Add(history);
             var kind = _random.Chance(0.5) ? DataKind.Set : DataKind.Map;
-            _all.Add((history, new UpdateDraw(_random, kind, simulator.Environment.HasLargeSets)));
+            _all.Add((history, new DataUpdateGenerator(_random, kind, simulator.Environment.HasLargeSets)));
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class DataWorkload
             var read = new DataOperation { Id = history.Operations.Count + 1, Client = "end", Began = _simulator.Now };
             history.Operations.Add(read);
             var request = new GetRequest(history.Key, GetOptions.None);
-            Send(history, read, nodes[_random.Below(nodes.Count)], request, () => history.AtTheEnd = read.Returned);
+            Send(history, read, nodes[_random.Below(nodes.Count)], request, () => history.FinalValue = read.Returned);
         }
 
         if (_inFlight > 0) _simulator.Run(10_000_000, () => _inFlight == 0);
@@ -66,10 +66,10 @@ internal sealed class DataWorkload
     private static bool HasEnough(DataHistory history) =>
         history.Operations.Count(static o => !o.Steps.IsEmpty) >= MaxUpdates;
 
-    private void NextOperation(string client, DataHistory history, UpdateDraw updates, DataSeen? seen)
+    private void NextOperation(string client, DataHistory history, DataUpdateGenerator updates, ObservedData? seen)
     {
         if (HasEnough(history)) return;
-        var candidates = _simulator.Askable;
+        var candidates = _simulator.ClientTargets;
         if (candidates.Count == 0)
         {
             _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, seen));
@@ -93,7 +93,7 @@ internal sealed class DataWorkload
             Began = _simulator.Now,
             Steps = steps,
             Given = given,
-            Needed = isRead ? 0 : Math.Min(options.W.Resolve(3), options.DW.Resolve(3)),
+            RequiredCopies = isRead ? 0 : Math.Min(options.W.Resolve(3), options.DW.Resolve(3)),
         };
         history.Operations.Add(operation);
         ClientRequest request = update is null
@@ -107,7 +107,7 @@ internal sealed class DataWorkload
         DataHistory history, DataOperation operation, SimulatedNode node, ClientRequest request, Action ended)
     {
         _inFlight++;
-        if (_simulator.Trace.Tells) Tell(history, operation, $"{Story.Of(operation)} at {node.Name}");
+        if (_simulator.Trace.Tells) Tell(history, operation, $"{TraceFormatter.Of(operation)} at {node.Name}");
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
@@ -117,12 +117,12 @@ internal sealed class DataWorkload
             _inFlight--;
             if (_simulator.Trace.Tells)
                 Tell(history, operation, operation.Returned is { } seen
-                    ? $"is shown {Story.Of(seen)}" : Story.Of(outcome));
+                    ? $"is shown {TraceFormatter.Of(seen)}" : TraceFormatter.Of(outcome));
             ended();
         });
     }
 
-    private DataSeen? Read(Key key, DataOperation operation, Outcome? outcome)
+    private ObservedData? Read(Key key, DataOperation operation, Outcome? outcome)
     {
         var token = WorkloadClient.TokenOf(outcome);
         if (token.IsEmpty) return null;
@@ -134,11 +134,11 @@ internal sealed class DataWorkload
             Stored stored => stored.Siblings,
             _ => [],
         };
-        return new DataSeen(operation.Began, _simulator.Now, token, DataSeen.PlacesOf(DataValue.Of(shown)), context.Of);
+        return new ObservedData(operation.Began, _simulator.Now, token, ObservedData.EntriesOf(DataValue.Of(shown)), context.VersionsAt);
     }
 
     // Returns the response to a random earlier operation of any client.
-    private DataSeen? Stale(DataHistory history) =>
+    private ObservedData? Stale(DataHistory history) =>
         history.Operations.Count == 0 ? null : history.Operations[_random.Below(history.Operations.Count)].Returned;
 
     private GetOptions RandomGetOptions() => _random.Chance(0.2) ? new GetOptions { R = QuorumSize.One } : GetOptions.None;
@@ -156,7 +156,7 @@ internal sealed class DataWorkload
     }
 
     private void Tell(DataHistory history, DataOperation operation, string what) =>
-        _simulator.Trace.Tell(_simulator.Now, operation.Client, $"{operation.Id} of {history.Key.ToPlain()}: {what}");
+        _simulator.Trace.WriteLine(_simulator.Now, operation.Client, $"{operation.Id} of {history.Key.ToPlain()}: {what}");
 
     // Longer than in the other workloads, so that the few updates span the whole run.
     private long ThinkTime()
@@ -170,7 +170,7 @@ internal sealed class DataWorkload
 /// <param name="random">The random number generator.</param>
 /// <param name="root">The data type: set or map.</param>
 /// <param name="isLarge">Whether some updates add hundreds of elements.</param>
-internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
+internal sealed class DataUpdateGenerator(Prng random, DataKind root, bool isLarge)
 {
     private const int MaxIncrements = 20, MaxMapDepth = 2;
     private readonly Dictionary<DataPath, int> _counted = [];
@@ -222,7 +222,7 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
                 break;
             case DataKind.Flag when IsUntouched(at):
                 var isOn = random.Chance(0.6);
-                AddStep(_update.Switch(at, isOn), new DataStep(at, !isOn, isOn ? DataSeen.On : ""));
+                AddStep(_update.Switch(at, isOn), new DataStep(at, !isOn, isOn ? ObservedData.On : ""));
                 break;
         }
     }
@@ -241,7 +241,7 @@ internal sealed class UpdateDraw(Prng random, DataKind root, bool isLarge)
         var before = _counted.GetValueOrDefault(counter);
         if (before >= MaxIncrements) return;
         _counted[counter] = before + 1;
-        var delta = Digits.Next(before, down: random.Chance(0.3));
+        var delta = IncrementDigits.Next(before, down: random.Chance(0.3));
         AddStep(_update.Increment(counter, delta), new DataStep(counter, IsRemove: false, Delta: delta));
     }
 

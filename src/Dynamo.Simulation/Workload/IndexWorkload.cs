@@ -74,7 +74,7 @@ internal sealed class IndexWorkload
     private void NextOperation(string client)
     {
         if (_begun >= _keys.Count * OperationsPerKey) return;
-        var candidates = _simulator.Answering;
+        var candidates = _simulator.ResponsiveTargets;
         if (candidates.Count == 0)
         {
             _simulator.After(ThinkTime(), () => NextOperation(client));
@@ -96,7 +96,7 @@ internal sealed class IndexWorkload
             _simulator.After(ThinkTime(), () => NextOperation(client));
         }
 
-        SimulatedNode AnyNode() => _simulator.Answering is { Count: > 0 } all ? all[_random.Below(all.Count)] : node;
+        SimulatedNode AnyNode() => _simulator.ResponsiveTargets is { Count: > 0 } all ? all[_random.Below(all.Count)] : node;
     }
 
     private void Write(string client, SimulatedNode node, Key key, bool isDelete, Action ended)
@@ -148,7 +148,7 @@ internal sealed class IndexWorkload
     private void Send(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
     {
         _simulator.Recorder.History.Add(operation);
-        if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{operation} at {node.Name}");
+        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation} at {node.Name}");
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
@@ -156,7 +156,7 @@ internal sealed class IndexWorkload
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
             operation.Ended ??= _simulator.Now;
             if (WorkloadClient.TokenOf(outcome) is { IsEmpty: false } token) _contexts[operation.Key] = token;
-            if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{operation.Id}: {Story.Of(outcome)}");
+            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             ended();
         });
     }
@@ -181,10 +181,10 @@ internal sealed class IndexWorkload
         {
             var range = new IndexRange(query.Bucket, query.Field, TermOf(query.Field, query.From), TermOf(query.Field, query.To)) { After = after };
             var node = nodes();
-            if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"queries {query} at {node.Name}, page {++pages}");
+            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"queries {query} at {node.Name}, page {++pages}");
             _simulator.Request(node, new FindRequest(range, limit), outcome =>
             {
-                if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client, $"{query}: {Story.Of(outcome)}");
+                if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{query}: {TraceFormatter.Of(outcome)}");
                 isUndisturbed &= _simulator.IsUndisturbed;
                 if (outcome is not Matches page)
                 {

@@ -79,7 +79,7 @@ internal sealed class RandomWorkload
     private void NextOperation(WorkloadClient client)
     {
         if (_begun >= _simulator.Environment.Operations) return;
-        var candidates = _simulator.Answering;
+        var candidates = _simulator.ResponsiveTargets;
         if (candidates.Count == 0)
         {
             _simulator.After(ThinkTime(), () => NextOperation(client));
@@ -100,9 +100,9 @@ internal sealed class RandomWorkload
             if (operation.Ended is not null) return;
             End(operation, node, outcome);
             _inFlight--;
-            client.Learned(operation);
+            client.RememberContext(operation);
             Remember(operation);
-            if (_simulator.Trace.Tells) _simulator.Trace.Tell(_simulator.Now, client.Name, $"{operation.Id}: {Story.Of(outcome)}");
+            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client.Name, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             _simulator.After(ThinkTime(), () => NextOperation(client));
         });
     }
@@ -227,7 +227,7 @@ internal sealed class RandomWorkload
             DeleteRequest delete => $"delete w={delete.Options.W}",
             _ => "asks",
         };
-        _simulator.Trace.Tell(_simulator.Now, client,
+        _simulator.Trace.WriteLine(_simulator.Now, client,
             $"{operation.Id}: {what} {operation.Key} at {node.Name}, having seen {operation.Given}");
     }
 }
@@ -243,7 +243,7 @@ internal sealed class WorkloadClient(string name)
     public ReadOnlyMemory<byte> ContextOf(Key key) => _contexts.GetValueOrDefault(key);
 
     /// <summary>Stores the context of an operation's response.</summary>
-    public void Learned(Operation operation)
+    public void RememberContext(Operation operation)
     {
         var token = TokenOf(operation.Outcome);
         if (!token.IsEmpty) _contexts[operation.Key] = token;

@@ -127,7 +127,7 @@ public sealed class BackupJob : IDisposable
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or StoreFailedException or OperationCanceledException)
         {
-            var reason = fault is SqliteFailure failure ? failure.Sentence(draft.Folder)
+            var reason = fault is SqliteFailure failure ? failure.Describe(draft.Folder)
                 : fault is OperationCanceledException ? "The node was stopped."
                 : fault.Message;
             draft.Discard();

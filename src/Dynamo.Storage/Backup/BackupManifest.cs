@@ -211,7 +211,7 @@ internal static class BackupStore
     private static void PutCell(Connection store, string name, byte[] bytes)
     {
         using var put = new Statement(store.Handle, "INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
-        put.Bind(1, name).Bind(2, Rows.SumOfCell(name, bytes)).Bind(3, bytes);
+        put.Bind(1, name).Bind(2, Rows.SumOfMetadataEntry(name, bytes)).Bind(3, bytes);
         put.Step();
     }
 

@@ -69,7 +69,7 @@ public static class RestoredFolder
         }
         catch (SqliteFailure fault)
         {
-            throw new StorageOpenException(fault.Sentence(data), fault);
+            throw new StorageOpenException(fault.Describe(data), fault);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

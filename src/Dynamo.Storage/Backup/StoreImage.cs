@@ -51,7 +51,7 @@ internal sealed class StoreImage : IStoreImage
         catch (SqliteFailure fault)
         {
             _connection?.Dispose();
-            throw new StoreFailedException(fault.Sentence(path));
+            throw new StoreFailedException(fault.Describe(path));
         }
     }
 

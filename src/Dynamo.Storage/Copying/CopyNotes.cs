@@ -5,7 +5,7 @@ namespace Dynamo.Storage;
 /// <summary>The local record of what has been copied, which makes a copy resumable and incremental.</summary>
 /// <remarks>
 /// <code>
-///   brought  b | n | run | tag | versions      per key: last run that saw it, source's tag, CopiedVersions.Outline
+///   brought  b | n | run | tag | versions      per key: last run that saw it, source's tag, CopiedVersions.ToCheckpoint
 ///   said     name | text                       settings: source, target, store ids, the source's properties
 /// </code>
 /// Thread-safe. Completed writes survive a process crash.
@@ -47,7 +47,7 @@ internal sealed class CopyNotes : IDisposable
         catch (SqliteFailure fault)
         {
             _file?.Dispose();
-            throw new StorageOpenException($"The notes cannot be used. {fault.Sentence(path)}", fault);
+            throw new StorageOpenException($"The notes cannot be used. {fault.Describe(path)}", fault);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class CopyNotes : IDisposable
     });
 
     /// <summary>Records that a run found these keys unchanged.</summary>
-    public void See(long run, IEnumerable<Key> keys) => Locked(() =>
+    public void MarkSeen(long run, IEnumerable<Key> keys) => Locked(() =>
     {
         _file.Execute("BEGIN");
         foreach (var key in keys) BindKey(_markSeen, key).Bind(3, run).Run();
@@ -125,7 +125,7 @@ internal sealed class CopyNotes : IDisposable
     });
 
     /// <summary>Returns a setting, or null if it is not set.</summary>
-    public string? Said(string name) => Locked(() =>
+    public string? GetSetting(string name) => Locked(() =>
     {
         var text = _getSetting.Bind(1, name).Step() ? _getSetting.Text(0) : null;
         _getSetting.Reset();
@@ -164,7 +164,7 @@ internal sealed class CopyNotes : IDisposable
             }
             catch (SqliteFailure fault)
             {
-                throw new IOException(fault.Sentence(_path), fault);
+                throw new IOException(fault.Describe(_path), fault);
             }
         }
     }

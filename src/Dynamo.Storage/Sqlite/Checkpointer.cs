@@ -110,7 +110,7 @@ internal sealed class Checkpointer : IDisposable
         {
             _connection?.Dispose();
             _connection = null;
-            return e.Sentence(_path);
+            return e.Describe(_path);
         }
     }
 

@@ -30,7 +30,7 @@ internal class Connection : IDisposable
             _ = raw.sqlite3_extended_result_codes(handle, 1);
             _ = raw.sqlite3_busy_timeout(handle, (int)options.LockTimeout.TotalMilliseconds);
             Execute($"PRAGMA cache_size = -{options.CacheBytes >> 10}; PRAGMA cell_size_check = ON");
-            if (options.IsBackup && Number("PRAGMA user_version") == 1) Execute(Schema.FirstAsLatest);
+            if (options.IsBackup && Number("PRAGMA user_version") == 1) Execute(Schema.Format1Views);
         }
         catch
         {
@@ -195,10 +195,10 @@ internal sealed class SqliteFailure(int code, string text) : Exception($"{text} 
     public int Primary => code & 0xFF;
 
     /// <summary>Whether the file is corrupt, so that retrying cannot help.</summary>
-    public bool IsDamage => Primary is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
+    public bool IsCorruption => Primary is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
 
     /// <summary>Whether the connection should be reopened before the next attempt.</summary>
-    public bool NeedsNewConnection => IsDamage
+    public bool NeedsNewConnection => IsCorruption
         || Primary is raw.SQLITE_IOERR or raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY or raw.SQLITE_MISUSE;
 
     /// <summary>The failure of the last call on a connection.</summary>
@@ -206,7 +206,7 @@ internal sealed class SqliteFailure(int code, string text) : Exception($"{text} 
         new(raw.sqlite3_extended_errcode(connection), raw.sqlite3_errmsg(connection).utf8_to_string());
 
     /// <summary>Returns an error message for the operator.</summary>
-    public string Sentence(string path) => Primary switch
+    public string Describe(string path) => Primary switch
     {
         raw.SQLITE_FULL => $"The disk that holds {path} is full.",
         raw.SQLITE_READONLY => $"{path} is read-only.",

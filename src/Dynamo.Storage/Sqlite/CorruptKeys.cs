@@ -67,7 +67,7 @@ internal sealed class CorruptKeys(int partitionCount)
         });
         return true;
 
-        bool Matches() => Rows.IsSound(row, 2, new PartitionId(partition), bucket, name, out _, out _);
+        bool Matches() => Rows.IsIntact(row, 2, new PartitionId(partition), bucket, name, out _, out _);
     }
 
     // On success the bit stays flipped.

@@ -30,7 +30,7 @@ internal sealed class IndexTable(Connection connection)
     private Statement? _scan, _has, _put, _remove, _field, _addField;
 
     /// <summary>Returns whether the checksums of all fields are valid.</summary>
-    public static bool HasSoundFields(Connection connection)
+    public static bool HasIntactFields(Connection connection)
     {
         using var rows = new Statement(connection.Handle, "SELECT id, b, name, sum FROM field");
         while (rows.Step())
@@ -45,7 +45,7 @@ internal sealed class IndexTable(Connection connection)
         {
             connection.Execute("DELETE FROM field WHERE NOT EXISTS (SELECT 1 FROM term WHERE f = id)");
         }
-        catch (SqliteFailure failure) when (failure.IsDamage)
+        catch (SqliteFailure failure) when (failure.IsCorruption)
         {
             // Index queries report the damage.
         }
@@ -89,7 +89,7 @@ internal sealed class IndexTable(Connection connection)
         DeleteTerm.Bind(1, row.Field).Bind(2, row.Place.Term.Span).Bind(3, row.Place.Name.Span).Bind(4, row.Partition).Run();
 
     /// <summary>Clears the cache of field ids, which may hold ids from a rolled-back transaction.</summary>
-    public void ForgetFields() => _fields.Clear();
+    public void ClearFieldCache() => _fields.Clear();
 
     /// <summary>Returns the committed rows of a range in order; orphaned rows go to <paramref name="damaged"/>.</summary>
     public IEnumerable<(Key Key, IndexRow Row)> Scan(byte[] bucket, IndexRange range, List<DamagedTerm> damaged)
@@ -118,7 +118,7 @@ internal sealed class IndexTable(Connection connection)
     private static IndexRow? RowOf(Statement row, string field, IndexPlace place, PartitionId partition, Key key)
     {
         if (row.NumberOrNull(3) is null) return null;
-        if (!Rows.IsSound(row, 3, partition, key.BucketUtf8, key.Name, out var body, out _)) return new IndexRow(place, partition, 0, long.MaxValue);
+        if (!Rows.IsIntact(row, 3, partition, key.BucketUtf8, key.Name, out var body, out _)) return new IndexRow(place, partition, 0, long.MaxValue);
         return IndexRows.At(body, field, place, partition);
     }
 

@@ -56,9 +56,9 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     {
         var newest = change switch
         {
-            StoreChange.PutRecord put => Records.Top(new RecordRow(put.Partition, put.Key)),
-            StoreChange.RemoveRecord remove => Records.Top(new RecordRow(remove.Partition, remove.Key)),
-            StoreChange.PutLease put => Leases.Top(put.Partition),
+            StoreChange.PutRecord put => Records.Newest(new RecordRow(put.Partition, put.Key)),
+            StoreChange.RemoveRecord remove => Records.Newest(new RecordRow(remove.Partition, remove.Key)),
+            StoreChange.PutLease put => Leases.Newest(put.Partition),
             _ => null,
         };
         while (newest is not null && newest.Write > lastOfBatch) newest = newest.Older;
@@ -101,15 +101,15 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         {
             if (change is not (StoreChange.PutHint or StoreChange.RemoveHint)) continue;
             var row = RowOf(change);
-            if (Hints.Top(row) is not { } top) continue;
+            if (Hints.Newest(row) is not { } top) continue;
             var chain = new Stack<Pending>();
             for (var at = top; at is not null; at = at.Older) chain.Push(at);
-            var (before, stamp) = (top.StampAbove, chain.Peek().StampBelow);
+            var (before, stamp) = (top.StampAfterChange, chain.Peek().StampBeforeChange);
             foreach (var at in chain)
             {
-                at.StampBelow = stamp;
+                at.StampBeforeChange = stamp;
                 if (at.Write > upToWrite) stamp = StampAfter(at.Change, stamp);
-                at.StampAbove = stamp;
+                at.StampAfterChange = stamp;
             }
 
             counts.Add(row, Present(stamp) - Present(before));
@@ -133,11 +133,11 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     private void PushHint(HintRow row, long write, StoreChange change)
     {
         // Under the writer's lock, the database is current for any row that has no pending changes.
-        var below = Hints.Top(row) is { } top ? top.StampAbove : stampInDatabase(row);
+        var below = Hints.Newest(row) is { } top ? top.StampAfterChange : stampInDatabase(row);
         var pushed = Hints.Push(row, write, change);
-        pushed.StampBelow = below;
-        pushed.StampAbove = StampAfter(change, below);
-        counts.Add(row, Present(pushed.StampAbove) - Present(below));
+        pushed.StampBeforeChange = below;
+        pushed.StampAfterChange = StampAfter(change, below);
+        counts.Add(row, Present(pushed.StampAfterChange) - Present(below));
     }
 
     private static HintRow RowOf(StoreChange change) => change switch
@@ -178,10 +178,10 @@ internal sealed class Pending(long write, StoreChange change, Pending? older)
     }
 
     /// <summary>For a hint change, the stamp of the row's hint before the change; null for no hint.</summary>
-    public ulong? StampBelow { get; set; }
+    public ulong? StampBeforeChange { get; set; }
 
     /// <summary>For a hint change, the stamp of the row's hint after the change; null for no hint.</summary>
-    public ulong? StampAbove { get; set; }
+    public ulong? StampAfterChange { get; set; }
 }
 
 /// <summary>The pending changes of one table, by row. Changed under the writer's lock; read without it.</summary>
@@ -197,14 +197,14 @@ internal sealed class PendingChanges<TRow>
     private int _count, _peakCount;
 
     /// <summary>The newest pending change of a row; null when all is settled.</summary>
-    public Pending? Top(TRow row) => _newest.GetValueOrDefault(row);
+    public Pending? Newest(TRow row) => _newest.GetValueOrDefault(row);
 
     /// <summary>Returns all rows with pending changes. The result is not a snapshot.</summary>
     public IEnumerable<KeyValuePair<TRow, Pending>> All() => _newest;
 
     public Pending Push(TRow row, long write, StoreChange change)
     {
-        var top = new Pending(write, change, Top(row));
+        var top = new Pending(write, change, Newest(row));
         _newest[row] = top;
         if (top.Older is null) _peakCount = Math.Max(_peakCount, ++_count);
         return top;
@@ -213,7 +213,7 @@ internal sealed class PendingChanges<TRow>
     /// <summary>Forgets the changes of a row up to a write: they are in the database now, or failed.</summary>
     public void Settle(TRow row, long upToWrite)
     {
-        if (Top(row) is not { } top) return;
+        if (Newest(row) is not { } top) return;
         if (top.Write <= upToWrite)
         {
             _newest.TryRemove(row, out _);
@@ -239,10 +239,10 @@ internal readonly record struct HintRow(NodeId Owner, Key Key);
 /// <param name="Changes">What it changes.</param>
 /// <param name="Bytes">Bytes of the values in it.</param>
 /// <param name="Done">The completion callback.</param>
-/// <param name="Refusal">The reason why it is rejected, or null.</param>
+/// <param name="Rejection">The reason why it is rejected, or null.</param>
 /// <param name="Failures">The number of failed transactions when it was queued.</param>
 internal readonly record struct QueuedWrite(
-    long Number, IReadOnlyList<StoreChange> Changes, long Bytes, Action<WriteResult> Done, string? Refusal, long Failures)
+    long Number, IReadOnlyList<StoreChange> Changes, long Bytes, Action<WriteResult> Done, string? Rejection, long Failures)
 {
     /// <summary>Bytes of the values in the changes of a write.</summary>
     public static long SizeOf(IReadOnlyList<StoreChange> changes)

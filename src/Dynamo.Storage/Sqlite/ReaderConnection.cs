@@ -59,7 +59,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     {
         var bodies = outlines ? null : Bodies;
         foreach (var (key, row, isIntact) in ScanRecords(partition, new KeyRange(null, after), corruptKeys))
-            if (isIntact && Rows.TryReadSoundRecord(row, 2, bodies, out var stored)) yield return (key, stored);
+            if (isIntact && Rows.TryReadVerifiedRecord(row, 2, bodies, out var stored)) yield return (key, stored);
     }
 
     /// <summary>Keys in order and whether they are deleted, including those of damaged records.</summary>
@@ -157,7 +157,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         {
             if (!row.Step()) return null;
             var bytes = row.Bytes(1).ToArray();
-            if (row.Number(0) == Rows.SumOfCell(name, bytes)) return bytes;
+            if (row.Number(0) == Rows.SumOfMetadataEntry(name, bytes)) return bytes;
             throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, $"the checksum of cell '{name}' fails");
         }
         finally
@@ -181,7 +181,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
             while (rows.Step())
             {
                 var at = new PartitionId(unchecked((int)rows.Number(8)));
-                var isIntact = Rows.IsSound(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
+                var isIntact = Rows.IsIntact(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
                 if (!isIntact && corruptKeys?.TryAdd(rows, partition) == true) continue;
                 var order = at != partition ? at.CompareTo(partition)
                     : range.BucketUtf8 is { } bucket ? rows.Bytes(0).SequenceCompareTo(bucket)

@@ -29,11 +29,11 @@ internal sealed class RowCache
         _shards = new Shard[BitOperations.RoundUpToPowerOf2((ulong)Math.Clamp(maxBytes / ShardBytes, 1, MaxShards))];
         var slabBytes = (int)Math.Min(maxBytes / _shards.Length / 2, Array.MaxLength);
         for (var i = 0; i < _shards.Length; i++) _shards[i] = new Shard(this, slabBytes);
-        LongestBody = (Math.Min(slabBytes, RowSlab.PageBytes) / MinRowsPerPage) - RowSlab.HeadBytes;
+        MaxBodyBytes = (Math.Min(slabBytes, RowSlab.PageBytes) / MinRowsPerPage) - RowSlab.HeadBytes;
     }
 
     /// <summary>The maximum size of a cached body in bytes; negative if the cache is disabled.</summary>
-    public long LongestBody { get; }
+    public long MaxBodyBytes { get; }
 
     /// <summary>A number that changes with each commit, for <see cref="AddRead"/>.</summary>
     public long Commits => Volatile.Read(ref _commits);

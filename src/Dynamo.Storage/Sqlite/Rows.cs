@@ -73,7 +73,7 @@ internal static class Rows
         return sum.Value;
     }
 
-    public static long SumOfCell(string name, ReadOnlySpan<byte> bytes)
+    public static long SumOfMetadataEntry(string name, ReadOnlySpan<byte> bytes)
     {
         var sum = new Checksum();
         sum.Add(Encoding.UTF8.GetBytes(name));
@@ -92,12 +92,12 @@ internal static class Rows
         Statement row, int first, PartitionId partition, Key key, LargeBodies? bodies, out StoredRecord stored)
     {
         stored = null!;
-        return IsSound(row, first, partition, key.BucketUtf8, key.Name, out _, out _)
-            && TryReadSoundRecord(row, first, bodies, out stored);
+        return IsIntact(row, first, partition, key.BucketUtf8, key.Name, out _, out _)
+            && TryReadVerifiedRecord(row, first, bodies, out stored);
     }
 
     /// <summary>Reads the same columns of a row whose checksum has already been verified.</summary>
-    public static bool TryReadSoundRecord(Statement row, int first, LargeBodies? bodies, out StoredRecord stored)
+    public static bool TryReadVerifiedRecord(Statement row, int first, LargeBodies? bodies, out StoredRecord stored)
     {
         stored = null!;
         if (!TryReadBody(row.Bytes(first + 4), row.NumberOrNull(first + 5), bodies, out var record)) return false;
@@ -108,12 +108,12 @@ internal static class Rows
     /// <summary>The bytes of the record in the same columns, valid until the next step; empty when they are damaged.</summary>
     public static ReadOnlySpan<byte> ReadBody(
         Statement row, int first, PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, LargeBodies bodies) =>
-        !IsSound(row, first, partition, bucket, name, out var body, out var large) ? default
+        !IsIntact(row, first, partition, bucket, name, out var body, out var large) ? default
         : large is { } id ? bodies.Read(id)
         : body;
 
     /// <summary>Returns whether the checksum of a record row is valid.</summary>
-    public static bool IsSound(
+    public static bool IsIntact(
         Statement row, int first, PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out ReadOnlySpan<byte> body, out long? large)
     {
         body = row.Bytes(first + 4);
@@ -216,7 +216,7 @@ internal sealed class LargeBodies(Connection connection)
     /// The maximum size of an inline body in bytes. Inline rows of 850 bytes deepen the B-tree enough to cost seven
     /// times as much; at 450 there is no difference.
     /// </summary>
-    public const int LongestBeside = 500;
+    public const int MaxInlineBytes = 500;
 
     // SQLite copies a value that passes through a statement, twice on a write. From this size a blob handle is faster.
     private const int MinBlobIoBytes = 64 << 10;

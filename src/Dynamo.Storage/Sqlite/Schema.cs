@@ -14,7 +14,7 @@ namespace Dynamo.Storage;
 ///   cell    name | sum | bytes
 ///   tally   one row: how often the store was opened, records, tombstones
 ///   size    p | records | bytes                                       roughly, see PartitionSizes
-///   unmoved p | b | n | looked                                        migration progress, see FormatMover
+///   unmoved p | b | n | looked                                        migration progress, see FormatMigrator
 ///
 ///   p = partition, b = bucket (UTF-8), n = key, f = field, t = term, deleted = RowKind,
 ///   sum = CRC-32C of the rest of the row, body = RecordCodec's bytes, cell = node metadata entries
@@ -50,7 +50,7 @@ internal static class Schema
         """;
 
     /// <summary>Views that present format 1 tables in the current format to a read-only connection.</summary>
-    public const string FirstAsLatest = """
+    public const string Format1Views = """
         CREATE TEMP VIEW record AS SELECT *, NULL AS large FROM main.record;
         CREATE TEMP VIEW hint AS SELECT *, NULL AS large FROM main.hint;
         """;
@@ -105,7 +105,7 @@ internal static class Schema
                 throw new StorageOpenException(
                     $"{path} was written by a newer Dynamo: its format is {version}, and this one knows up to {Version}.");
             if (version == 1) connection.Execute(UpgradeFromFormat1);
-            if (version < Version || !IndexTable.HasSoundFields(connection)) connection.Execute($"{RestartMigration}; PRAGMA user_version = {Version}");
+            if (version < Version || !IndexTable.HasIntactFields(connection)) connection.Execute($"{RestartMigration}; PRAGMA user_version = {Version}");
             IndexTable.RemoveUnusedFields(connection);
         }
 
@@ -123,11 +123,11 @@ internal static class Schema
 
     /// <summary>Rejects a store with a corrupt metadata entry, which cannot be recovered from elsewhere.</summary>
     /// <exception cref="StorageOpenException">A checksum does not match.</exception>
-    public static void CheckCells(Connection connection, string path)
+    public static void CheckMetadataEntries(Connection connection, string path)
     {
         using var cells = new Statement(connection.Handle, "SELECT name, sum, bytes FROM cell");
         while (cells.Step())
-            if (cells.Number(1) != Rows.SumOfCell(cells.Text(0), cells.Bytes(2)))
+            if (cells.Number(1) != Rows.SumOfMetadataEntry(cells.Text(0), cells.Bytes(2)))
                 throw new StorageOpenException($"{path} is damaged: the checksum of its cell '{cells.Text(0)}' fails.");
     }
 }

@@ -31,7 +31,7 @@ public sealed partial class SqliteEngine
         var page = Query(reader => scan(reader, corrupt));
         if (corrupt.Found.Count == 0) return page;
         List<CorruptKeyRow> deleted = [];
-        if (_writer.Between(connection => deleted = corrupt.Found.FindAll(connection.Discard)) is not null) return page;
+        if (_writer.RunMaintenance(connection => deleted = corrupt.Found.FindAll(connection.Discard)) is not null) return page;
         foreach (var row in deleted) _discarded.Enqueue((row.Partition, row.Key));
         return page;
     }

@@ -20,11 +20,11 @@ public sealed partial class SqliteEngine
         var pending = new PendingTerms(_overlay.Records, bucket, range);
         var damaged = new List<DamagedTerm>();
         var page = Query(reader => pending.Merge(reader.Index.Scan(bucket, range, damaged), limit));
-        foreach (var row in damaged) _writer.Later(connection => connection.Mend(row));
+        foreach (var row in damaged) _writer.QueueMaintenance(connection => connection.RepairTerm(row));
         return page;
     }
 
     /// <inheritdoc/>
     public bool MendIndex(PartitionId partition, Key key) =>
-        !Query(reader => reader.IsIndexed(partition, key)) && _writer.Between(connection => connection.Renew(partition, key)) is null;
+        !Query(reader => reader.IsIndexed(partition, key)) && _writer.RunMaintenance(connection => connection.Rewrite(partition, key)) is null;
 }

@@ -30,7 +30,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     private readonly PartitionSizes _sizes;
     private readonly RowCache _cache;
     private readonly Writer _writer;
-    private readonly FormatMover _mover;
+    private readonly FormatMigrator _mover;
     private readonly bool _isBuffered;
     private readonly string _path;
     private ulong _lastHintStamp;
@@ -48,18 +48,18 @@ public sealed partial class SqliteEngine : IStorageEngine
         {
             _lastLargeId = Schema.Begin(first, _path) << CountBits;
             _lastHintStamp = (ulong)_lastLargeId;
-            Schema.CheckCells(first, _path);
+            Schema.CheckMetadataEntries(first, _path);
             CorruptKeys.DiscardUnreachableHints(first);
             _hintCounts = HintCounts.Read(first);
             _sizes = PartitionSizes.Read(first);
-            scanned = FormatMover.CheckedAt(first);
+            scanned = FormatMigrator.ReadProgress(first);
         }
 
         _readers = new ReaderPool(_path, options);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
         _cache = new RowCache(options.RowCacheBytes);
         _writer = new Writer(_path, options, _overlay, _sizes, _cache, () => ++_lastLargeId);
-        _mover = new FormatMover(_path, options, _writer, scanned);
+        _mover = new FormatMigrator(_path, options, _writer, scanned);
     }
 
     /// <summary>The data directory.</summary>
@@ -95,7 +95,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         catch (SqliteFailure e)
         {
             folderLock.Dispose();
-            throw new StorageOpenException(e.Sentence(Path.Combine(options.Folder, FileName)), e);
+            throw new StorageOpenException(e.Describe(Path.Combine(options.Folder, FileName)), e);
         }
         catch
         {
@@ -144,7 +144,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     private StoreRead Read(PartitionId partition, Key key, int? longerThan)
     {
         var row = new RecordRow(partition, key);
-        if (_overlay.Records.Top(row) is { } pending)
+        if (_overlay.Records.Newest(row) is { } pending)
         {
             return pending.Change is StoreChange.PutRecord put
                 ? new StoreRead(StoreReadStatus.Found, put.Stored, Queued: true)
@@ -212,13 +212,13 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     /// <inheritdoc/>
     public GenerationLease? Lease(PartitionId partition) =>
-        _overlay.Leases.Top(partition)?.Change is StoreChange.PutLease put
+        _overlay.Leases.Newest(partition)?.Change is StoreChange.PutLease put
             ? put.Lease
             : Query(reader => reader.Lease(partition));
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte>? Cell(string name) =>
-        _overlay.Cells.Top(name)?.Change is StoreChange.PutCell put ? put.Bytes : Query(reader => reader.Cell(name));
+        _overlay.Cells.Newest(name)?.Change is StoreChange.PutCell put ? put.Bytes : Query(reader => reader.Cell(name));
 
     /// <inheritdoc/>
     /// <remarks>Records and tombstones are as of the last commit.</remarks>
@@ -260,7 +260,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         {
             var commits = _cache.Commits;
             var (read, found) = _readers.Read(
-                reader => (reader.Record(row.Partition, row.Key, longerThan, _cache.LongestBody, out var found), found));
+                reader => (reader.Record(row.Partition, row.Key, longerThan, _cache.MaxBodyBytes, out var found), found));
             if (found is not null) _cache.AddRead(row, found, commits);
             return read;
         }
@@ -309,8 +309,8 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     private string RecordFailure(SqliteFailure failure)
     {
-        var message = failure.Sentence(_path);
-        if (failure.IsDamage) _damage = message;
+        var message = failure.Describe(_path);
+        if (failure.IsCorruption) _damage = message;
         return message;
     }
 
@@ -321,7 +321,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     {
         if (!_hintCounts.MayHave(key)) return null;
         var row = new HintRow(owner, key);
-        var top = _overlay.Hints.Top(row);
+        var top = _overlay.Hints.Newest(row);
         return Overlay.Visible(top, () =>
         {
             var (hint, stamp) = Query(reader => (reader.Hint(row, out var stamp), stamp));
@@ -354,7 +354,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         var pending = MergedPage.Select(_overlay.Hints, row => row.Owner == owner ? row.Key : null, range);
         var damaged = new List<(HintRow Row, ulong Stamp)>();
         var page = Query(reader => MergedPage.Of<(Hint? Hint, ulong Stamp), Hint>(
-            reader.Hints(owner, range.After).TakeWhile(row => !range.IsBelow(row.Key)), pending, limit, Show, MaxPageBytes,
+            reader.Hints(owner, range.After).TakeWhile(row => !range.EndsBefore(row.Key)), pending, limit, Show, MaxPageBytes,
             static hint => hint.Stored.Record.BodyBytes));
         foreach (var (row, stamp) in damaged) Discard(row, stamp);
         return page;

@@ -76,7 +76,7 @@ public sealed record SqliteOptions
     /// A caller may read a queued change that then fails before the caller's barrier is queued. This period is far
     /// longer than that gap, so a later barrier can be trusted.
     /// </remarks>
-    internal TimeSpan DistrustAfterFailure { get; init; } = TimeSpan.FromSeconds(5);
+    internal TimeSpan BarrierFailureWindow { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether to migrate rows from older formats. Not worthwhile for a store that is read once.</summary>
     internal bool Migrates { get; init; } = true;

@@ -35,8 +35,8 @@ internal sealed class Writer : IDisposable
     private readonly Func<long> _nextLarge;
     private readonly Checkpointer _checkpointer;
     private readonly Thread _thread;
-    private readonly WriterMeasures _measures = new();
-    private readonly WriterAnswers _callbacks = new();
+    private readonly WriterMetrics _measures = new();
+    private readonly WriteCallbacks _callbacks = new();
     private WriterConnection? _connection;
     private long _lastWrite, _queuedWrites, _queuedBytes, _records, _tombstones;
     private long _bufferedWrites, _bufferedBytes, _delayedWrites;
@@ -84,7 +84,7 @@ internal sealed class Writer : IDisposable
     public void Watch(Action<TimeSpan, int> committed) => _measures.Watcher = committed;
 
     /// <inheritdoc cref="IStorageEngine.AnswerThrough"/>
-    public void AnswerThrough(Action<Action> lend) => _callbacks.Through(lend);
+    public void AnswerThrough(Action<Action> lend) => _callbacks.SetDispatcher(lend);
 
     /// <inheritdoc cref="INodeStore.Buffer"/>
     /// <remarks>Reports a full buffer while the disk fails, since an acknowledged write would likely be lost.</remarks>
@@ -111,7 +111,7 @@ internal sealed class Writer : IDisposable
             _waiting = false;
         }
 
-        if (wakes) _wakeup.Give();
+        if (wakes) _wakeup.Signal();
         if (!isAccepted) done(new WriteResult(Closed));
     }
 
@@ -119,7 +119,7 @@ internal sealed class Writer : IDisposable
     public void Finish()
     {
         lock (_gate) _closing = true;
-        _wakeup.Give();
+        _wakeup.Signal();
         if (Thread.CurrentThread != _thread)
         {
             _thread.Join();
@@ -192,7 +192,7 @@ internal sealed class Writer : IDisposable
                 {
                     bytes += write.Bytes;
                     _batch.Add(write);
-                    if (write.Refusal is null) _queuedWrites--;
+                    if (write.Rejection is null) _queuedWrites--;
                     _queuedBytes -= write.Bytes;
                 }
 
@@ -211,10 +211,10 @@ internal sealed class Writer : IDisposable
         Settle(failure);
         var result = new WriteResult(failure);
         foreach (var write in _batch)
-            _callbacks.Add(write.Done, write.Refusal is { } rejection ? new WriteResult(rejection)
+            _callbacks.Add(write.Done, write.Rejection is { } rejection ? new WriteResult(rejection)
                 : write.Changes.Count == 0 && write.Failures != _failures ? new WriteResult(_lastError)
                 : result);
-        _callbacks.Give(hasTime: _batch.Count == 1 && Backlog == 0);
+        _callbacks.Dispatch(hasTime: _batch.Count == 1 && Backlog == 0);
     }
 
     private string? MeasuredCommit()
@@ -239,7 +239,7 @@ internal sealed class Writer : IDisposable
     private void CommitAndCount(WriterConnection connection)
     {
         var (records, tombstones) = connection.Commit();
-        _sizes.Add(connection.More);
+        _sizes.Add(connection.SizeDeltas);
         Volatile.Write(ref _records, _records + records);
         Volatile.Write(ref _tombstones, _tombstones + tombstones);
     }
@@ -277,7 +277,7 @@ internal sealed class Writer : IDisposable
         catch (SqliteFailure e)
         {
             Abandon(broken: e.NeedsNewConnection);
-            return e.Sentence(_path);
+            return e.Describe(_path);
         }
 #pragma warning disable CA1031 // Any other exception is a bug, but the thread must survive and complete the batch.
         catch (Exception e)
@@ -306,7 +306,7 @@ internal sealed class Writer : IDisposable
                 while (_queue.TryDequeue(out var later))
                 {
                     _batch.Add(later);
-                    if (later.Refusal is null) _queuedWrites--;
+                    if (later.Rejection is null) _queuedWrites--;
                     _queuedBytes -= later.Bytes;
                 }
 
@@ -317,7 +317,7 @@ internal sealed class Writer : IDisposable
             foreach (var write in _batch)
             {
                 _overlay.Settle(write.Changes, last);
-                if (write.Refusal is not null || write.Changes.Count == 0) continue;
+                if (write.Rejection is not null || write.Changes.Count == 0) continue;
                 _bufferedWrites--;
                 _bufferedBytes -= write.Bytes;
             }
@@ -336,7 +336,7 @@ internal sealed class Writer : IDisposable
 
     // Rejects a barrier shortly after a failure, because its caller may have read a change that has since failed.
     private string? BarrierError() =>
-        _failures > 0 && Environment.TickCount64 - _lastFailure < _options.DistrustAfterFailure.TotalMilliseconds
+        _failures > 0 && Environment.TickCount64 - _lastFailure < _options.BarrierFailureWindow.TotalMilliseconds
             ? $"A write failed a moment ago: {_lastError}"
             : null;
 
@@ -347,7 +347,7 @@ internal sealed class Writer : IDisposable
 
     /// <summary>Runs maintenance in its own transaction and waits. Returns the error message, or null.</summary>
     /// <remarks>The work must not change anything that reads return.</remarks>
-    public string? Between(Action<WriterConnection> work)
+    public string? RunMaintenance(Action<WriterConnection> work)
     {
         var task = new MaintenanceTask(work);
         // A write's callback may call this on the writer thread, where waiting would deadlock.
@@ -357,7 +357,7 @@ internal sealed class Writer : IDisposable
     }
 
     /// <summary>Queues maintenance without waiting. It is dropped if the queue is full.</summary>
-    public void Later(Action<WriterConnection> work) => TryQueueMaintenance(new MaintenanceTask(work), MaxQueuedMaintenance);
+    public void QueueMaintenance(Action<WriterConnection> work) => TryQueueMaintenance(new MaintenanceTask(work), MaxQueuedMaintenance);
 
     private bool TryQueueMaintenance(MaintenanceTask task, int maxQueued)
     {
@@ -368,7 +368,7 @@ internal sealed class Writer : IDisposable
             _waiting = false;
         }
 
-        _wakeup.Give();
+        _wakeup.Signal();
         return true;
     }
 
@@ -393,27 +393,27 @@ internal sealed class Writer : IDisposable
 }
 
 /// <summary>Invokes the completion callbacks of writes on the writer thread.</summary>
-internal sealed class WriterAnswers
+internal sealed class WriteCallbacks
 {
     private readonly List<(Action<WriteResult> Done, WriteResult Result)> _all = [];
     private readonly Action _invokeAll;
     private volatile Action<Action>? _lend;
     private volatile string? _failure;
 
-    public WriterAnswers() => _invokeAll = InvokeAll;
+    public WriteCallbacks() => _invokeAll = InvokeAll;
 
     /// <summary>The last error thrown by a callback, or null.</summary>
     public string? Failure => _failure;
 
     /// <inheritdoc cref="IStorageEngine.AnswerThrough"/>
-    public void Through(Action<Action> lend) => _lend = lend;
+    public void SetDispatcher(Action<Action> lend) => _lend = lend;
 
-    /// <summary>Queues a callback for <see cref="Give"/>.</summary>
+    /// <summary>Queues a callback for <see cref="Dispatch"/>.</summary>
     public void Add(Action<WriteResult> done, WriteResult result) => _all.Add((done, result));
 
     /// <summary>Invokes the queued callbacks in order.</summary>
     /// <param name="hasTime">Whether the writer is idle, so that its thread may also run follow-up work.</param>
-    public void Give(bool hasTime)
+    public void Dispatch(bool hasTime)
     {
         if (hasTime && _lend is { } lend) Try((lend, _invokeAll), static by => by.lend(by._invokeAll));
         else InvokeAll();
@@ -441,7 +441,7 @@ internal sealed class WriterAnswers
 }
 
 /// <summary>Times and sizes of the writer's transactions; recorded by its thread, read by any.</summary>
-internal sealed class WriterMeasures
+internal sealed class WriterMetrics
 {
     private readonly Lock _lock = new();
     private readonly Histogram _seconds = new(Histogram.Seconds);

@@ -89,7 +89,7 @@ internal sealed class WriterConnection : Connection
     }
 
     /// <summary>The change in each partition's size since the last <see cref="Begin"/>.</summary>
-    public IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> More => _sizeDeltas;
+    public IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> SizeDeltas => _sizeDeltas;
 
     /// <summary>Saves partition sizes in the open transaction.</summary>
     public void SaveSizes(IEnumerable<KeyValuePair<PartitionId, PartitionSize>> sizes)
@@ -111,7 +111,7 @@ internal sealed class WriterConnection : Connection
     public bool TryRollback()
     {
         if (InTransaction) _ = raw.sqlite3_exec(Handle, "ROLLBACK");
-        _index.ForgetFields();
+        _index.ClearFieldCache();
         return !InTransaction;
     }
 
@@ -147,7 +147,7 @@ internal sealed class WriterConnection : Connection
                     .Bind(3, lease.Generation).Bind(4, lease.LeasedUpTo).Run();
                 break;
             case StoreChange.PutCell put:
-                _putCell.Bind(1, put.Name).Bind(2, Rows.SumOfCell(put.Name, put.Bytes.Span)).Bind(3, put.Bytes.Span)
+                _putCell.Bind(1, put.Name).Bind(2, Rows.SumOfMetadataEntry(put.Name, put.Bytes.Span)).Bind(3, put.Bytes.Span)
                     .Run();
                 break;
             default:
@@ -156,7 +156,7 @@ internal sealed class WriterConnection : Connection
     }
 
     /// <summary>Rewrites a record in the current format and adds missing index rows, in the open transaction.</summary>
-    public void Renew(PartitionId partition, Key key)
+    public void Rewrite(PartitionId partition, Key key)
     {
         var row = _selectRecord ??= Prepare(
             "SELECT deleted, sum, generation, floor, body, large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
@@ -191,10 +191,10 @@ internal sealed class WriterConnection : Connection
     }
 
     /// <summary>Removes an orphaned index row, and adds it again if its record now has the term.</summary>
-    public void Mend(DamagedTerm damaged)
+    public void RepairTerm(DamagedTerm damaged)
     {
         _index.Remove(damaged);
-        if (Rows.TryReadKey(damaged.Bucket, damaged.Place.Name.Span, out var key)) Renew(new PartitionId(unchecked((int)damaged.Partition)), key);
+        if (Rows.TryReadKey(damaged.Bucket, damaged.Place.Name.Span, out var key)) Rewrite(new PartitionId(unchecked((int)damaged.Partition)), key);
     }
 
     /// <summary>Deletes a row whose key is corrupt, inside the open transaction. Returns false if it is gone.</summary>
@@ -236,7 +236,7 @@ internal sealed class WriterConnection : Connection
         var row = PackedRow.Of(stored, stored.Record.IsDeleted ? RowKind.Deleted : terms.Count > 0 ? RowKind.Indexed : RowKind.Plain);
         var (inline, large) = Store(stored.Record, body);
         Store(put.Partition, put.Key, stored, row.Kind, inline, large);
-        _changed.Add((new RecordRow(put.Partition, put.Key), body.Length <= _cache.LongestBody ? row : null));
+        _changed.Add((new RecordRow(put.Partition, put.Key), body.Length <= _cache.MaxBodyBytes ? row : null));
         _recordDelta++;
         if (row.Kind == RowKind.Deleted) _tombstoneDelta++;
         CountInPartition(put.Partition, put.Key, 1, body.Length);
@@ -265,7 +265,7 @@ internal sealed class WriterConnection : Connection
     // Stores a large body separately. Returns the inline bytes and the large body's id, if any.
     private (byte[] Inline, long? Large) Store(Record record, byte[] body)
     {
-        if (body.Length <= LargeBodies.LongestBeside) return (body, null);
+        if (body.Length <= LargeBodies.MaxInlineBytes) return (body, null);
         var id = _nextLarge();
         _bodies.Put(id, body);
         return (OutlineOf(record), id);
@@ -294,7 +294,7 @@ internal sealed class WriterConnection : Connection
     {
         terms = [];
         // The cache does not hold the id of a large body.
-        if (_cache.Peek(new RecordRow(partition, key)) is { BodyBytes: <= LargeBodies.LongestBeside } cached)
+        if (_cache.Peek(new RecordRow(partition, key)) is { BodyBytes: <= LargeBodies.MaxInlineBytes } cached)
         {
             if (cached.Indexed is { } indexed) terms = IndexRows.TermsOf(indexed);
             SubtractFromCounts(partition, key, cached.Kind == RowKind.Deleted, cached.BodyBytes);

@@ -17,7 +17,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
     private readonly Random _random = new(plan.Seed);
-    private readonly KeyChoice _keys = KeyChoice.Of(plan.KeyChoice, plan.Keys);
+    private readonly BenchKeyDistribution _keys = BenchKeyDistribution.Of(plan.KeyChoice, plan.Keys);
     private readonly List<Operation> _places = [];
     private readonly Stack<Operation> _free = [];
     private readonly LoadTally _measured = new(), _apart = new(), _warmingUp = new();
@@ -92,7 +92,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
             return;
         }
 
-        if (error is null && operation is { Step: Step.ReadThenPut, IsPut: false })
+        if (error is null && operation is { Step: BenchOperation.ReadThenPut, IsPut: false })
         {
             operation.IsPut = true;
             Send(operation);
@@ -121,7 +121,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
 
     private void Load(Operation operation)
     {
-        (operation.Key, operation.Step, operation.IsPut) = (_loaded++, Step.Put, true);
+        (operation.Key, operation.Step, operation.IsPut) = (_loaded++, BenchOperation.Put, true);
         Send(operation);
     }
 
@@ -173,7 +173,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
 
         var operation = _free.Count > 0 ? _free.Pop() : Place();
         (operation.Began, operation.Key, operation.Step) = (at, _keys.Next(_random), plan.Mix.Next(_random));
-        (operation.IsPut, operation.Context) = (operation.Step == Step.Put, default);
+        (operation.IsPut, operation.Context) = (operation.Step == BenchOperation.Put, default);
         Send(operation);
     }
 

@@ -14,7 +14,7 @@ internal sealed record LoadPlan
     /// <summary>How many of the operations are of which kind.</summary>
     public required Mix Mix { get; init; }
 
-    /// <summary>One of <see cref="KeyChoice.Names"/>.</summary>
+    /// <summary>One of <see cref="BenchKeyDistribution.Names"/>.</summary>
     public required string KeyChoice { get; init; }
 
     /// <summary>How many keys.</summary>
@@ -55,7 +55,7 @@ internal sealed record LoadPlan
         return new LoadPlan
         {
             Mix = Mix.Find(given.Text("--mix", "a")) ?? throw new UsageException($"There is no mix {given.Text("--mix")}."),
-            KeyChoice = Cli.Bench.KeyChoice.Names.Contains(choice) ? choice : throw new UsageException($"Keys cannot be chosen {choice}."),
+            KeyChoice = Cli.Bench.BenchKeyDistribution.Names.Contains(choice) ? choice : throw new UsageException($"Keys cannot be chosen {choice}."),
             Keys = InRange("--keys", 10_000, 1, 1_000_000_000),
             ValueBytes = (int)InRange("--value-bytes", 100, 0, 16 << 20),
             InFlight = (int)InRange("--in-flight", 64, 1, 100_000),

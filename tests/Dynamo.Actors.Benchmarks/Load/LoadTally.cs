@@ -14,9 +14,9 @@ internal sealed class LoadTally
     private TimeSpan _longestPause;
 
     /// <summary>Counts one that succeeded just now.</summary>
-    public void Record(Step step, TimeSpan took)
+    public void Record(BenchOperation step, TimeSpan took)
     {
-        (step == Step.Get ? _gets : _puts).Record(took);
+        (step == BenchOperation.Get ? _gets : _puts).Record(took);
         var now = Stopwatch.GetTimestamp();
         if (_lastSuccess != 0 && Stopwatch.GetElapsedTime(_lastSuccess, now) is var pause && pause > _longestPause) _longestPause = pause;
         _lastSuccess = now;

@@ -12,7 +12,7 @@ internal sealed class Operation(ulong number)
     public long Key { get; set; }
 
     /// <summary>What the whole operation is.</summary>
-    public Step Step { get; set; }
+    public BenchOperation Step { get; set; }
 
     /// <summary>Whether what is asked of the cluster now is a put.</summary>
     public bool IsPut { get; set; }
@@ -20,6 +20,6 @@ internal sealed class Operation(ulong number)
     /// <summary>Stopwatch time at which it began or, in an open loop, should have begun.</summary>
     public long Began { get; set; }
 
-    /// <summary>What the get of a <see cref="Step.ReadThenPut"/> returned, for its put.</summary>
+    /// <summary>What the get of a <see cref="BenchOperation.ReadThenPut"/> returned, for its put.</summary>
     public ReadOnlyMemory<byte> Context { get; set; }
 }

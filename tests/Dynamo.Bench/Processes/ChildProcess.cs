@@ -15,7 +15,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     private readonly string _logPath;
     private bool _isEnding, _isClosed;
 
-    private ChildProcess(string name, Place place, IReadOnlyList<string> command, bool isQuiet, (string Name, string Value)? variable)
+    private ChildProcess(string name, BenchEnvironment place, IReadOnlyList<string> command, bool isQuiet, (string Name, string Value)? variable)
     {
         Name = name;
         _logPath = Path.Combine(place.Logs, name + ".log");
@@ -62,7 +62,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     /// <param name="isQuiet">Whether nobody waits for what it says.</param>
     /// <param name="variable">An environment variable to start it with.</param>
     public static ChildProcess Start(
-        string name, Place place, IReadOnlyList<string> command, bool isQuiet = false, (string Name, string Value)? variable = null) => new(
+        string name, BenchEnvironment place, IReadOnlyList<string> command, bool isQuiet = false, (string Name, string Value)? variable = null) => new(
         name, place, command[0].EndsWith(".dll", StringComparison.OrdinalIgnoreCase) ? [place.Host, .. command] : command, isQuiet, variable);
 
     /// <summary>The next line that it prints and that is wanted.</summary>

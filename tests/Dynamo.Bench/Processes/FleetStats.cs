@@ -24,7 +24,7 @@ internal sealed record FleetStats
     public required long Cached { get; init; }
 
     /// <summary>What is still to be done of past requests: those being coordinated, writes that wait for the store, hints.</summary>
-    public required long UnderWay { get; init; }
+    public required long InFlight { get; init; }
 
     /// <summary>Adds up what nodes answer.</summary>
     public static FleetStats Sum(IReadOnlyCollection<JsonElement> answers)
@@ -37,7 +37,7 @@ internal sealed record FleetStats
             Copies = Of("keys"),
             Memory = Of("memory_total"),
             Cached = Of("storage_row_cache_bytes"),
-            UnderWay = Of("requests_in_flight") + Of("storage_queued_writes") + Of("hints"),
+            InFlight = Of("requests_in_flight") + Of("storage_queued_writes") + Of("hints"),
         };
 
         long Of(string name) => answers.Sum(answer => answer.GetProperty(name).GetInt64());

@@ -13,7 +13,7 @@ internal sealed class FrameFleet : IDriven, IAsyncDisposable
     private FrameFleet(string nodes) => _nodes = nodes;
 
     /// <summary>Starts them one after the other, since each connects to those before it.</summary>
-    public static async Task<FrameFleet> Start(Place place, string program, int nodes, string[] options, CancellationToken cancel)
+    public static async Task<FrameFleet> Start(BenchEnvironment place, string program, int nodes, string[] options, CancellationToken cancel)
     {
         var ports = FreePorts.Next(nodes);
         var fleet = new FrameFleet(string.Join(',', ports.Select(static p => $"127.0.0.1:{p}")));

@@ -30,7 +30,7 @@ internal static class Load
     /// <param name="cancel">Ends it early.</param>
     /// <param name="bed">Where clients live; on 127.0.0.1 when null.</param>
     public static async Task<Sample> Measure(
-        Place place, string name, IDriven driven, string[] command, string[] options, CancellationToken cancel, Bed? bed = null)
+        BenchEnvironment place, string name, IDriven driven, string[] command, string[] options, CancellationToken cancel, Testbed? bed = null)
     {
         var before = TimeSpan.Zero;
         var report = await Run(place, command, options, cancel, () =>
@@ -52,7 +52,7 @@ internal static class Load
     /// <param name="bed">Where clients live; on 127.0.0.1 when null.</param>
     /// <param name="log">What its log is called; of two at a time each has its own.</param>
     public static async Task<LoadReport> Run(
-        Place place, string[] command, string[] options, CancellationToken cancel, Func<Task>? onMeasuring = null, Bed? bed = null,
+        BenchEnvironment place, string[] command, string[] options, CancellationToken cancel, Func<Task>? onMeasuring = null, Testbed? bed = null,
         string log = "load")
     {
         List<string> line = [place.Host, place.Programs.Load, .. command, .. options];

@@ -8,19 +8,19 @@ namespace Dynamo.Bench.Processes;
 internal sealed class NodeFleet : IDriven, IAsyncDisposable
 {
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
-    private readonly Place _place;
+    private readonly BenchEnvironment _place;
     private readonly string _folder, _name;
-    private readonly Bed _bed;
+    private readonly Testbed _bed;
     private readonly ChildProcess?[] _processes;
     private readonly HttpClient _http;
     private readonly int _founders;
     private readonly Func<int, string>? _zoneOf;
 
-    private NodeFleet(Place place, int founders, int nodes, string engine, Bed? bed, Func<int, string>? zoneOf, string name)
+    private NodeFleet(BenchEnvironment place, int founders, int nodes, string engine, Testbed? bed, Func<int, string>? zoneOf, string name)
     {
         (_place, _founders, Engine, _zoneOf, _name) = (place, founders, engine, zoneOf, name);
         _folder = place.EmptyFolder();
-        _bed = bed ?? new LoopbackBed(nodes);
+        _bed = bed ?? new LoopbackTestbed(nodes);
         _http = new HttpClient(_bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(30) };
         _processes = new ChildProcess?[nodes];
     }
@@ -44,7 +44,7 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
     /// <param name="zoneOf">The zones of the first members; null for none.</param>
     /// <param name="name">The cluster's name.</param>
     public static async Task<NodeFleet> Start(
-        Place place, int nodes, string engine, CancellationToken cancel, int more = 0, Bed? bed = null, Func<int, string>? zoneOf = null,
+        BenchEnvironment place, int nodes, string engine, CancellationToken cancel, int more = 0, Testbed? bed = null, Func<int, string>? zoneOf = null,
         string name = "dynamo")
     {
         var fleet = new NodeFleet(place, nodes, nodes + more, engine, bed, zoneOf, name);
@@ -70,14 +70,14 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
         var members = string.Join(',', Enumerable.Range(0, _founders).Select(MemberOf));
         List<string> settings =
         [
-            $"dynamo.node.name={Bed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
+            $"dynamo.node.name={Testbed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
             $"dynamo.http.port={_bed.HttpPort(node)}", "dynamo.http.token=",
-            $"dynamo.storage.folder={Path.Combine(_folder, Bed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
+            $"dynamo.storage.folder={Path.Combine(_folder, Testbed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
             $"dynamo.cluster.name={_name}",
         ];
         if (node >= _founders) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         _processes[node] = ChildProcess.Start(
-            Bed.NameOf(node), _place,
+            Testbed.NameOf(node), _place,
             _bed.Command(node, [_place.Host, _place.Programs.Node, .. settings.SelectMany(static s => (string[])["-D", s])]), isQuiet: true);
     }
 
@@ -191,8 +191,8 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
         if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);
     }
 
-    private string MemberOf(int node) => _zoneOf is null ? $"\"{Bed.NameOf(node)}@{RemoteOf(node)}\""
-        : $$"""{name="{{Bed.NameOf(node)}}",host="{{_bed.Host(node)}}",port={{_bed.RemotePort(node)}},zone="{{_zoneOf(node)}}"}""";
+    private string MemberOf(int node) => _zoneOf is null ? $"\"{Testbed.NameOf(node)}@{RemoteOf(node)}\""
+        : $$"""{name="{{Testbed.NameOf(node)}}",host="{{_bed.Host(node)}}",port={{_bed.RemotePort(node)}},zone="{{_zoneOf(node)}}"}""";
 
     private string RemoteOf(int node) => $"{_bed.Host(node)}:{_bed.RemotePort(node)}";
 

@@ -10,7 +10,7 @@ internal static class ToolBench
         [("p50", Sample.AllP50), ("p99", Sample.AllP99), ("p999", Sample.AllP999), ("max", "all_max_ms")];
 
     /// <summary>Carries out a closed loop.</summary>
-    public static async Task<Sample> Run(Place place, string name, int clients, string[] options, CancellationToken cancel)
+    public static async Task<Sample> Run(BenchEnvironment place, string name, int clients, string[] options, CancellationToken cancel)
     {
         await using var process = ChildProcess.Start(
             "tool", place,

@@ -12,7 +12,7 @@ internal static class BackgroundScenario
     private const int Nodes = 3, Last = Nodes - 1, Joiner = Nodes;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel, more: 1);
         yield return await Foreground("calm before hints", loads: true);
@@ -37,7 +37,7 @@ internal static class BackgroundScenario
         fleet.Start(Joiner);
         await fleet.Until(async () => await fleet.Ask(Joiner, "/admin/cluster", cancel) is not null, "the node that joins has not answered", cancel);
         using var administrator = new HttpMembership();
-        var join = ("join", $$"""{"node":"{{Bed.NameOf(Joiner)}}"}""");
+        var join = ("join", $$"""{"node":"{{Testbed.NameOf(Joiner)}}"}""");
         // Whoever changes a cluster looks at it first, and at what the change would do. So this program, which shares the nodes' processors,
         // is not compiled while they are measured.
         await administrator.Seen(fleet.UrlOf(0));
@@ -72,6 +72,6 @@ internal static class BackgroundScenario
     }
 
     // Each of as many keys is written once while its third owner is away.
-    private static Task LeaveHints(Place place, NodeFleet fleet, CancellationToken cancel) => Load.Run(
+    private static Task LeaveHints(BenchEnvironment place, NodeFleet fleet, CancellationToken cancel) => Load.Run(
         place, OurScenarios.Client(fleet), ["--bucket", "hints", "--keys", $"{place.Hints}", "--mix", "get", "--seconds", "1", "--warm-up", "0"], cancel);
 }

@@ -24,7 +24,7 @@ internal static class DataTypesScenario
     // Their elements, and how many there are.
     private static readonly (int Elements, int Sets)[] Sets = [(1_000, 25), (3, 25_000)];
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         yield return await Measure(place, Theirs, [], cancel);
         await using (var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel))
@@ -48,7 +48,7 @@ internal static class DataTypesScenario
     }
 
     // Gets of values in the partition of a set that is read all the time.
-    private static async Task<Sample> BesideLarge(Place place, NodeFleet fleet, CancellationToken cancel)
+    private static async Task<Sample> BesideLarge(BenchEnvironment place, NodeFleet fleet, CancellationToken cancel)
     {
         string[] large = [.. Reading("large", Large, 1), "--in-flight", "1"];
         await Write(place, fleet, large, cancel);
@@ -62,16 +62,16 @@ internal static class DataTypesScenario
     }
 
     // As long as one node has hints for another it tells no digest of a set that it has at hand.
-    private static async Task Write(Place place, NodeFleet fleet, string[] load, CancellationToken cancel)
+    private static async Task Write(BenchEnvironment place, NodeFleet fleet, string[] load, CancellationToken cancel)
     {
         await Load.Run(place, OurScenarios.Client(fleet), [.. load, "--seconds", "1"], cancel);
-        await fleet.Until(async () => await fleet.Stats(cancel) is { UnderWay: 0 }, "writes or hints were left", cancel);
+        await fleet.Until(async () => await fleet.Stats(cancel) is { InFlight: 0 }, "writes or hints were left", cancel);
     }
 
     private static string[] Reading(string bucket, int elements, int sets) =>
         ["--bucket", bucket, "--elements", $"{elements}", "--keys", $"{sets}", "--mix", "get", "--warm-up", $"{WarmUp}"];
 
-    private static async Task<Sample> Measure(Place place, string name, string[] options, CancellationToken cancel)
+    private static async Task<Sample> Measure(BenchEnvironment place, string name, string[] options, CancellationToken cancel)
     {
         await using var process = ChildProcess.Start(
             name.Replace(' ', '-'), place,

@@ -16,7 +16,7 @@ internal static class DiskScenario
     // Half of the requests are puts, each with three copies.
     private static readonly TimeSpan Every = TimeSpan.FromSeconds(Files / (RateScenarios.PerSecond / 2.0 * 3));
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         var folder = place.EmptyFolder();
         var took = new LatencyHistogram();

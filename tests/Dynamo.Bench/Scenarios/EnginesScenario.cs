@@ -22,7 +22,7 @@ internal static class EnginesScenario
 
     /// <summary>Measures the same mixed load on three nodes of each engine.</summary>
     public static async IAsyncEnumerable<Sample> Throughput(
-        Place place, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var engine in (string[])["sqlite", Persistence])
         {
@@ -34,12 +34,12 @@ internal static class EnginesScenario
 
     /// <summary>Measures the time from starting a killed node's process until it serves all its keys.</summary>
     public static async IAsyncEnumerable<Sample> Recovery(
-        Place place, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         var keys = place.GrowthKeys[^1];
         await using var fleet = await NodeFleet.Start(place, 1, "sqlite", cancel);
         await fleet.Kill(0);
-        await Task.Run(() => Fill(Path.Combine(place.Data, Bed.NameOf(0)), keys), cancel);
+        await Task.Run(() => Fill(Path.Combine(place.Data, Testbed.NameOf(0)), keys), cancel);
         yield return await Restart("recovery sqlite");
         fleet.Engine = Persistence;
         yield return await Restart($"conversion to {Persistence}");
@@ -68,7 +68,7 @@ internal static class EnginesScenario
     {
         using var store =
             SqliteEngine.Open(new SqliteOptions { Folder = folder, Sync = SyncMode.Process, CacheBytes = 256 << 20 });
-        var writer = new ReplicaId(new NodeId(Bed.NameOf(0)), 1);
+        var writer = new ReplicaId(new NodeId(Testbed.NameOf(0)), 1);
         var value = new Value { Body = new byte[ValueBytes] };
         var rows = Enumerable.Range(1, keys).Select(static i => (Counter: (ulong)i, Key: Key.Of("bench", $"k{i}")))
             .GroupBy(static row => PartitionId.Of(row.Key.Position, Partitions));

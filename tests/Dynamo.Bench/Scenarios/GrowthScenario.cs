@@ -20,7 +20,7 @@ internal static class GrowthScenario
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
     private static readonly int[] NodeCounts = [Nodes, 9];
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await foreach (var sample in Keys(place, "sqlite", isTimed: true, cancel)) yield return sample;
         await foreach (var sample in Keys(place, "memory", isTimed: false, cancel)) yield return sample;
@@ -35,7 +35,7 @@ internal static class GrowthScenario
     public static string OfNodes(int nodes, bool isClientDriven) => $"growth {(isClientDriven ? "client" : "server")}-driven {nodes}";
 
     private static async IAsyncEnumerable<Sample> Keys(
-        Place place, string engine, bool isTimed, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment place, string engine, bool isTimed, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
         FleetStats? few = null;
@@ -73,7 +73,7 @@ internal static class GrowthScenario
 
     // What a start and so many writes leave behind is not the cost of keys that lie there: each pair of stores is compared, the log is
     // copied into the file, what was garbage is collected, and the disk is rested.
-    private static async Task Settle(Place place, NodeFleet fleet, CancellationToken cancel)
+    private static async Task Settle(BenchEnvironment place, NodeFleet fleet, CancellationToken cancel)
     {
         await fleet.Until(() => fleet.HasCompared(cancel), "pairs were left to be compared", cancel, Patience);
         await WhenQuiet(fleet, cancel);
@@ -85,11 +85,11 @@ internal static class GrowthScenario
     {
         FleetStats? stats = null;
         await fleet.Until(
-            async () => (stats = await fleet.Stats(cancel)) is { UnderWay: 0 }, "requests, writes or hints were left", cancel, Patience);
+            async () => (stats = await fleet.Stats(cancel)) is { InFlight: 0 }, "requests, writes or hints were left", cancel, Patience);
         return stats!;
     }
 
-    private static async IAsyncEnumerable<Sample> Messages(Place place, int nodes, [EnumeratorCancellation] CancellationToken cancel)
+    private static async IAsyncEnumerable<Sample> Messages(BenchEnvironment place, int nodes, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, nodes, "memory", cancel);
         await Load.Run(place, OurScenarios.Client(fleet), ["--rate", $"{CountedPerSecond}"], cancel);

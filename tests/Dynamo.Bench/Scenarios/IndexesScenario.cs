@@ -30,7 +30,7 @@ internal static class IndexesScenario
     public static string Among(int keys) => $"indexes {Hits} among {keys}";
 
     /// <summary>Durable puts without index fields, with their texts as metadata, and with the fields.</summary>
-    public static async IAsyncEnumerable<Sample> Puts(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Puts(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
         string[] extras = [Nothing, Metadata, Index];
@@ -53,7 +53,7 @@ internal static class IndexesScenario
     }
 
     /// <summary>Queries with ten hits among more and more keys, and a range of 100,000 that slow readers take.</summary>
-    public static async IAsyncEnumerable<Sample> Queries(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Queries(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
         foreach (var keys in place.IndexedKeys)
@@ -68,7 +68,7 @@ internal static class IndexesScenario
     }
 
     // One after the other, each at the next node.
-    private static async Task<Sample> Find(Place place, NodeFleet fleet, int keys, CancellationToken cancel)
+    private static async Task<Sample> Find(BenchEnvironment place, NodeFleet fleet, int keys, CancellationToken cancel)
     {
         var (took, random) = (new LatencyHistogram(), new Random(keys));
         var length = TimeSpan.FromSeconds(place.WarmUp + place.Seconds);

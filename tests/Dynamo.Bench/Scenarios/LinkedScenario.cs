@@ -27,7 +27,7 @@ internal static class LinkedScenario
 
     private const string Late = "late", Bucket = "bench";
     private const int Turns = 2, PerSecond = 50, LateBytes = 1024;
-    private static readonly Line Far = Line.Good with { Delay = TimeSpan.FromMilliseconds(40) };
+    private static readonly PacketConditions Far = PacketConditions.Good with { Delay = TimeSpan.FromMilliseconds(40) };
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30), LookEvery = TimeSpan.FromMilliseconds(5), Pause = TimeSpan.FromMilliseconds(50);
 
     // How long the client library may take to see that a place is gone, generously.
@@ -36,14 +36,14 @@ internal static class LinkedScenario
     /// <summary>The name of the sample about a place's requests.</summary>
     public static string Requests(string place, bool isLinked) => $"{place} {(isLinked ? "linked" : "by itself")}";
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         // The bed's own clients are a few more in stockholm: who links the clusters lives there.
-        using var bed = NamespaceBed.TryMake(LinksScenario.OwnPrefix, Places.Count * LinkedPlace.Seats, 1, out var reason) ?? throw new BenchException(reason);
+        using var bed = NamespaceTestbed.TryMake(LinksScenario.OwnPrefix, Places.Count * LinkedBenchCluster.Seats, 1, out var reason) ?? throw new BenchException(reason);
         foreach (var (from, to) in Ways) bed.Switch.Set(from, to, Far);
-        await using var stockholm = await LinkedPlace.Start(Places[0], place, bed, 0, cancel);
-        await using var frankfurt = await LinkedPlace.Start(Places[1], place, bed, 1, cancel);
-        LinkedPlace[] both = [stockholm, frankfurt];
+        await using var stockholm = await LinkedBenchCluster.Start(Places[0], place, bed, 0, cancel);
+        await using var frankfurt = await LinkedBenchCluster.Start(Places[1], place, bed, 1, cancel);
+        LinkedBenchCluster[] both = [stockholm, frankfurt];
         foreach (var side in both) await side.KeepOneVersion(Bucket, cancel);
 
         // Nodes become quicker for a while, whatever they do first.
@@ -71,8 +71,8 @@ internal static class LinkedScenario
         await frankfurt.Drive(
             ["--bucket", Late, "--keys", $"{place.Hints}", "--value-bytes", $"{LateBytes}", "--mix", "get", "--seconds", "1", "--warm-up", "0"], cancel);
         var (before, watch) = (Carried(), Stopwatch.StartNew());
-        for (var node = 0; node < LinkedPlace.Nodes; node++) stockholm.Fleet.Start(node);
-        await stockholm.Fleet.WhenConnected(LinkedPlace.Nodes, cancel);
+        for (var node = 0; node < LinkedBenchCluster.Nodes; node++) stockholm.Fleet.Start(node);
+        await stockholm.Fleet.WhenConnected(LinkedBenchCluster.Nodes, cancel);
         var connected = watch.Elapsed;
         await Level();
         var (took, carried) = (watch.Elapsed, Carried() - before);
@@ -104,12 +104,12 @@ internal static class LinkedScenario
     }
 
     private static IEnumerable<(int From, int To)> Ways =>
-        from one in Enumerable.Range(0, (Places.Count * LinkedPlace.Seats) + 1)
-        from other in Enumerable.Range(0, (Places.Count * LinkedPlace.Seats) + 1)
+        from one in Enumerable.Range(0, (Places.Count * LinkedBenchCluster.Seats) + 1)
+        from other in Enumerable.Range(0, (Places.Count * LinkedBenchCluster.Seats) + 1)
         where PlaceOf(one) != PlaceOf(other)
         select (one, other);
 
-    private static int PlaceOf(int port) => port / LinkedPlace.Seats % Places.Count;
+    private static int PlaceOf(int port) => port / LinkedBenchCluster.Seats % Places.Count;
 
     private static string[] AtRate(int seconds, params string[] more) =>
     [
@@ -118,13 +118,13 @@ internal static class LinkedScenario
     ];
 
     // Writes in either place while both serve others, and how long after their acknowledgement the other place shows them.
-    private static async Task<Sample> Look(Place place, LinkedPlace[] both, CancellationToken cancel)
+    private static async Task<Sample> Look(BenchEnvironment place, LinkedBenchCluster[] both, CancellationToken cancel)
     {
         var took = new LatencyHistogram();
         var others = Task.WhenAll(both.Select(side => side.Drive(AtRate(place.LongSeconds), cancel)));
         for (var i = 0; !others.IsCompleted; i++)
         {
-            var (path, node) = ($"/buckets/{Bucket}/keys/look{i}", i / both.Length % LinkedPlace.Nodes);
+            var (path, node) = ($"/buckets/{Bucket}/keys/look{i}", i / both.Length % LinkedBenchCluster.Nodes);
             var (here, there) = (both[i % both.Length], both[(i + 1) % both.Length]);
             using var value = new StringContent($"{i}");
             using var put = await here.Http.PutAsync(new Uri(here.Fleet.UrlOf(node) + path), value, cancel);
@@ -145,7 +145,7 @@ internal static class LinkedScenario
             Shown, ("looks", took.Count), ("shown_p50_ms", took.Percentile(0.5).TotalMilliseconds), ("shown_p99_ms", took.Percentile(0.99).TotalMilliseconds),
             (ShownMax, took.Max.TotalMilliseconds));
 
-        async Task<bool> IsShown(LinkedPlace at, string url)
+        async Task<bool> IsShown(LinkedBenchCluster at, string url)
         {
             using var get = await at.Http.GetAsync(new Uri(url), cancel);
             return get.IsSuccessStatusCode;
@@ -153,7 +153,7 @@ internal static class LinkedScenario
     }
 
     // Clients of a place whose nodes are killed all at once, and that know the other one's.
-    private static async Task<Sample> Lose(Place place, LinkedPlace lost, LinkedPlace other, CancellationToken cancel)
+    private static async Task<Sample> Lose(BenchEnvironment place, LinkedBenchCluster lost, LinkedBenchCluster other, CancellationToken cancel)
     {
         var before = place.LongSeconds / 2;
         var report = await lost.Drive(AtRate(
@@ -167,7 +167,7 @@ internal static class LinkedScenario
         async Task Kill()
         {
             await Task.Delay(TimeSpan.FromSeconds(before), cancel);
-            await Task.WhenAll(Enumerable.Range(0, LinkedPlace.Nodes).Select(lost.Fleet.Kill));
+            await Task.WhenAll(Enumerable.Range(0, LinkedBenchCluster.Nodes).Select(lost.Fleet.Kill));
         }
     }
 }

@@ -35,19 +35,19 @@ internal static class LinksScenario
     // Another run may be under way, so its namespaces bear the number of its process.
     private const string Prefix = "dynbench";
     internal static readonly string OwnPrefix = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Environment.ProcessId}-");
-    private static readonly Line Link = new(0, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
+    private static readonly PacketConditions Link = new(0, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
 
     /// <summary>A sentence about why namespaces cannot be made here; "" when they can.</summary>
     public static string WhyNot()
     {
         Leftovers.RemoveNamespaces(IsLeft);
-        using var bed = NamespaceBed.TryMake(OwnPrefix, 1, 1, out var reason);
+        using var bed = NamespaceTestbed.TryMake(OwnPrefix, 1, 1, out var reason);
         return bed is null ? $"links that take time need network namespaces, which usually only root on Linux may make: {reason}" : "";
     }
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
-        using var bed = NamespaceBed.TryMake(OwnPrefix, Nodes, 1, out var reason) ?? throw new BenchException(reason);
+        using var bed = NamespaceTestbed.TryMake(OwnPrefix, Nodes, 1, out var reason) ?? throw new BenchException(reason);
         bed.Switch.SetAll(Link);
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel, bed: bed);
         yield return new Sample("links", ("round_trip_ms", await RoundTrip(bed, cancel)));
@@ -73,7 +73,7 @@ internal static class LinksScenario
     }
 
     // The middle one of some connections' times: each is one packet there and one back, and nobody has to be woken for it.
-    private static async Task<double> RoundTrip(NamespaceBed bed, CancellationToken cancel)
+    private static async Task<double> RoundTrip(NamespaceTestbed bed, CancellationToken cancel)
     {
         List<double> took = [];
         for (var i = 0; i < Connections; i++)

@@ -11,7 +11,7 @@ internal static class ListsScenario
     private const int Nodes = 3, SlowReaders = 30, SlowBytes = 4096, InFlightWriting = 256;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
         var keys = place.GrowthKeys[^1];

@@ -13,7 +13,7 @@ internal static class NeighboursScenario
     private const int Nodes = 3, LargeBytes = 1 << 20, Turns = 3, LeastWarmUp = 15;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         List<(int Large, NodeFleet Fleet)> clusters = [];
         try
@@ -37,7 +37,7 @@ internal static class NeighboursScenario
             {
                 await fleet.Until(() => fleet.HasCompared(cancel), "pairs were left to be compared", cancel, Patience);
                 await fleet.Until(
-                    async () => await fleet.Stats(cancel) is { UnderWay: 0 }, "requests, writes or hints were left",
+                    async () => await fleet.Stats(cancel) is { InFlight: 0 }, "requests, writes or hints were left",
                     cancel, Patience);
             }
 
@@ -58,7 +58,7 @@ internal static class NeighboursScenario
     /// <summary>The name of the sample about small keys beside so many large ones.</summary>
     public static string Beside(int large) => $"small beside {large}";
 
-    private static async Task<Sample> Store(Place place, NodeFleet fleet, int large, CancellationToken cancel)
+    private static async Task<Sample> Store(BenchEnvironment place, NodeFleet fleet, int large, CancellationToken cancel)
     {
         var report = await Load.Run(
             place, OurScenarios.Client(fleet),
@@ -74,7 +74,7 @@ internal static class NeighboursScenario
     }
 
     private static async Task<Sample> Drive(
-        Place place, NodeFleet fleet, int warmUp, int seconds, bool loads, CancellationToken cancel) => Sample.Of(
+        BenchEnvironment place, NodeFleet fleet, int warmUp, int seconds, bool loads, CancellationToken cancel) => Sample.Of(
         "small",
         await Load.Run(
             place, OurScenarios.Client(fleet),

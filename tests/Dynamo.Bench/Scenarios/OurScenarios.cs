@@ -9,11 +9,11 @@ internal static class OurScenarios
 {
     private const int Nodes = 3;
 
-    public static IAsyncEnumerable<Sample> Memory(Place place, CancellationToken cancel) => OverClient(place, "memory", "memory", cancel);
+    public static IAsyncEnumerable<Sample> Memory(BenchEnvironment place, CancellationToken cancel) => OverClient(place, "memory", "memory", cancel);
 
-    public static IAsyncEnumerable<Sample> Durable(Place place, CancellationToken cancel) => OverClient(place, "durable", "sqlite", cancel);
+    public static IAsyncEnumerable<Sample> Durable(BenchEnvironment place, CancellationToken cancel) => OverClient(place, "durable", "sqlite", cancel);
 
-    public static async IAsyncEnumerable<Sample> Http(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Http(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "memory", cancel);
         foreach (var inFlight in PeerScenarios.InFlight)
@@ -23,13 +23,13 @@ internal static class OurScenarios
         }
     }
 
-    public static async IAsyncEnumerable<Sample> Embedded(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Embedded(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var inFlight in PeerScenarios.InFlight)
             yield return await ToolBench.Run(place, $"embedded {inFlight}", inFlight, ["--target", "embedded"], cancel);
     }
 
-    public static async IAsyncEnumerable<Sample> Keys(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Keys(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "memory", cancel);
         foreach (var keys in place.KeyCounts)
@@ -42,7 +42,7 @@ internal static class OurScenarios
     public static string[] Client(NodeFleet fleet) => ["client-bench", "--contacts", fleet.Contacts, "--http", fleet.UrlOf(0)];
 
     private static async IAsyncEnumerable<Sample> OverClient(
-        Place place, string name, string engine, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment place, string name, string engine, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
         foreach (var inFlight in PeerScenarios.InFlight)

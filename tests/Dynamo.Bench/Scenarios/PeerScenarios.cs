@@ -10,16 +10,16 @@ internal static class PeerScenarios
     /// <summary>Requests in flight that throughput is compared at.</summary>
     public static readonly IReadOnlyList<int> InFlight = [64, 256];
 
-    public static IAsyncEnumerable<Sample> Skeleton(Place place, CancellationToken cancel) =>
+    public static IAsyncEnumerable<Sample> Skeleton(BenchEnvironment place, CancellationToken cancel) =>
         Frames(place, "skeleton", "skeleton", 3, isBatched: true, cancel);
 
-    public static IAsyncEnumerable<Sample> Single(Place place, CancellationToken cancel) =>
+    public static IAsyncEnumerable<Sample> Single(BenchEnvironment place, CancellationToken cancel) =>
         Frames(place, "single", "skeleton", 3, isBatched: false, cancel);
 
-    public static IAsyncEnumerable<Sample> PingPong(Place place, CancellationToken cancel) =>
+    public static IAsyncEnumerable<Sample> PingPong(BenchEnvironment place, CancellationToken cancel) =>
         Frames(place, "ping-pong", "ping-pong", 1, isBatched: true, cancel);
 
-    public static async IAsyncEnumerable<Sample> DistributedData(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> DistributedData(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var keys in place.KeyCounts)
         {
@@ -32,7 +32,7 @@ internal static class PeerScenarios
     }
 
     private static async IAsyncEnumerable<Sample> Frames(
-        Place place, string name, string program, int nodes, bool isBatched, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment place, string name, string program, int nodes, bool isBatched, [EnumeratorCancellation] CancellationToken cancel)
     {
         string[] batched = ["--batched", isBatched ? "true" : "false"];
         await using var fleet = await FrameFleet.Start(place, program, nodes, batched, cancel);

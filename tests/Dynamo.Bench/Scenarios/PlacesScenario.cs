@@ -13,11 +13,11 @@ namespace Dynamo.Bench.Scenarios;
 internal static class PlacesScenario
 {
     private const int Nodes = 6, Zones = 3, PerSecond = 50, WarmUp = 10;
-    private static readonly Line Far = new(0, TimeSpan.FromMilliseconds(40), TimeSpan.Zero);
-    private static readonly Line Bad = new(0.01, TimeSpan.FromMilliseconds(30), TimeSpan.FromMilliseconds(20));
+    private static readonly PacketConditions Far = new(0, TimeSpan.FromMilliseconds(40), TimeSpan.Zero);
+    private static readonly PacketConditions Bad = new(0.01, TimeSpan.FromMilliseconds(30), TimeSpan.FromMilliseconds(20));
 
     /// <summary>Requests that one replica answers, and those that two do, from each zone, over HTTP and with the client.</summary>
-    public static async IAsyncEnumerable<Sample> Latency(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Latency(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         using var bed = Make();
         await using var fleet = await Start(place, bed, cancel);
@@ -50,7 +50,7 @@ internal static class PlacesScenario
     }
 
     /// <summary>How often a node that answers is called unreachable while packets tremble and are lost.</summary>
-    public static async IAsyncEnumerable<Sample> Patience(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Patience(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         using var bed = Make();
         await using var fleet = await Start(place, bed, cancel);
@@ -63,7 +63,7 @@ internal static class PlacesScenario
     }
 
     /// <summary>Writers in a zone that is cut off for a while and in one that is not, and what is left of their writes.</summary>
-    public static async IAsyncEnumerable<Sample> Cut(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Cut(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         const int away = Zones - 1;
         using var bed = Make();
@@ -78,15 +78,15 @@ internal static class PlacesScenario
         for (var node = 0; node <= Nodes; node++)
             foreach (var cut in NodesOf(away).Where(cut => ZoneOf(node) != away))
             {
-                bed.Switch.Set(node, cut, Line.Cut);
-                bed.Switch.Set(cut, node, Line.Cut);
+                bed.Switch.Set(node, cut, PacketConditions.Cut);
+                bed.Switch.Set(cut, node, PacketConditions.Cut);
             }
 
         await Task.Delay(length / 2, cancel);
         Join(bed, Far, 0);
         await running;
         await fleet.WhenConnected(Nodes, cancel);
-        await fleet.Until(async () => await fleet.Stats(cancel) is { UnderWay: 0 }, "hints were left", cancel);
+        await fleet.Until(async () => await fleet.Stats(cancel) is { InFlight: 0 }, "hints were left", cancel);
         fleet.CheckAlive();
         yield return await Judge("others while a zone is cut off", others);
         yield return await Judge("the zone that is cut off", those);
@@ -95,20 +95,20 @@ internal static class PlacesScenario
             load.Sample(name).With(("written", load.Written.Count), ("lost", await load.Lost(outside, fleet.UrlOf(Nodes / Zones), cancel)));
     }
 
-    private static NamespaceBed Make() =>
-        NamespaceBed.TryMake(LinksScenario.OwnPrefix, Nodes, 1, out var reason) ?? throw new BenchException(reason);
+    private static NamespaceTestbed Make() =>
+        NamespaceTestbed.TryMake(LinksScenario.OwnPrefix, Nodes, 1, out var reason) ?? throw new BenchException(reason);
 
-    private static async Task<NodeFleet> Start(Place place, NamespaceBed bed, CancellationToken cancel)
+    private static async Task<NodeFleet> Start(BenchEnvironment place, NamespaceTestbed bed, CancellationToken cancel)
     {
         Join(bed, Far, 0);
         return await NodeFleet.Start(place, Nodes, "sqlite", cancel, bed: bed, zoneOf: static node => $"zone {ZoneOf(node) + 1}");
     }
 
     // The clients, which come after the nodes, stand in one of the zones.
-    private static void Join(NamespaceBed bed, Line line, int clients)
+    private static void Join(NamespaceTestbed bed, PacketConditions line, int clients)
     {
         for (var from = 0; from <= Nodes; from++)
-            for (var to = 0; to <= Nodes; to++) bed.Switch.Set(from, to, Zone(from) == Zone(to) ? Line.Good : line);
+            for (var to = 0; to <= Nodes; to++) bed.Switch.Set(from, to, Zone(from) == Zone(to) ? PacketConditions.Good : line);
 
         int Zone(int port) => port == Nodes ? clients : ZoneOf(port);
     }
@@ -119,10 +119,10 @@ internal static class PlacesScenario
 
     private static string[] UrlsOf(NodeFleet fleet, int zone) => [.. NodesOf(zone).Select(fleet.UrlOf)];
 
-    private static int Unreachable(Place place) => Enumerable.Range(0, Nodes).Sum(node =>
+    private static int Unreachable(BenchEnvironment place) => Enumerable.Range(0, Nodes).Sum(node =>
     {
         using var log = new StreamReader(new FileStream(
-            Path.Combine(place.Logs, $"{Bed.NameOf(node)}.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+            Path.Combine(place.Logs, $"{Testbed.NameOf(node)}.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
         return log.ReadToEnd().Split("event=node_unreachable").Length - 1;
     });
 }

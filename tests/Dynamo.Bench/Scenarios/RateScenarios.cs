@@ -17,14 +17,14 @@ internal static class RateScenarios
     // What nodes are started with: five pings half a second apart, and half a second until a silent replica is replaced.
     private static readonly TimeSpan Detection = TimeSpan.FromSeconds(3);
 
-    public static async IAsyncEnumerable<Sample> Calm(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Calm(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
         yield return await Load.Measure(
             place, "latency", fleet, OurScenarios.Client(fleet), AtRate(place, PerSecond), cancel);
     }
 
-    public static async IAsyncEnumerable<Sample> Kill(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Kill(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
         var half = TimeSpan.FromSeconds(place.LongSeconds / 2.0);
@@ -45,7 +45,7 @@ internal static class RateScenarios
         yield return new Sample(silent.Name, [.. silent.Figures.Select(static f => (f.Key, f.Value)), ("errors", failed)]);
     }
 
-    public static async IAsyncEnumerable<Sample> Idle(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Idle(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, 3, "sqlite", cancel);
         // A start is no idleness: code is still being compiled better, and for a minute and a half each pair of stores is compared.
@@ -65,6 +65,6 @@ internal static class RateScenarios
     /// When what counts begins, a start is over: what requests pass is compiled, what was compiled in haste is so again, and each pair of
     /// stores was compared; in a quick run it is not.
     /// </remarks>
-    public static string[] AtRate(Place place, int perSecond, int times = 1) =>
+    public static string[] AtRate(BenchEnvironment place, int perSecond, int times = 1) =>
         ["--rate", $"{perSecond}", "--warm-up", $"{place.LongSeconds * 3 / 2}", "--seconds", $"{place.LongSeconds * times}"];
 }

@@ -16,7 +16,7 @@ internal static class RedisScenario
     public static bool IsInstalled => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         .Any(static folder => File.Exists(Path.Combine(folder, Program)));
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         var port = FreePorts.Next(1)[0];
         await using var server = ChildProcess.Start(
@@ -29,7 +29,7 @@ internal static class RedisScenario
         }
     }
 
-    private static Sample Drive(int port, int underWay, Place place)
+    private static Sample Drive(int port, int underWay, BenchEnvironment place)
     {
         using var redis = new RedisConnection("127.0.0.1", port);
         redis.Load();

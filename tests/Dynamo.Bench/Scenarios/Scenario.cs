@@ -4,11 +4,11 @@ namespace Dynamo.Bench.Scenarios;
 
 /// <summary>Something that is measured once in each round.</summary>
 /// <param name="Name">Its name on the command line.</param>
-/// <param name="IsUsual">Whether it is measured when the command line names none.</param>
-/// <param name="Sentence">What it is.</param>
+/// <param name="IsDefault">Whether it is measured when the command line names none.</param>
+/// <param name="Description">What it is.</param>
 /// <param name="Round">Measures it: everything it needs is started and stopped in there.</param>
 internal sealed record Scenario(
-    string Name, bool IsUsual, string Sentence, Func<Place, CancellationToken, IAsyncEnumerable<Sample>> Round)
+    string Name, bool IsDefault, string Description, Func<BenchEnvironment, CancellationToken, IAsyncEnumerable<Sample>> Round)
 {
     /// <summary>A sentence about why it cannot be measured here, "" when it can; null when nothing could be missing.</summary>
     public Func<string>? IsPossible { get; init; }

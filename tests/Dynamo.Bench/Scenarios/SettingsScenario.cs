@@ -11,7 +11,7 @@ internal static class SettingsScenario
 {
     private const int Nodes = 3, Least = 3_000;
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
         yield return await Requests("calm before settings", null);

@@ -24,7 +24,7 @@ internal static class SizesScenario
     private static readonly (string Name, int Bytes)[] Sizes =
         [("100 B", 100), ("1 KB", 1_000), ("10 KB", 10_000), ("100 KB", 100_000), ("1 MiB", 1 << 20)];
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var (name, bytes) in Sizes)
         {
@@ -60,7 +60,7 @@ internal static class SizesScenario
 
     // As many files as there are nodes. Each is given the values of all puts under way at once, and then synced: no
     // store that keeps each put, and three copies of it, does more.
-    private static async Task<Sample> Disk(Place place, int bytes, CancellationToken cancel)
+    private static async Task<Sample> Disk(BenchEnvironment place, int bytes, CancellationToken cancel)
     {
         var folder = place.EmptyFolder();
         var took = new LatencyHistogram();

@@ -13,7 +13,7 @@ internal static class StorageScenario
 {
     private const int Keys = 10_000, ValueBytes = 100;
 
-    public static async IAsyncEnumerable<Sample> Round(Place place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var underWay in PeerScenarios.InFlight)
         {
@@ -24,7 +24,7 @@ internal static class StorageScenario
         place.EmptyFolder();
     }
 
-    private static Sample Drive(SqliteEngine engine, int underWay, Place place, CancellationToken cancel)
+    private static Sample Drive(SqliteEngine engine, int underWay, BenchEnvironment place, CancellationToken cancel)
     {
         var keys = Enumerable.Range(0, Keys).Select(static i => Key.Of("bench", $"k{i}")).ToArray();
         var writer = new ReplicaId(new NodeId("node1"), 1);

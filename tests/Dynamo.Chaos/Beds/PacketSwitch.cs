@@ -7,10 +7,10 @@ namespace Dynamo.Chaos.Beds;
 /// <param name="Loss">The share that is lost, 0..1; 1 cuts the direction.</param>
 /// <param name="Delay">How long the others take.</param>
 /// <param name="Jitter">Up to how much longer; packets may so overtake each other.</param>
-internal sealed record Line(double Loss, TimeSpan Delay, TimeSpan Jitter)
+internal sealed record PacketConditions(double Loss, TimeSpan Delay, TimeSpan Jitter)
 {
-    public static readonly Line Good = new(0, TimeSpan.Zero, TimeSpan.Zero);
-    public static readonly Line Cut = Good with { Loss = 1 };
+    public static readonly PacketConditions Good = new(0, TimeSpan.Zero, TimeSpan.Zero);
+    public static readonly PacketConditions Cut = Good with { Loss = 1 };
 }
 
 /// <summary>Carries the IP packets between the namespaces, and loses or delays them as it is told, by pair and direction.</summary>
@@ -29,7 +29,7 @@ internal sealed class PacketSwitch : IDisposable
     private const int MaxPacket = 65_536, MinHeader = 20, DestinationAt = 19;
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(200);
     private readonly int[] _files;
-    private readonly Line[,] _lines;
+    private readonly PacketConditions[,] _lines;
     private readonly long[,] _bytes;
     private readonly List<Thread> _threads = [];
     private volatile bool _closing;
@@ -41,7 +41,7 @@ internal sealed class PacketSwitch : IDisposable
     public PacketSwitch(int[] files, ulong seed)
     {
         _files = files;
-        _lines = new Line[files.Length, files.Length];
+        _lines = new PacketConditions[files.Length, files.Length];
         _bytes = new long[files.Length, files.Length];
         HealAll();
         for (var port = 0; port < files.Length; port++)
@@ -58,17 +58,17 @@ internal sealed class PacketSwitch : IDisposable
     public long Bytes(int from, int to) => Interlocked.Read(ref _bytes[from, to]);
 
     /// <summary>Sets what happens from one node to another.</summary>
-    public void Set(int from, int to, Line line) => Volatile.Write(ref _lines[from, to], line);
+    public void Set(int from, int to, PacketConditions line) => Volatile.Write(ref _lines[from, to], line);
 
     /// <summary>Sets what happens from everyone to everyone.</summary>
-    public void SetAll(Line line)
+    public void SetAll(PacketConditions line)
     {
         for (var from = 0; from < _files.Length; from++)
             for (var to = 0; to < _files.Length; to++) Set(from, to, line);
     }
 
     /// <summary>Everything arrives again.</summary>
-    public void HealAll() => SetAll(Line.Good);
+    public void HealAll() => SetAll(PacketConditions.Good);
 
     public void Dispose()
     {

@@ -46,7 +46,7 @@ internal static class Survival
     {
         var there = ending.Merged.Siblings;
         if (there.IsEmpty) yield break;
-        var key = Key.Of(LoadBook.Bucket, ending.Key);
+        var key = Key.Of(SharedLoadState.Bucket, ending.Key);
         foreach (var write in lines.Where(static l => l.IsAcknowledgedWrite && l.Nothing is not true && l.Context is not null))
         {
             if (!contexts.TryDecode(key, Convert.FromBase64String(write.Context!), out var context, out var error))

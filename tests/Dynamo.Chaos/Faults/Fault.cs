@@ -63,16 +63,16 @@ internal abstract class Fault
     // Uses no random number for a single cluster, so that a seed gives the same faults in every version.
     private static int[] Cluster(Fleet fleet, Prng random) => fleet.Clusters[fleet.Clusters.Count == 1 ? 0 : random.Below(fleet.Clusters.Count)];
 
-    protected static string Names(IEnumerable<int> nodes) => string.Join(", ", nodes.Select(Beds.Bed.NameOf));
+    protected static string Names(IEnumerable<int> nodes) => string.Join(", ", nodes.Select(Beds.Testbed.NameOf));
 }
 
 /// <summary>A kind of fault.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="Sentence">What it does.</param>
+/// <param name="Description">What it does.</param>
 /// <param name="Draw">Makes one, with its nodes drawn.</param>
 /// <param name="Network">Whether it needs a network that can be broken.</param>
 /// <param name="Disk">Whether it needs disks that can be filled.</param>
 /// <param name="Link">Whether it needs two linked clusters.</param>
 /// <param name="Times">How often it comes while others come once.</param>
 internal sealed record FaultChoice(
-    string Name, string Sentence, Func<Fleet, Prng, Fault> Draw, bool Network = false, bool Disk = false, bool Link = false, int Times = 1);
+    string Name, string Description, Func<Fleet, Prng, Fault> Draw, bool Network = false, bool Disk = false, bool Link = false, int Times = 1);

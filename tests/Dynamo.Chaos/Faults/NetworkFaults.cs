@@ -23,8 +23,8 @@ internal sealed class CutFault(IReadOnlyList<int> nodes, bool bothWays) : Fault
             for (var other = 0; other < fleet.Count; other++)
             {
                 if (nodes.Contains(other)) continue;
-                fleet.Bed.Switch!.Set(node, other, Line.Cut);
-                if (bothWays) fleet.Bed.Switch!.Set(other, node, Line.Cut);
+                fleet.Bed.Switch!.Set(node, other, PacketConditions.Cut);
+                if (bothWays) fleet.Bed.Switch!.Set(other, node, PacketConditions.Cut);
             }
         }
 
@@ -61,7 +61,7 @@ internal sealed class SlowFault(IReadOnlyList<int> nodes, double loss, int delay
 
     public override Task Begin(Fleet fleet, CancellationToken cancel)
     {
-        var line = new Line(loss, TimeSpan.FromMilliseconds(delay), TimeSpan.FromMilliseconds(jitter));
+        var line = new PacketConditions(loss, TimeSpan.FromMilliseconds(delay), TimeSpan.FromMilliseconds(jitter));
         foreach (var node in nodes)
         {
             for (var other = 0; other < fleet.Count; other++)

@@ -70,7 +70,7 @@ public sealed class ActorApiTlsTests : IAsyncLifetime
             TlsVerifiesCallers = verify,
         };
         _systems.Add(settings.CreateSystem("akka.coordinated-shutdown.run-by-actor-system-terminate = off"));
-        var founding = LoopbackCluster.Found("tls", 1);
+        var founding = LoopbackCluster.CreateBootstrapConfig("tls", 1);
         return DynamoSystem.StartAsync(
             _systems[^1], new() { Self = self, Founding = founding, Endpoints = endpoints }, _store);
     }

@@ -165,11 +165,11 @@ public class ExpiryTests
         {
             Assert.True(Record.TryCreate(
                 VersionVector.Of(DotRange.Of(dot)), [new Sibling(dot, 1, new Value()) { ExpiresAt = i }], out var record));
-            expiry.See(Key.Of("b", $"k{i}"), record);
+            expiry.Track(Key.Of("b", $"k{i}"), record);
         }
 
         var taken = 0;
-        while (expiry.Deadline != Instant.Never) taken += expiry.Take(new Instant(1_000_000_000)).Count;
+        while (expiry.Deadline != Instant.Never) taken += expiry.TakeExpired(new Instant(1_000_000_000)).Count;
         Assert.Equal(10_000, taken);
         Assert.True(expiry.MustRescan());
         Assert.False(expiry.MustRescan());

@@ -163,7 +163,7 @@ public class ListingTests
     public void Older_nodes_respond_to_a_hint_survey_with_an_empty_page()
     {
         var store = new Dynamo.Storage.MemoryEngine();
-        var survey = HintSurvey.Ask(new RequestId(7));
+        var survey = HintSurvey.CreateRequest(new RequestId(7));
         var owners = new SortedSet<NodeId>();
         Assert.True(HintSurvey.TryRead(KeyLister.Answer(store, survey, 10), owners));
         Assert.False(HintSurvey.TryRead(new ListPageReply(survey.Id, [], [], null, false), owners));

@@ -58,8 +58,8 @@ public class CopyTests
         Import(Values("milk"));
         // The value is merged, but the checkpoint is not confirmed.
         var bread = Values("bread");
-        var pending = CopiedVersions.Both(_before, CopiedVersions.Outline(bread));
-        Merge(Cart, CopiedVersions.Changed(_before, bread, End()));
+        var pending = CopiedVersions.CombineCheckpoints(_before, CopiedVersions.ToCheckpoint(bread));
+        Merge(Cart, CopiedVersions.ChangesSince(_before, bread, End()));
         _before = pending;
         Assert.True(Import(Values("eggs")));
         Assert.Equal(["eggs"], Visible());
@@ -167,7 +167,7 @@ public class CopyTests
     }
 
     private static Record RecordOf(VirtualCluster source, Key key) =>
-        Assert.IsType<Found>(source.Get(source.Nodes[2], key, new GetOptions { ShowsRecord = true })).Record!;
+        Assert.IsType<Found>(source.Get(source.Nodes[2], key, new GetOptions { IncludeRecord = true })).Record!;
 
     private static Record Values(params string[] texts) => ForeignVersions.Of(texts.Select(static text => (text, 1L, Text(text))));
 
@@ -186,13 +186,13 @@ public class CopyTests
 
     private Record Rows(DataUpdate whole) => new ForeignVersions("riak", ++_stamp).Of(whole, _before, _target.Now.Microseconds);
 
-    private Dot End() => new ForeignVersions("riak", ++_stamp).End;
+    private Dot End() => new ForeignVersions("riak", ++_stamp).TombstoneDot;
 
     private bool Import(Record found, Key? key = null)
     {
-        var change = CopiedVersions.Changed(_before, found, End());
+        var change = CopiedVersions.ChangesSince(_before, found, End());
         if (!change.IsEmpty) Merge(key ?? Cart, change);
-        _before = CopiedVersions.Outline(found);
+        _before = CopiedVersions.ToCheckpoint(found);
         return !change.IsEmpty;
     }
 

@@ -11,12 +11,12 @@ public class DataRemovesTests
     public void A_forwarded_update_still_removes_the_fields_that_it_recreates()
     {
         var update = new DataUpdate(DataKind.Map).Remove(Home).Increment(Visits, 3).Assign(City, "Oslo"u8);
-        var resolved = DataRemoves.Close(update, null, DataRows.Of([.. new[] { City, Visits }.Select(RowOf).Order()]));
-        var forwarded = DataRemoves.Close(DataUpdate.Read(resolved.ToValue(), out _)!, null, DataRows.Empty);
+        var resolved = DataRemoves.Resolve(update, null, DataRows.Of([.. new[] { City, Visits }.Select(RowOf).Order()]));
+        var forwarded = DataRemoves.Resolve(DataUpdate.Read(resolved.ToValue(), out _)!, null, DataRows.Empty);
         foreach (var path in (DataPath[])[Visits, City])
         {
-            Assert.Equal(Seen(path), resolved.Gone(path));
-            Assert.Equal(Seen(path), forwarded.Gone(path));
+            Assert.Equal(Seen(path), resolved.RemovedVersionsAt(path));
+            Assert.Equal(Seen(path), forwarded.RemovedVersionsAt(path));
         }
 
         Assert.Equal(3, forwarded.Changes.Single(static change => change.Path == Visits).Delta);

@@ -13,7 +13,7 @@ public class DataRowsTests
             Assert.True(a.Merge(b).HasSameVersions(b.Merge(a)));
             Assert.True(a.Merge(b).Merge(c).HasSameVersions(a.Merge(b.Merge(c))));
             Assert.True(a.Merge(b).Merge(b).HasSameVersions(a.Merge(b)));
-            Assert.True(a.Merge(b).LackingIn(a).Merge(a).HasSameVersions(a.Merge(b)));
+            Assert.True(a.Merge(b).MissingFrom(a).Merge(a).HasSameVersions(a.Merge(b)));
             Assert.Same(a, a.Merge(a));
             if (a.Rows is null || b.Rows is null) continue;
             foreach (var (path, record) in a.Merge(b).Rows!.Items)
@@ -47,7 +47,7 @@ public class DataRowsTests
             back = RecordCodec.ReadRecord(ref reader);
             if (reader.Failed || back.Rows is not { } rows) continue;
             read++;
-            Assert.True(DataRows.AreSound(rows.Items));
+            Assert.True(DataRows.AreValid(rows.Items));
         }
 
         Assert.NotEqual(0, read);

@@ -6,31 +6,31 @@ public class WayTests
     [Fact]
     public void A_peer_within_five_milliseconds_counts_as_near()
     {
-        var estimator = new Way();
-        for (var i = 0; i < 5; i++) Assert.False(estimator.OnAnswer(TimeSpan.FromMilliseconds(i % 2 == 0 ? 5 : 400)));
-        Assert.Equal((TimeSpan.Zero, true), (estimator.Length, estimator.IsKnown));
+        var estimator = new RoundTripEstimator();
+        for (var i = 0; i < 5; i++) Assert.False(estimator.AddSample(TimeSpan.FromMilliseconds(i % 2 == 0 ? 5 : 400)));
+        Assert.Equal((TimeSpan.Zero, true), (estimator.RoundTrip, estimator.IsKnown));
     }
 
     [Fact]
     public void The_estimate_is_the_minimum_of_recent_samples()
     {
-        var estimator = new Way();
-        Assert.False(estimator.OnAnswer(TimeSpan.FromMilliseconds(300)));
-        Assert.False(estimator.OnAnswer(TimeSpan.FromMilliseconds(90)));
-        Assert.True(estimator.OnAnswer(TimeSpan.FromMilliseconds(81)));
-        Assert.Equal(TimeSpan.FromMilliseconds(81), estimator.Length);
-        for (var i = 0; i < 9; i++) Assert.False(estimator.OnAnswer(TimeSpan.FromMilliseconds(400)));
+        var estimator = new RoundTripEstimator();
+        Assert.False(estimator.AddSample(TimeSpan.FromMilliseconds(300)));
+        Assert.False(estimator.AddSample(TimeSpan.FromMilliseconds(90)));
+        Assert.True(estimator.AddSample(TimeSpan.FromMilliseconds(81)));
+        Assert.Equal(TimeSpan.FromMilliseconds(81), estimator.RoundTrip);
+        for (var i = 0; i < 9; i++) Assert.False(estimator.AddSample(TimeSpan.FromMilliseconds(400)));
         // The last fast sample leaves the window.
-        Assert.True(estimator.OnAnswer(TimeSpan.FromMilliseconds(400)));
-        Assert.Equal(TimeSpan.FromMilliseconds(400), estimator.Length);
+        Assert.True(estimator.AddSample(TimeSpan.FromMilliseconds(400)));
+        Assert.Equal(TimeSpan.FromMilliseconds(400), estimator.RoundTrip);
     }
 
     [Fact]
     public void Jitter_does_not_change_the_estimate()
     {
-        var (estimator, random, changes) = (new Way(), new Prng(3), 0);
+        var (estimator, random, changes) = (new RoundTripEstimator(), new Prng(3), 0);
         for (var i = 0; i < 1_000; i++)
-            if (estimator.OnAnswer(TimeSpan.FromMilliseconds(80 + random.Below(20)))) changes++;
+            if (estimator.AddSample(TimeSpan.FromMilliseconds(80 + random.Below(20)))) changes++;
         Assert.Equal(1, changes);
     }
 
@@ -44,7 +44,7 @@ public class WayTests
     {
         var roundTrips = milliseconds.Split(' ').Select(static text => TimeSpan.FromMilliseconds(int.Parse(text))).ToList();
         var nodes = "abcde"[..roundTrips.Count].ToCharArray();
-        Way.Sort(nodes.AsSpan(), node => roundTrips[node - 'a']);
+        RoundTripEstimator.Sort(nodes.AsSpan(), node => roundTrips[node - 'a']);
         Assert.Equal(expected, new string(nodes));
     }
 }

@@ -31,12 +31,12 @@ public class ChangingClusterTests(ITestOutputHelper output)
         Change(cluster, new Leave(new NodeId("n02"), Origin));
         load.RunUntil(() => cluster.IsSettled(2));
         cluster.Kill(new NodeId("n02"));
-        load.Without(new NodeId("n02"));
+        load.Exclude(new NodeId("n02"));
         load.Run(200);
         AssertComplete(cluster);
-        output.WriteLine($"{load.Gets} gets and {load.Puts} puts, {load.WhileMoving} of them while the ring was changing.");
-        Assert.Empty(load.Wrong);
-        Assert.True(load.WhileMoving > 100, $"Only {load.WhileMoving} requests fell into the changes.");
+        output.WriteLine($"{load.Gets} gets and {load.Puts} puts, {load.RequestsDuringChange} of them while the ring was changing.");
+        Assert.Empty(load.Errors);
+        Assert.True(load.RequestsDuringChange > 100, $"Only {load.RequestsDuringChange} requests fell into the changes.");
         foreach (var member in cluster.Machine(new NodeId("n01")).Ring.Members)
             Assert.Equal(16, cluster.Machine(new NodeId("n01")).Ring.Share(member.Node));
     }
@@ -60,7 +60,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         }
 
         load.RunUntil(() => cluster.IsSettled(1));
-        Assert.Empty(load.Wrong);
+        Assert.Empty(load.Errors);
         AssertComplete(cluster);
     }
 
@@ -75,7 +75,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
             load.Run(300);
             var dead = new NodeId("n03");
             cluster.Kill(dead, wipe: true);
-            load.Without(dead);
+            load.Exclude(dead);
             cluster.Run(TimeSpan.FromSeconds(5));
             load.Run(100);
             if (replace) cluster.Add(new NodeId("n06"));
@@ -83,7 +83,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
             load.RunUntil(() => cluster.IsSettled(1));
             load.Run(50);
             cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromMinutes(2));
-            Assert.Empty(load.Wrong);
+            Assert.Empty(load.Errors);
             AssertComplete(cluster);
         }
     }
@@ -100,7 +100,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         Change(cluster, new Leave(new NodeId("n02"), Origin));
         load.RunUntil(() => cluster.IsSettled(2));
         cluster.Kill(new NodeId("n02"));
-        load.Without(new NodeId("n02"));
+        load.Exclude(new NodeId("n02"));
         cluster.Kill(new NodeId("n04"), wipe: true);
         cluster.Run(TimeSpan.FromSeconds(5));
         cluster.Start(new NodeId("n04"));
@@ -108,7 +108,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         Assert.True(cluster.IsSettled(2));
         Assert.True(cluster.Repair(new NodeId("n04")));
         load.Run(100);
-        Assert.Empty(load.Wrong);
+        Assert.Empty(load.Errors);
         AssertComplete(cluster);
     }
 
@@ -136,7 +136,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         var load = new Load(cluster, _acknowledged);
         load.Run(100);
         cluster.Kill(new NodeId("n02"));
-        load.Without(new NodeId("n02"));
+        load.Exclude(new NodeId("n02"));
         cluster.Run(TimeSpan.FromSeconds(5));
         cluster.Add(new NodeId("n05"));
         Change(cluster, Join("n05"));
@@ -146,7 +146,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         Assert.Equal(4, cluster.Machine(new NodeId("n01")).Ring.Members.Length);
         cluster.Start(new NodeId("n02"));
         load.RunUntil(() => cluster.IsSettled(1));
-        Assert.Empty(load.Wrong);
+        Assert.Empty(load.Errors);
         AssertComplete(cluster);
     }
 
@@ -170,7 +170,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         foreach (var node in cluster.Nodes)
             Assert.Equal(
                 cluster.Machine(new NodeId("n01")).Membership.State.Settled.Digest, cluster.Machine(node).Membership.State.Settled.Digest);
-        Assert.Empty(load.Wrong);
+        Assert.Empty(load.Errors);
         AssertComplete(cluster);
     }
 
@@ -183,7 +183,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         foreach (var dead in (NodeId[])[new("n02"), new("n03")])
         {
             cluster.Kill(dead, wipe: true);
-            load.Without(dead);
+            load.Exclude(dead);
         }
 
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -253,11 +253,11 @@ public class ChangingClusterTests(ITestOutputHelper output)
 
         public int Puts { get; private set; }
 
-        public int WhileMoving { get; private set; }
+        public int RequestsDuringChange { get; private set; }
 
-        public List<string> Wrong { get; } = [];
+        public List<string> Errors { get; } = [];
 
-        public void Without(NodeId node) => _without.Add(node);
+        public void Exclude(NodeId node) => _without.Add(node);
 
         public void Run(int requests)
         {
@@ -286,17 +286,17 @@ public class ChangingClusterTests(ITestOutputHelper output)
                 && cluster.Machine(node).Ring.IndexOf(node) >= 0)];
             var at = alive[_random.Below(alive.Count)];
             var key = Key.Of("carts", $"k{_random.Below(300)}");
-            if (cluster.Machine(at).Membership.State.Next is not null) WhileMoving++;
+            if (cluster.Machine(at).Membership.State.Next is not null) RequestsDuringChange++;
             var got = cluster.Get(at, key);
             Gets++;
             var texts = VirtualCluster.Texts(got);
             if (acknowledged.TryGetValue(key, out var expected) && !texts.Contains(expected))
-                Wrong.Add($"{at} showed [{string.Join(", ", texts)}] ({got.GetType().Name}) for {key} instead of {expected}");
+                Errors.Add($"{at} showed [{string.Join(", ", texts)}] ({got.GetType().Name}) for {key} instead of {expected}");
             var text = $"v{++_count}";
             var put = cluster.Put(at, key, text, VirtualCluster.ContextOf(got));
             Puts++;
             if (put is Stored) acknowledged[key] = text;
-            else Wrong.Add($"{at} answered a put with {put.Sentence}");
+            else Errors.Add($"{at} answered a put with {put.Sentence}");
         }
     }
 }

@@ -27,7 +27,7 @@ public class DepartedNodeTests
         var load = new Load(cluster, _acknowledged);
         load.Run(100);
         Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
-        load.Without(Third);
+        load.Exclude(Third);
         load.RunUntil(() => cluster.IsSettled(1));
         const string Rejection = "n03 is no longer a member of the cluster: it was removed.";
         Assert.Equal(Rejection, Assert.IsType<NotReady>(cluster.Get(Third, Key)).Sentence);
@@ -35,7 +35,7 @@ public class DepartedNodeTests
         Assert.Equal(Rejection, cluster.SetProperties(Third, "b", BucketProperties.Standard with { NVal = 2 }).Sentence);
         Assert.Equal(Rejection, cluster.Change(Third, false, new Leave(First, Origin)));
         Assert.True(cluster.Machine(Third).Membership.State.HasDeparted);
-        Assert.Empty(load.Wrong);
+        Assert.Empty(load.Errors);
         AssertComplete(cluster, _acknowledged);
     }
 

@@ -66,7 +66,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
                 history = history.Add(commit);
             }
 
-            var again = Afresh(history);
+            var again = DeepCopy(history);
             Assert.Equal(history, again);
             Assert.Equal(history.Digest, again.Digest);
             Assert.Equal(history.Commits.SelectMany(c => c.Changes), again.Commits.SelectMany(c => c.Changes));
@@ -153,7 +153,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
                 if (damaged is null) rejected++;
                 else read++;
                 if (damaged is null) Assert.Matches("^[A-Za-z0-9].*\\.$", reader.Error);
-                else Assert.Equal(damaged, Afresh(damaged));
+                else Assert.Equal(damaged, DeepCopy(damaged));
                 // Whatever a peer sends is folded in the end; a larger ring would only take longer.
                 if (i % 10 == 9 && damaged?.Founding.PartitionCount <= 64) Assert.NotEmpty(damaged.Fold().Current.Ring.Members);
             }

@@ -74,7 +74,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
         var longer = history.Then("leave a");
         for (var i = 0; i < 3; i++) Assert.Same(folded.Versions[i], longer.Fold().Versions[i]);
         // A decoded history with a commit inserted: earlier rings are reused from whichever side has computed them.
-        var between = Afresh(longer).Add(Commit(2, "b", 0, [Change("weight b 2")]));
+        var between = DeepCopy(longer).Add(Commit(2, "b", 0, [Change("weight b 2")]));
         var both = between.Merge(longer);
         foreach (var merged in new[] { longer.Merge(between), both, both.Then("join f") })
         {
@@ -88,7 +88,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
     {
         var history = History("a b c").Then("join d").Then("join e");
         Assert.Same(history, history.Merge(History("a b c")));
-        Assert.Same(history, history.Merge(Afresh(history)));
+        Assert.Same(history, history.Merge(DeepCopy(history)));
         Assert.Same(history, history.Add(history.Commits[0]));
         Assert.Throws<InvariantException>(() => history.Merge(History("a b")));
     }
@@ -122,7 +122,7 @@ public class MembershipHistoryTests(ITestOutputHelper output)
             if (!a.Equals(b)) Count("sides differed");
 
             var fold = all.Fold();
-            foreach (var other in new[] { Afresh(all), c.Merge(b).Merge(a), a.Merge(b.Merge(c)) })
+            foreach (var other in new[] { DeepCopy(all), c.Merge(b).Merge(a), a.Merge(b.Merge(c)) })
                 Assert.Equal(Describe(fold), Describe(other.Fold()));
             foreach (var side in sides) Verify(seed, side.Fold());
             Verify(seed, fold);

@@ -62,7 +62,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
                 var held = before.Ring.PreferenceList(move.Partition, n);
                 Assert.DoesNotContain(move.To, held);
                 Assert.Contains(move.To, after.Current.Ring.PreferenceList(move.Partition, n));
-                var removed = staged.Changes.Select(static change => change.Dead).ToArray();
+                var removed = staged.Changes.Select(static change => change.DeadNode).ToArray();
                 if (move.From.IsNone) Assert.Empty(held.Except(removed));
                 else Assert.Contains(move.From, held.Except(removed));
                 if (move.From.IsNone) orphans++;
@@ -92,7 +92,7 @@ public class MembershipPlanTests(ITestOutputHelper output)
         var history = History("a b c").Then("join d");
         var plan = Plan(history, "join e");
         Assert.Equal("", CommitError(plan, history, 2));
-        Assert.Equal("", CommitError(plan, Afresh(history), 7));
+        Assert.Equal("", CommitError(plan, DeepCopy(history), 7));
         Assert.Equal("The Lamport time 1 is not above 1, the highest in the history.", CommitError(plan, history, 1));
         Assert.Equal(
             "The membership has changed since this plan was made; review a new plan before committing.",

@@ -27,7 +27,7 @@ public class PropertyTableTests
                 var bucket = Names[random.Below(Names.Length)];
                 var entry = new PropertyEntry((ulong)step, Self, random.Chance(0.2) ? null : new BucketProperties { NVal = 1 + random.Below(5), Replicate = random.Chance(0.7) })
                 {
-                    Own = bucket.Length > 4 && random.Chance(0.5) ? OwnProperties.AllowMult : OwnProperties.All,
+                    Overrides = bucket.Length > 4 && random.Chance(0.5) ? PropertyOverrides.AllowMult : PropertyOverrides.All,
                 };
                 (table, entries) = (table.With(bucket, entry), entries.SetItem(bucket, entry));
                 var made = PropertyTable.Of(entries);
@@ -36,7 +36,7 @@ public class PropertyTableTests
                 Assert.All(Names, name => Assert.Equal(made.PropertiesOf(name), table.PropertiesOf(name)));
 
                 var before = earlier[random.Below(earlier.Count)];
-                if (table.MovedSince(before) is { } moved)
+                if (table.TreeChangesSince(before) is { } moved)
                 {
                     known++;
                     Assert.All(Names, name => Assert.True(moved.Contains(name) || TreeOf(before, name) == TreeOf(table, name)));
@@ -51,7 +51,7 @@ public class PropertyTableTests
         }
 
         Assert.True(known > 500 && unknown > 500, $"{known} {unknown}");
-        Assert.Null(PropertyTable.Of(None).MovedSince(PropertyTable.Of(None)));
+        Assert.Null(PropertyTable.Of(None).TreeChangesSince(PropertyTable.Of(None)));
     }
 
     private static (int, bool) TreeOf(PropertyTable table, string bucket) => (table.PropertiesOf(bucket).NVal, table.PropertiesOf(bucket).Replicate);

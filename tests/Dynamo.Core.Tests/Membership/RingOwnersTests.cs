@@ -22,8 +22,8 @@ public class RingOwnersTests(ITestOutputHelper output)
         var again = new Core.Membership(Node("a"), history.Founding, metadata, new MemoryEngine(), Settings, 1);
         Assert.Equal((node.State.Settled, node.State.Next), (again.State.Settled, again.State.Next));
         Assert.Equal((Changes - 1, Changes), (again.State.Settled.Number, again.State.Next!.Number));
-        Assert.Equal(Owners(Afresh(history).Fold().Current.Ring), Owners(again.State.Next.Ring));
-        Assert.Equal(Owners(Afresh(history).Fold().Versions[^2].Ring), Owners(again.State.Settled.Ring));
+        Assert.Equal(Owners(DeepCopy(history).Fold().Current.Ring), Owners(again.State.Next.Ring));
+        Assert.Equal(Owners(DeepCopy(history).Fold().Versions[^2].Ring), Owners(again.State.Settled.Ring));
         AssertPlaced(again.History, Changes - 1, Changes);
     }
 
@@ -36,7 +36,7 @@ public class RingOwnersTests(ITestOutputHelper output)
         foreach (var message in Exchange(newcomer, member)) newcomer.OnMessage(Node("a"), message, new Effects());
         Assert.Equal(Changes, newcomer.State.Settled.Number);
         Assert.Null(newcomer.State.Next);
-        Assert.Equal(Owners(Afresh(history).Fold().Current.Ring), Owners(newcomer.State.Ring));
+        Assert.Equal(Owners(DeepCopy(history).Fold().Current.Ring), Owners(newcomer.State.Ring));
         AssertPlaced(newcomer.History, Changes);
     }
 
@@ -49,7 +49,7 @@ public class RingOwnersTests(ITestOutputHelper output)
         {
             var newcomer = new Core.Membership(Node("z"), history.Founding, null, new MemoryEngine(), Settings, 1);
             newcomer.OnMessage(Node("a"), message with { Settled = null }, new Effects());
-            Assert.Equal(Owners(Afresh(history).Fold().Current.Ring), Owners(newcomer.State.Ring));
+            Assert.Equal(Owners(DeepCopy(history).Fold().Current.Ring), Owners(newcomer.State.Ring));
         }
 
         // The checksum is at the end of the metadata entry.
@@ -127,7 +127,7 @@ public class RingOwnersTests(ITestOutputHelper output)
             for (var i = random.Below(8); i >= 0; i--) history = history.Add(Commit(random, history));
             var placed = history.Fold().Versions;
             var at = random.Below(placed.Length);
-            var received = Afresh(history);
+            var received = DeepCopy(history);
             Assert.True(RoundTrip(RingOwners.Of(placed[at])).AdoptInto(received));
             var versions = received.Fold().Versions;
             Assert.Equal(Enumerable.Range(0, placed.Length).Select(i => i == at), versions.Select(v => v.IsPlaced));
@@ -180,7 +180,7 @@ public class RingOwnersTests(ITestOutputHelper output)
     {
         var digest = history.Fold().Versions[settled].Digest;
         return new MembershipState(
-            Afresh(history),
+            DeepCopy(history),
             [
                 .. "bc".Select(n => new Standing(Node($"{n}"), 9, digest, digest, digest, digest, 0, NValSet.Of(3))),
                 .. "de".Select(n => new Standing(Node($"{n}"), 9, digest, digest, digest, digest, digest, NValSet.Of(3))),
@@ -211,7 +211,7 @@ public class RingOwnersTests(ITestOutputHelper output)
         member.OnMessage(Node("z"), digest, effects);
         return SentStates(effects).Select(state => state with
         {
-            History = Afresh(state.History), Settled = state.Settled is { } ring ? RoundTrip(ring) : null,
+            History = DeepCopy(state.History), Settled = state.Settled is { } ring ? RoundTrip(ring) : null,
         });
     }
 

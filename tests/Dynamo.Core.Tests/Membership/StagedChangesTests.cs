@@ -94,7 +94,7 @@ public class StagedChangesTests
             var gone = history.Then(after.Split("; "));
             Assert.Equal(2, gone.Fold().Current.Number);
             Assert.Empty(gone.Fold().Leavers);
-            Assert.Equal(gone.Fold().Leavers, Afresh(gone).Fold().Leavers);
+            Assert.Equal(gone.Fold().Leavers, DeepCopy(gone).Fold().Leavers);
         }
 
         Assert.False(staged.TryStage(Change("remove c"), history.Then("remove c"), false, true, out error));

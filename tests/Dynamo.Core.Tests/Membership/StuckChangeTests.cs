@@ -25,7 +25,7 @@ public class StuckChangeTests
         load.Run(200);
         cluster.Add(Fourth);
         cluster.Kill(Fourth);
-        load.Without(Fourth);
+        load.Exclude(Fourth);
         Change(cluster, Join("n04"));
         load.Run(100);
         cluster.Run(TimeSpan.FromMinutes(10));
@@ -50,7 +50,7 @@ public class StuckChangeTests
         Change(cluster, Join("n05"));
         load.RunUntil(() => cluster.Machine(joiner).TransfersLeft is > 0 and < 30);
         cluster.Kill(joiner, wipe: true);
-        load.Without(joiner);
+        load.Exclude(joiner);
         load.Run(200);
         cluster.Run(TimeSpan.FromSeconds(5));
         Assert.False(cluster.IsSettled(1));
@@ -68,7 +68,7 @@ public class StuckChangeTests
         Change(cluster, new Leave(Third, Origin));
         load.RunUntil(() => cluster.Machine(First).TransfersLeft is > 0 and < 30);
         cluster.Kill(Third, wipe: true);
-        load.Without(Third);
+        load.Exclude(Third);
         load.Run(200);
         cluster.Run(TimeSpan.FromMinutes(10));
         Assert.False(cluster.IsSettled(1));
@@ -100,7 +100,7 @@ public class StuckChangeTests
         foreach (var dead in (NodeId[])[Third, joiner])
         {
             cluster.Kill(dead, wipe: true);
-            load.Without(dead);
+            load.Exclude(dead);
         }
 
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -121,7 +121,7 @@ public class StuckChangeTests
     {
         load.Run(100);
         cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromMinutes(2));
-        Assert.Empty(load.Wrong);
+        Assert.Empty(load.Errors);
         AssertComplete(cluster, _acknowledged);
     }
 }

@@ -134,7 +134,7 @@ public class WireGoldenTests
     public void Read_listing_request()
     {
         var writer = new WireWriter();
-        WireCodec.WriteRequest(writer, new ReadListing(0xDEADBEEF, ListingStep.GoOn, "carts"));
+        WireCodec.WriteRequest(writer, new ReadListing(0xDEADBEEF, ListingStep.Continue, "carts"));
         AssertBytes("07 00000000DEADBEEF 01 01 05'carts'", writer.ToArray());
     }
 

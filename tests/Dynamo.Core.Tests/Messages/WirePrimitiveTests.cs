@@ -96,10 +96,10 @@ public class WirePrimitiveTests
             for (var i = 0; i < 3000; i++)
             {
                 var text = $"{new string('p', i % 90)}{i}";
-                Assert.Equal(text, KnownName.Of(Encoding.UTF8.GetBytes(text))?.Text);
+                Assert.Equal(text, InternedName.Of(Encoding.UTF8.GetBytes(text))?.Text);
             }
 
-        Assert.Null(KnownName.Of([0xC3, 0x28]));
-        Assert.False(KnownName.Of("a node/"u8)!.IsNode);
+        Assert.Null(InternedName.Of([0xC3, 0x28]));
+        Assert.False(InternedName.Of("a node/"u8)!.IsNode);
     }
 }

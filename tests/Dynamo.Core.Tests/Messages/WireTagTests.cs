@@ -59,7 +59,7 @@ public class WireTagTests
         Assert.Equal(
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
         Assert.Equal("R=0 W=1 PR=2 PW=3 DW=4", Numbers<QuorumKind>());
-        Assert.Equal($"Begin=0 {nameof(ListingStep.GoOn)}=1 {nameof(ListingStep.Leave)}=2", Numbers<ListingStep>());
+        Assert.Equal($"Begin=0 {nameof(ListingStep.Continue)}=1 {nameof(ListingStep.Cancel)}=2", Numbers<ListingStep>());
     }
 
     [Fact]

@@ -13,10 +13,10 @@ public class RecentKeysTests
     {
         var recent = new RecentKeys();
         Assert.Null(Find(recent, "carts", "alice", out var hash));
-        Assert.NotNull(recent.Keep(Key.Of("carts", "alice"), hash));
+        Assert.NotNull(recent.Add(Key.Of("carts", "alice"), hash));
         Assert.Null(Find(recent, "carts", "alice", out hash));
         var kept = Key.Of("carts", "alice");
-        Assert.Same(kept, recent.Keep(kept, hash));
+        Assert.Same(kept, recent.Add(kept, hash));
         Assert.Same(kept, Find(recent, "carts", "alice", out _));
         Assert.Null(Find(recent, "cart", "salice", out _));
         Assert.Null(Find(recent, "carts", "alic", out _));
@@ -32,7 +32,7 @@ public class RecentKeysTests
             for (var i = 0; i < 2; i++)
             {
                 Find(recent, key.Bucket, key.NameText, out var hash);
-                recent.Keep(key, hash);
+                recent.Add(key, hash);
             }
 
             Assert.Equal(isKept, Find(recent, key.Bucket, key.NameText, out _) is not null);
@@ -54,7 +54,7 @@ public class RecentKeysTests
                     {
                         var name = $"b{(i * 7 + worker) % Names}";
                         if (Find(recent, bucket, name, out var hash) is { } known) Interlocked.Increment(ref found);
-                        else known = recent.Keep(Key.Of(bucket, name), hash);
+                        else known = recent.Add(Key.Of(bucket, name), hash);
                         Assert.True(known.Bucket == bucket && known.NameText == name, $"Asked for {bucket}/{name}, got {known}.");
                     }
         })));

@@ -55,14 +55,14 @@ public class TypedBucketTests
             [0xFF, 0x61, 0xFF, 0x61, 0xFF], [0xFF, 0x61, 0xFF, 0xFF, 0xFF], [0x61, 0xFF], [0xFF, .. new byte[65], 0xFF, 0x61],
         ];
         Assert.All(invalid, static bytes => Assert.Null(TypedBucket.Read(bytes)));
-        Assert.All(invalid, static bytes => Assert.Null(KnownName.OfBucket(bytes)));
+        Assert.All(invalid, static bytes => Assert.Null(InternedName.OfBucket(bytes)));
         Assert.All(invalid, static bytes => Assert.False(Key.TryRead(bytes, "k"u8, out var key) && TypedBucket.IsTyped(key.Bucket)));
         Assert.False(Key.TryIn(TypedBucket.OfType("kv"), "k"u8, out _));
         Assert.False(Key.TryIn(TypedBucket.ActivationOf("kv"), "k"u8, out _));
         // A type's internal name is not valid as a key's bucket, a node name or a content type.
         byte[] type = [0xFF, 0x61, 0xFF];
-        Assert.NotNull(KnownName.OfBucket(type));
-        Assert.Null(KnownName.Of(type));
+        Assert.NotNull(InternedName.OfBucket(type));
+        Assert.Null(InternedName.Of(type));
         Assert.Null(ReadKey([3, .. type, 1, 0x6B]));
         Assert.Null(ReadKey([4, .. type, 0xFF, 1, 0x6B]));
         Assert.Equal(Key.Of("a", "b", "k"), ReadKey([4, .. type, 0x62, 1, 0x6B]));

@@ -53,7 +53,7 @@ public sealed class EventWorld
     public int LostRows { get; private set; }
 
     /// <inheritdoc cref="BlindPuts"/>
-    public int MostSiblings { get; private set; }
+    public int MaxSiblings { get; private set; }
 
     /// <summary>Performs one random operation.</summary>
     public void Step()
@@ -133,7 +133,7 @@ public sealed class EventWorld
     private void Read(Row row)
     {
         _contexts.Add(new(row.Record.Clock, SeenBy(row)));
-        MostSiblings = Math.Max(MostSiblings, row.Record.Siblings.Length);
+        MaxSiblings = Math.Max(MaxSiblings, row.Record.Siblings.Length);
     }
 
     private void Merge(Store store, Row to, Row from)

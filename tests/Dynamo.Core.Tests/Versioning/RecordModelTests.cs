@@ -27,7 +27,7 @@ public class RecordModelTests(ITestOutputHelper output)
             informed += world.InformedPuts;
             merges += world.Merges;
             lost += world.LostRows;
-            maxSiblings = Math.Max(maxSiblings, world.MostSiblings);
+            maxSiblings = Math.Max(maxSiblings, world.MaxSiblings);
         }
 
         output.WriteLine($"{Worlds} worlds: {blind} blind puts, {informed} informed, {merges} merges, {lost} lost rows; "

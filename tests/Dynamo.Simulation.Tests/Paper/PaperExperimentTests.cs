@@ -63,7 +63,7 @@ public class PaperExperimentTests
         var small = new BoundedStaleness
         {
             Seed = 1, Races = 1_500, Calibration = 1_500, Draws = 20_000,
-            Scenes = [.. StalenessScene.All.Where(static scene => scene.Name is "LNKD-DISK" or "SYNC")],
+            Scenarios = [.. StalenessScenario.All.Where(static scene => scene.Name is "LNKD-DISK" or "SYNC")],
         };
         var report = small.Run();
         Assert.True(report.Holds, report.Sentence);
@@ -74,14 +74,14 @@ public class PaperExperimentTests
     [Fact]
     public void A_model_with_wrong_latencies_mispredicts_staleness()
     {
-        var scene = StalenessScene.All[1];
+        var scene = StalenessScenario.All[1];
         var race = new StalenessRace(scene, 5, seed: 1);
         var measured = Enumerable.Range(0, 2_000).Count(_ => race.Run(3_000)) / 2_000.0;
         var slower = new LatencySamples();
         slower.Writes.AddRange(race.Samples.Writes.Select(static time => time * 2));
         slower.Acknowledgements.AddRange(race.Samples.Acknowledgements);
         slower.Reads.AddRange(race.Samples.Reads);
-        slower.Answers.AddRange(race.Samples.Answers);
+        slower.Responses.AddRange(race.Samples.Responses);
         slower.Syncs.AddRange(race.Samples.Syncs);
 
         var right = new StalenessModel(race.Samples, 5, 20_000, new Prng(1)).Consistent(3_000);

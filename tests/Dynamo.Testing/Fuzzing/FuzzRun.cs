@@ -65,7 +65,7 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
         try
         {
             result = Measured(input, out var allocated);
-            if (target.MostAllocated(input.Length) is not { } max || allocated <= max) return true;
+            if (target.MaxAllocatedBytes(input.Length) is not { } max || allocated <= max) return true;
             // Measure again to exclude one-time allocations such as static initialization.
             result = Measured(input, out allocated);
             if (allocated <= max) return true;

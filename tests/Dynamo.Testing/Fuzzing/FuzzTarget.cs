@@ -16,7 +16,7 @@ public abstract partial class FuzzTarget
     public abstract IReadOnlyList<string> Expected { get; }
 
     /// <summary>Returns the allocation limit in bytes for an input, or null for no check.</summary>
-    public virtual long? MostAllocated(int inputBytes) => null;
+    public virtual long? MaxAllocatedBytes(int inputBytes) => null;
 
     /// <summary>Generates an input.</summary> <param name="random">The only source of randomness.</param>
     /// <param name="kind">Its class, such as "mutated".</param>

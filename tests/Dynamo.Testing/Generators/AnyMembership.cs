@@ -64,7 +64,7 @@ internal static class AnyMembership
         history.Add(Commit(history, "a", changes));
 
     /// <summary>Returns a deep copy made through the wire format, so that no cached state is shared.</summary>
-    public static MembershipHistory Afresh(MembershipHistory history)
+    public static MembershipHistory DeepCopy(MembershipHistory history)
     {
         var writer = new WireWriter();
         history.Write(writer);

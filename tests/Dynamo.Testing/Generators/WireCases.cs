@@ -51,16 +51,16 @@ internal static class WireCases
         r => new IndexPageReply(
             SmallId(r), Any.Many(r, 5, static x => new IndexRow(Place(x, 9), Any.Partition(x), x.Next(), x.Chance(0.5) ? long.MaxValue : 1 + x.Below(9))),
             r.Chance(0.5) ? Place(r, 9) : null, r.Below(1000), r.Chance(0.5)) { IsUnfilled = r.Chance(0.3) },
-        r => new OutlineGet(Any.Id(r), Any.Many(r, 5, static x => new KeyIn(Any.Partition(x), Any.Key(x)))),
+        r => new OutlineGet(Any.Id(r), Any.Many(r, 5, static x => new PartitionedKey(Any.Partition(x), Any.Key(x)))),
         r => new OutlineGetReply(Any.Id(r), Any.Many(r, 5, Any.Record), r.Chance(0.5)),
-        r => new IndexDoubt(Any.Many(r, 5, static x => new KeyIn(Any.Partition(x), Any.Key(x)))),
+        r => new IndexDoubt(Any.Many(r, 5, static x => new PartitionedKey(Any.Partition(x), Any.Key(x)))),
         r => new AbroadAsk(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
         r => new AbroadIs(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
         {
             IsSettled = r.Chance(0.5), Partitions = r.Below(64), Properties = r.Chance(0.3) ? Properties(r) : null, ContextKeys = Any.Bytes(r, r.Below(40)),
-            Asked = new Instant(r.Below(1 << 30)), Shown = new Instant(r.Below(1 << 30)),
+            RequestedAt = new Instant(r.Below(1 << 30)), RespondedAt = new Instant(r.Below(1 << 30)),
         },
-        r => new LinkKeys(Any.Many(r, 5, static x => new KeyIn(Any.Partition(x), Any.Key(x)))),
+        r => new LinkKeys(Any.Many(r, 5, static x => new PartitionedKey(Any.Partition(x), Any.Key(x)))),
         r => new ForwardMerge(Any.Id(r), AnyKey(r), r.Chance(0.2) ? AnyData.Record(r) : Any.Record(r), Fence(r)),
         r => new TreeGet(Any.Id(r), Any.Partition(r), r.Below(17), r.Below(MerkleTree.Levels), Any.Many(r, 20, Place)),
         r => new TreeGetReply(SmallId(r), (TreeStatus)r.Below(4), Any.Many(r, 40, static x => x.Next())) { IsUnfilled = r.Chance(0.3) },
@@ -179,7 +179,7 @@ internal static class WireCases
         for (var i = r.Below(4); i > 0; i--)
         {
             var entry = new PropertyEntry(r.Next(), Any.Node(r), r.Chance(0.3) ? null : Any.Properties(r));
-            if (entry.Properties is not null && r.Chance(0.3)) entry = entry with { Own = (OwnProperties)r.Below((int)OwnProperties.All + 1) };
+            if (entry.Properties is not null && r.Chance(0.3)) entry = entry with { Overrides = (PropertyOverrides)r.Below((int)PropertyOverrides.All + 1) };
             properties = properties.SetItem(Any.Key(r).Bucket, entry);
         }
 

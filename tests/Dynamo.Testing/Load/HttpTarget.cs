@@ -17,21 +17,21 @@ public sealed class HttpTarget(HttpClient http, string url, int? node, string qu
     public int? Node => node;
 
     /// <inheritdoc/>
-    public Task<LoadAnswer> Get(string key) => Send(HttpMethod.Get, key, default);
+    public Task<LoadResponse> Get(string key) => Send(HttpMethod.Get, key, default);
 
     /// <inheritdoc/>
-    public Task<LoadAnswer> Put(string key, long value, ReadOnlyMemory<byte> context) =>
+    public Task<LoadResponse> Put(string key, long value, ReadOnlyMemory<byte> context) =>
         Send(HttpMethod.Put, key, context, new StringContent(TextOf(value), Encoding.ASCII, "text/plain"));
 
     /// <inheritdoc/>
-    public Task<LoadAnswer> Delete(string key, ReadOnlyMemory<byte> context) => Send(HttpMethod.Delete, key, context);
+    public Task<LoadResponse> Delete(string key, ReadOnlyMemory<byte> context) => Send(HttpMethod.Delete, key, context);
 
     private string TextOf(long value) =>
         value.ToString(CultureInfo.InvariantCulture).PadLeft(value / 2 % 16 == 0 ? longValues >> (int)(value / 32 % 4) : 0, '0');
 
-    private async Task<LoadAnswer> Send(HttpMethod method, string key, ReadOnlyMemory<byte> context, HttpContent? content = null)
+    private async Task<LoadResponse> Send(HttpMethod method, string key, ReadOnlyMemory<byte> context, HttpContent? content = null)
     {
-        using var request = new HttpRequestMessage(method, $"{url}/buckets/{LoadBook.Bucket}/keys/{key}{query}") { Content = content };
+        using var request = new HttpRequestMessage(method, $"{url}/buckets/{SharedLoadState.Bucket}/keys/{key}{query}") { Content = content };
         if (method == HttpMethod.Get) request.Headers.Accept.ParseAdd("multipart/mixed, */*;q=0.5");
         if (!context.IsEmpty) request.Headers.Add("X-Riak-Vclock", Convert.ToBase64String(context.Span));
         try
@@ -40,14 +40,14 @@ public sealed class HttpTarget(HttpClient http, string url, int? node, string qu
             var body = await response.Content.ReadAsStringAsync();
             var token = response.Headers.TryGetValues("X-Riak-Vclock", out var values) ? Convert.FromBase64String(values.First()) : [];
             if (response.StatusCode == HttpStatusCode.NotFound && method != HttpMethod.Put)
-                return new LoadAnswer(true, null, token, [], Nothing: method == HttpMethod.Delete);
+                return new LoadResponse(true, null, token, [], Nothing: method == HttpMethod.Delete);
             if (response.StatusCode != HttpStatusCode.MultipleChoices && !response.IsSuccessStatusCode)
-                return LoadAnswer.Failed($"{(int)response.StatusCode} {body.Trim()}");
-            return new LoadAnswer(true, null, token, method == HttpMethod.Get ? [.. Numbers(body)] : []);
+                return LoadResponse.Failed($"{(int)response.StatusCode} {body.Trim()}");
+            return new LoadResponse(true, null, token, method == HttpMethod.Get ? [.. Numbers(body)] : []);
         }
         catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
         {
-            return LoadAnswer.Failed(fault is TaskCanceledException ? "request timed out" : fault.Message);
+            return LoadResponse.Failed(fault is TaskCanceledException ? "request timed out" : fault.Message);
         }
     }
 

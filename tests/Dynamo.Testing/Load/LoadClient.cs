@@ -8,7 +8,7 @@ namespace Dynamo.Testing.Load;
 /// <param name="step">The ID increment, which is the number of such processes.</param>
 /// <param name="keys">The number of keys, named k0, k1 and so on.</param>
 /// <param name="record">Receives each history line; called concurrently.</param>
-public sealed class LoadBook(long first, long step, int keys, Action<HistoryLine> record)
+public sealed class SharedLoadState(long first, long step, int keys, Action<HistoryLine> record)
 {
     /// <summary>The bucket of every key.</summary>
     public const string Bucket = "chaos";
@@ -36,7 +36,7 @@ public sealed class LoadBook(long first, long step, int keys, Action<HistoryLine
 /// <param name="book">The state shared with other clients.</param>
 /// <param name="seed">The seed for its random choices.</param>
 /// <param name="pause">The mean pause between rounds.</param>
-public sealed class LoadClient(string name, ILoadTarget target, LoadBook book, ulong seed, TimeSpan pause)
+public sealed class LoadClient(string name, ILoadTarget target, SharedLoadState book, ulong seed, TimeSpan pause)
 {
     // The context of this client's last put of each key, used for another put without a read, as in the paper.
     private readonly Dictionary<string, (ReadOnlyMemory<byte> Context, long Put)> _own = [];
@@ -63,7 +63,7 @@ public sealed class LoadClient(string name, ILoadTarget target, LoadBook book, u
     /// <summary>One round.</summary>
     public async Task Act()
     {
-        var key = LoadBook.KeyName(_random.Below(book.Keys));
+        var key = SharedLoadState.KeyName(_random.Below(book.Keys));
         var roll = _random.Below(100);
         if (roll < 4)
         {
@@ -84,7 +84,7 @@ public sealed class LoadClient(string name, ILoadTarget target, LoadBook book, u
     }
 
     /// <summary>Reads a key.</summary>
-    public async Task<LoadAnswer> Get(string key, bool atTheEnd = false)
+    public async Task<LoadResponse> Get(string key, bool atTheEnd = false)
     {
         var (id, began) = (book.NextId(), HistoryLine.Now);
         var response = await target.Get(key);
@@ -96,7 +96,7 @@ public sealed class LoadClient(string name, ILoadTarget target, LoadBook book, u
     /// <param name="key">The key's name.</param>
     /// <param name="context">The context from an earlier response; empty for a blind put.</param>
     /// <param name="given">The puts whose values that response returned.</param>
-    public async Task<LoadAnswer> Put(string key, ReadOnlyMemory<byte> context, IReadOnlyList<long> given)
+    public async Task<LoadResponse> Put(string key, ReadOnlyMemory<byte> context, IReadOnlyList<long> given)
     {
         var (id, began) = (book.NextId(), HistoryLine.Now);
         var response = await target.Put(key, id, context);
@@ -107,7 +107,7 @@ public sealed class LoadClient(string name, ILoadTarget target, LoadBook book, u
 
     /// <summary>Deletes the values that an earlier response returned.</summary>
     /// <inheritdoc cref="Put"/>
-    public async Task<LoadAnswer> Delete(string key, ReadOnlyMemory<byte> context, IReadOnlyList<long> given)
+    public async Task<LoadResponse> Delete(string key, ReadOnlyMemory<byte> context, IReadOnlyList<long> given)
     {
         var (id, began) = (book.NextId(), HistoryLine.Now);
         _own.Remove(key);
@@ -117,7 +117,7 @@ public sealed class LoadClient(string name, ILoadTarget target, LoadBook book, u
     }
 
     private void Note(
-        long id, LoadKind kind, string key, long began, LoadAnswer response, ReadOnlyMemory<byte> context,
+        long id, LoadKind kind, string key, long began, LoadResponse response, ReadOnlyMemory<byte> context,
         IReadOnlyList<long> given, bool atTheEnd = false) => book.Record(new HistoryLine
         {
             Id = id, Client = name, Node = target.Node, Kind = kind, Key = key, Began = began, Ended = HistoryLine.Now,

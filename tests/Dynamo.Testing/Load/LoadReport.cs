@@ -6,7 +6,7 @@ namespace Dynamo.Testing.Load;
 /// <summary>The measurements of a load generator, which it prints as one line of JSON on exit.</summary>
 /// <param name="Program">The program, and what it drove.</param>
 /// <param name="Mix">The mix's name.</param>
-/// <param name="KeyChoice">How keys were chosen, among <paramref name="Keys"/>.</param>
+/// <param name="BenchKeyDistribution">How keys were chosen, among <paramref name="Keys"/>.</param>
 /// <param name="Keys">How many keys there were.</param>
 /// <param name="ValueBytes">The size of values.</param>
 /// <param name="InFlight">Operations in flight in a closed loop; null for an open one.</param>

@@ -6,11 +6,11 @@ namespace Dynamo.Testing.Load;
 /// <param name="Context">The returned context; empty for none.</param>
 /// <param name="Shown">The puts whose values were returned.</param>
 /// <param name="Nothing">Whether a delete found nothing to delete.</param>
-public sealed record LoadAnswer(
+public sealed record LoadResponse(
     bool Succeeded, string? Error, ReadOnlyMemory<byte> Context, IReadOnlyList<long> Shown, bool Nothing = false)
 {
     /// <summary>Creates a failed response.</summary>
-    public static LoadAnswer Failed(string error) => new(false, error, default, []);
+    public static LoadResponse Failed(string error) => new(false, error, default, []);
 }
 
 /// <summary>
@@ -23,11 +23,11 @@ public interface ILoadTarget
     int? Node { get; }
 
     /// <summary>Reads a key.</summary>
-    Task<LoadAnswer> Get(string key);
+    Task<LoadResponse> Get(string key);
 
     /// <summary>Writes a number under a key.</summary>
-    Task<LoadAnswer> Put(string key, long value, ReadOnlyMemory<byte> context);
+    Task<LoadResponse> Put(string key, long value, ReadOnlyMemory<byte> context);
 
     /// <summary>Deletes a key.</summary>
-    Task<LoadAnswer> Delete(string key, ReadOnlyMemory<byte> context);
+    Task<LoadResponse> Delete(string key, ReadOnlyMemory<byte> context);
 }

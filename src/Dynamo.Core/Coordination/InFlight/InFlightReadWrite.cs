@@ -20,7 +20,7 @@ internal abstract class InFlightReadWrite(
     }
 
     // The read may still be collecting responses for read repair while the write is in flight.
-    protected override bool IsAtRest => (Read?.IsFinished ?? true) && base.IsAtRest;
+    protected override bool IsIdle => (Read?.IsFinished ?? true) && base.IsIdle;
 
     protected override Instant NextDeadline => Instant.Min(Read?.Deadline ?? Instant.Never, base.NextDeadline);
 
@@ -30,7 +30,7 @@ internal abstract class InFlightReadWrite(
         {
             case ReplicaGetReply reply:
                 Read?.OnReply(from, reply, effects);
-                if (from == Node.Self) Passed(now);
+                if (from == Node.Self) StopLagTimer(now);
                 break;
             case ReplicaDigestReply reply:
                 Read?.OnDigest(from, reply, effects);
@@ -74,7 +74,7 @@ internal sealed class InFlightDelete(CoordinatingNode node, RequestOrigin origin
     {
         if (State is WriteState.NotStarted)
         {
-            if (Read?.Result is not { } read) return Refusal;
+            if (Read?.Result is not { } read) return Rejection;
             // The tombstone would not cover the owners' versions, which would reappear when the owners return.
             if (read.IsWithoutOwners) return new Unavailable(QuorumKind.PR, 1, 0);
             var seen = read.ToOutcome(request.Key, Node.Contexts, now);
@@ -94,7 +94,7 @@ internal sealed class InFlightDelete(CoordinatingNode node, RequestOrigin origin
 /// </code>
 /// </remarks>
 internal sealed class InFlightUpdate(CoordinatingNode node, RequestOrigin origin, UpdateRequest request)
-    : InFlightReadWrite(node, origin, "update", request.Options.Timeout, request.Update.Counts ? 0 : null)
+    : InFlightReadWrite(node, origin, "update", request.Options.Timeout, request.Update.ChangesCounter ? 0 : null)
 {
     private static readonly GetOptions OneReplica = new() { R = QuorumSize.One, PR = QuorumSize.Zero };
     private UpdateState _state = UpdateState.ReadingRows;
@@ -126,10 +126,10 @@ internal sealed class InFlightUpdate(CoordinatingNode node, RequestOrigin origin
         if (!request.Context.IsEmpty)
         {
             _context = Node.Contexts.ReadData(request.Key, request.Context.Span, out var error);
-            if (_context is null) Refusal = new BadContext(error);
+            if (_context is null) Rejection = new BadContext(error);
         }
 
-        if (Refusal is not null) return;
+        if (Rejection is not null) return;
         var unknown = request.Update.Changes.Where(change => DataRemoves.NeedsRows(change, _context))
             .Select(static change => change.Path).ToList();
         if (unknown.Count == 0) StartWriting(DataRows.Empty, now, effects);
@@ -138,7 +138,7 @@ internal sealed class InFlightUpdate(CoordinatingNode node, RequestOrigin origin
 
     public override Outcome? Advance(Instant now, Effects effects)
     {
-        if (Refusal is not null) return Refusal;
+        if (Rejection is not null) return Rejection;
         switch (_state, Read?.Result)
         {
             // A large CRDT takes time to read, and a failed read must not be mistaken for an empty one.
@@ -184,7 +184,7 @@ internal sealed class InFlightUpdate(CoordinatingNode node, RequestOrigin origin
     private void StartWriting(DataRows stored, Instant now, Effects effects)
     {
         _state = UpdateState.Writing;
-        var update = DataRemoves.Close(request.Update, _context, stored);
+        var update = DataRemoves.Resolve(request.Update, _context, stored);
         if (update.Count == 0) return;
         var options = request.Options with { ReturnBody = false };
         StartWrite(new PutRequest(request.Key.Row([]), default, null, options), now, effects, update);

@@ -10,7 +10,7 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
 
     public override RequestTally Tally => _get is { } get ? new RequestTally(get.Quorum.N, get.Quorum.R, 0, get.Asked, 0) : default;
 
-    protected override bool IsAtRest => _get?.IsFinished ?? true;
+    protected override bool IsIdle => _get?.IsFinished ?? true;
 
     protected override Instant NextDeadline => _get?.Deadline ?? Instant.Never;
 
@@ -22,7 +22,7 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
         {
             case ReplicaGetReply reply:
                 _get?.OnReply(from, reply, effects);
-                if (from == Node.Self) Passed(now);
+                if (from == Node.Self) StopLagTimer(now);
                 break;
             case ReplicaDigestReply reply:
                 _get?.OnDigest(from, reply, effects);
@@ -36,10 +36,10 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
 
     public override Outcome? Advance(Instant now, Effects effects)
     {
-        if (_get?.Result is not { } read) return Refusal;
+        if (_get?.Result is not { } read) return Rejection;
         if (request.Options.PlainContext) read = read with { Fastest = default };
         var outcome = read.ToOutcome(request.Key, Node.Contexts, now);
-        return !request.Options.ShowsRecord ? outcome : outcome switch
+        return !request.Options.IncludeRecord ? outcome : outcome switch
         {
             Found found => found with { Record = read.Merged },
             NotFound notFound => notFound with { Record = read.Merged },
@@ -96,7 +96,7 @@ internal sealed class InFlightFind(CoordinatingNode node, RequestOrigin origin, 
 
     public override void Start(Instant now, Effects effects)
     {
-        _search = new IndexCoordinator(Origin.Id, request, Node.View!, Node.Settings.ReplicaTimeout, Ends);
+        _search = new IndexCoordinator(Origin.Id, request, Node.View!, Node.Settings.ReplicaTimeout, RequestDeadline);
         _search.Start(now, effects);
     }
 
@@ -121,8 +121,8 @@ internal sealed class InFlightOwnerRead(CoordinatingNode node, RequestOrigin ori
 
     public override void Start(Instant now, Effects effects)
     {
-        _read = OwnerReader.Begin(request, Node.View!, Ends, out var rejection);
-        Refusal = rejection;
+        _read = OwnerReader.Begin(request, Node.View!, RequestDeadline, out var rejection);
+        Rejection = rejection;
         if (_read is { } read) effects.Send(Node.Self, new ReplicaGet(Origin.Id, read.Partition, request.Key));
     }
 
@@ -130,10 +130,10 @@ internal sealed class InFlightOwnerRead(CoordinatingNode node, RequestOrigin ori
     {
         if (from != Node.Self || message is not ReplicaGetReply reply) return;
         _read?.OnReply(reply, Node.Contexts, now);
-        Passed(now);
+        StopLagTimer(now);
     }
 
     public override void OnTime(Instant now, Effects effects) => _read?.OnTime(now);
 
-    public override Outcome? Advance(Instant now, Effects effects) => Refusal ?? _read?.Outcome;
+    public override Outcome? Advance(Instant now, Effects effects) => Rejection ?? _read?.Outcome;
 }

@@ -24,12 +24,12 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     public string Operation => operation;
 
     /// <summary>The request while it waits for the node to confirm the current ring, otherwise null.</summary>
-    public ClientRequest? Held { get; private set; }
+    public ClientRequest? HeldRequest { get; private set; }
 
     /// <summary>The time at which the request times out.</summary>
-    public Instant Ends { get; private set; }
+    public Instant RequestDeadline { get; private set; }
 
-    public bool IsAnswered { get; set; }
+    public bool HasResponded { get; set; }
 
     /// <summary>Whether the request counts towards the admission limit: it is unanswered and not a listing.</summary>
     public bool IsOpen { get; set; }
@@ -38,15 +38,15 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     public bool IsShed { get; set; }
 
     /// <summary>Whether the request started before the latest ring state; see <see cref="RequestsEnded"/>.</summary>
-    public bool IsEarlier { get; set; }
+    public bool PredatesRingState { get; set; }
 
     /// <summary>The time of the request's earliest entry in the coordinator's timer queue.</summary>
-    public Instant Queued { get; set; } = Instant.Never;
+    public Instant ScheduledTimer { get; set; } = Instant.Never;
 
-    public bool IsFinished => IsAnswered && IsAtRest;
+    public bool IsFinished => HasResponded && IsIdle;
 
     /// <summary>The time at which to call <see cref="OnTime"/>.</summary>
-    public Instant Deadline => Held is null ? NextDeadline : Ends;
+    public Instant Deadline => HeldRequest is null ? NextDeadline : RequestDeadline;
 
     /// <summary>The key, or null for a listing or index query.</summary>
     public virtual Key? Key => null;
@@ -60,25 +60,25 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     protected CoordinatingNode Node => node;
 
     /// <summary>The error that prevented the request from starting, or null.</summary>
-    protected Outcome? Refusal { get; set; }
+    protected Outcome? Rejection { get; set; }
 
     /// <summary>Whether the request's state machines expect no more responses.</summary>
-    protected virtual bool IsAtRest => true;
+    protected virtual bool IsIdle => true;
 
     /// <summary>The earliest deadline of the request's state machines.</summary>
     protected abstract Instant NextDeadline { get; }
 
-    /// <summary>Sets <see cref="Ends"/> from the remaining time if some was used up, or else the timeout.</summary>
-    public void Limit(Instant now, TimeSpan? remaining) => Ends = now + (remaining ?? timeout ?? node.Settings.RequestTimeout);
+    /// <summary>Sets <see cref="RequestDeadline"/> from the remaining time if some was used up, or else the timeout.</summary>
+    public void SetDeadline(Instant now, TimeSpan? remaining) => RequestDeadline = now + (remaining ?? timeout ?? node.Settings.RequestTimeout);
 
     /// <summary>Holds the request until the node has confirmed the current ring.</summary>
-    public void Hold(ClientRequest request) => Held = request;
+    public void Hold(ClientRequest request) => HeldRequest = request;
 
     /// <summary>Stops holding the request and returns it.</summary>
     public ClientRequest Release(Instant now)
     {
-        var held = Held!;
-        Held = null;
+        var held = HeldRequest!;
+        HeldRequest = null;
         _queuedSince = now;
         return held;
     }
@@ -117,7 +117,7 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     }
 
     /// <summary>Ends the measurement of the time spent in this node's queues.</summary>
-    protected void Passed(Instant now)
+    protected void StopLagTimer(Instant now)
     {
         if (_queuedSince == Instant.Never) return;
         _lag = now - _queuedSince;
@@ -125,12 +125,12 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     }
 
     /// <summary>Starts measuring the time spent in this node's queues, unless that is already running.</summary>
-    protected void Queue(Instant now)
+    protected void StartLagTimer(Instant now)
     {
         if (_queuedSince == Instant.Never) _queuedSince = now;
     }
 
-    /// <summary>Starts a get, or sets <see cref="Refusal"/> and returns null if its quorum is invalid.</summary>
+    /// <summary>Starts a get, or sets <see cref="Rejection"/> and returns null if its quorum is invalid.</summary>
     /// <remarks><paramref name="within"/> optionally limits the get to less than the remaining time.</remarks>
     protected GetCoordinator? StartGet(Key key, GetOptions options, Instant now, Effects effects, TimeSpan? within = null)
     {
@@ -139,18 +139,18 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
         var quorum = ReadQuorum.Resolve(bucket, options, view.Ring.Nodes.Length, out var error);
         if (error.Length > 0)
         {
-            Refusal = new BadRequest(error);
+            Rejection = new BadRequest(error);
             return null;
         }
 
         var targets = view.TargetsOf(view.Ring.PartitionOf(key), quorum.N);
         var get = new GetCoordinator(
             origin.Id, key, quorum, bucket.IsLastWriteWins, targets, node.Self, now,
-            within < Ends - now ? within.Value : Ends - now, (key.IsData ? node.Settings.ReplicaTimeout * RowsTimeoutFactor : node.Settings.ReplicaTimeout) + targets.MorePatience)
+            within < RequestDeadline - now ? within.Value : RequestDeadline - now, (key.IsData ? node.Settings.ReplicaTimeout * RowsTimeoutFactor : node.Settings.ReplicaTimeout) + targets.MorePatience)
         {
             HearsNobody = view.HearsNobody,
         };
-        if (!targets.Includes(node.Self)) Passed(now);
+        if (!targets.Includes(node.Self)) StopLagTimer(now);
         get.Start(effects);
         return get;
     }

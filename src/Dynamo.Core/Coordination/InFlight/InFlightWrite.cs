@@ -57,7 +57,7 @@ internal abstract class InFlightWrite(
     /// <summary>The record after the write; empty until then, and if another node coordinates.</summary>
     protected Record WrittenRecord => State is Coordinating(var put, _) ? put.Result.Record : Record.Empty;
 
-    protected override bool IsAtRest => State is not Coordinating { Put.IsFinished: false };
+    protected override bool IsIdle => State is not Coordinating { Put.IsFinished: false };
 
     protected override Instant NextDeadline => State switch
     {
@@ -76,7 +76,7 @@ internal abstract class InFlightWrite(
             case (Coordinating(var put, _), CoordinateWriteReply reply):
                 put.OnCoordinated(reply, now, effects);
                 // The store's write queue counts towards the request's queueing delay.
-                if (reply.Copy != CopyState.Issued) Passed(now);
+                if (reply.Copy != CopyState.Issued) StopLagTimer(now);
                 break;
             case (Coordinating(var put, _), ReplicaPutReply reply):
                 put.OnReply(from, reply, effects);
@@ -168,7 +168,7 @@ internal abstract class InFlightWrite(
         var bucket = view.PropertiesOf(write.Key.Bucket);
         (Write, _lastWriteWins) = (write, bucket.IsLastWriteWins);
         _quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length, out _);
-        Passed(now);
+        StopLagTimer(now);
         var put = NewCoordinator(CausalContext.Empty, TargetsFor(view, _quorum), now);
         put.Start(version, VersionVector.Empty, Record.Empty, now, effects);
         State = new Coordinating(put);
@@ -220,7 +220,7 @@ internal abstract class InFlightWrite(
                 return Delegate(context, targets, candidates, now, effects);
         }
 
-        Queue(now);
+        StartLagTimer(now);
         var put = NewCoordinator(context, targets, now);
         put.Start(effects);
         return new Coordinating(put);
@@ -234,11 +234,11 @@ internal abstract class InFlightWrite(
         var (view, write, fastest) = (Node.View!, Write!, context.FastestReplica);
         if (targets.ReachablePrimaries > 0 && candidates.Count > 0 && view.WayTo(fastest) <= view.WayTo(candidates[0])
             && candidates.Remove(fastest)) candidates.Insert(0, fastest);
-        Passed(now);
+        StopLagTimer(now);
         if (delta is null && DotIssuers(candidates) is { Count: > 0 } issuers)
         {
             var request = new VersionAsking(
-                DotRequest(context, targets.Partition), _quorum.W, issuers, Ends,
+                DotRequest(context, targets.Partition), _quorum.W, issuers, RequestDeadline,
                 Node.Settings.ReplicaTimeout + targets.MorePatience);
             request.Start(now, effects);
             return new RequestingDot(request);
@@ -246,7 +246,7 @@ internal abstract class InFlightWrite(
 
         var forwarder = new PutForwarder(
             Origin.Id, _update is null ? write : write with { Value = _update.ToValue() }, _quorum.W, candidates,
-            now, Ends - now, TimeoutFor(targets), delta);
+            now, RequestDeadline - now, TimeoutFor(targets), delta);
         forwarder.Start(now, effects);
         return new Forwarding(forwarder);
     }
@@ -276,7 +276,7 @@ internal abstract class InFlightWrite(
         var bucket = view.PropertiesOf(write.Key.Bucket);
         return new PutCoordinator(
             Origin.Id, write, context, _quorum, _lastWriteWins, targets, Node.Self,
-            now, Ends - now, TimeoutFor(targets), delta, OtherGroup(bucket))
+            now, RequestDeadline - now, TimeoutFor(targets), delta, OtherGroup(bucket))
         {
             Ttl = Expiry.TtlOf(write, bucket),
             Update = _update,

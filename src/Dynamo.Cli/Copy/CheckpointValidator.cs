@@ -1,0 +1,156 @@
+using System.Globalization;
+using Dynamo.Core;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Copy;
+
+/// <summary>Checks that a checkpoint (notes) file matches the source and target before a run relies on it.</summary>
+/// <remarks>
+/// A run skips whatever the checkpoint records as copied. Cluster ids come from the configuration and survive the
+/// loss of all data, so the checkpoint also records store ids.
+/// </remarks>
+internal sealed class CheckpointValidator(
+    CopyNotes notes, string path, ICopySource source, CopyTarget target, CopyReport report)
+{
+    private const string Pair = "copy", SourceMembers = "source members", TargetStores = "target stores";
+    private const string SourceTime = "source time";
+    private const int PageKeys = 256;
+
+    // Allows for skew between the local clock and the clocks that date backups.
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
+
+    /// <summary>Validates the checkpoint, repairs it if the target was rebuilt, and records both sides.</summary>
+    /// <param name="sourceId">The name that the operator has given a Riak source; null for none.</param>
+    /// <param name="deletes">Whether the run propagates deletes.</param>
+    /// <param name="cancel">Cancels the check.</param>
+    /// <exception cref="CommandFailure">The checkpoint must not be used for this run.</exception>
+    public async Task Validate(string? sourceId, bool deletes, CancellationToken cancel)
+    {
+        var recorded = notes.GetSetting(Pair);
+        if (source is RiakSource riak) Identify(riak, sourceId, recorded?.Split(" > ")[0]);
+        var pair = $"{source.Id} > {target.Reader.Id}";
+        if (recorded is not null && recorded != pair)
+        {
+            var remedy = source is RiakSource && recorded.Split(" > ") is [var id, var to] && to == target.Reader.Id
+                && id.StartsWith(RiakSource.IdOf(""), StringComparison.Ordinal)
+                ? $"If it is the same Riak cluster, pass --source-id {id[RiakSource.IdOf("").Length..]}. Otherwise name"
+                : "Name";
+            throw new CommandFailure(
+                ExitCode.Usage,
+                $"{path} is the checkpoint of another copy, {recorded}; this one is {pair}. "
+                + $"{remedy} another file with --notes.");
+        }
+
+        if (source is not RiakSource) CheckDynamoSource(deletes);
+        await CheckTarget(cancel);
+        if (source is RiakSource known) Record(SourceMembers, known.Members);
+        notes.Keep(Pair, pair);
+    }
+
+    // Riak has no cluster id. It is the same cluster as long as it shares a member with an earlier run.
+    private void Identify(RiakSource riak, string? named, string? recorded)
+    {
+        var earlier = Recorded(SourceMembers);
+        if (named is not null) riak.Id = RiakSource.IdOf(named);
+        else if (recorded is not null && riak.Members.Intersect([recorded, .. earlier]).Any()) riak.Id = recorded;
+        List<string> aliases = [.. riak.Members.Union(earlier)];
+        if (named is null && aliases.Contains(riak.Id)) riak.Aliases = aliases;
+    }
+
+    private void CheckDynamoSource(bool deletes)
+    {
+        var (stores, time) = source is BackupSource backups
+            ? (backups.Stores, backups.TakenAt) : (((DynamoSource)source).Stores, DateTime.UtcNow - ClockSkew);
+        var copied = new DateTime(long.Parse(notes.GetSetting(SourceTime) ?? "0", CultureInfo.InvariantCulture));
+
+        // Whatever an older backup lacks would be treated as removed from the source.
+        if (source is BackupSource && time < copied)
+        {
+            throw new CommandFailure(ExitCode.Usage, FormattableString.Invariant(
+                $"The backups are from {time:u}, but {path} records a copy of the newer state of {copied:u}. ")
+                + "To merge the older backups into the target, name another file with --notes.");
+        }
+
+        var isRebuilt = stores.SharesStoreWith(Recorded(SourceMembers)) == false;
+        if (isRebuilt && deletes)
+        {
+            throw new CommandFailure(
+                ExitCode.Usage,
+                $"No node of the source has a store id that {path} records, so it may have lost its data, and "
+                + "--deletes would remove that data from the target too. "
+                + "Omit --deletes, or name another file with --notes.");
+        }
+
+        if (!isRebuilt) Record(SourceMembers, stores.Known);
+        if (time > copied) notes.Keep(SourceTime, time.Ticks.ToString(CultureInfo.InvariantCulture));
+    }
+
+    private async Task CheckTarget(CancellationToken cancel)
+    {
+        var stores = target.Reader.Stores;
+        switch (stores.SharesStoreWith(Recorded(TargetStores)))
+        {
+            case false:
+                var lost = 0;
+                await foreach (var page in Compare(cancel))
+                {
+                    var missing = page.FindAll(static key => !key.IsInTarget);
+                    notes.Keep(0, missing.Select(static key => (key.Key, "", Core.Record.Empty)));
+                    lost += missing.Count;
+                }
+
+                notes.Forget(PropertyCopier.NotePrefix);
+                notes.Keep(TargetStores, "");
+                report.Print($"The target's stores were replaced since the last run. Copying {lost} lost keys again.");
+                break;
+            case null when await IsTargetEmpty(cancel):
+                throw new CommandFailure(
+                    ExitCode.Failure,
+                    $"The target has none of the keys that {path} records as copied. If it was rebuilt, remove that "
+                    + "file or name another with --notes, to copy everything again.");
+        }
+
+        Record(TargetStores, stores.Known);
+    }
+
+    private async Task<bool> IsTargetEmpty(CancellationToken cancel)
+    {
+        var hasKeys = false;
+        await foreach (var page in Compare(cancel))
+        {
+            if (page.Exists(static key => key.IsInTarget)) return false;
+            hasKeys |= page.Count > 0;
+        }
+
+        return hasKeys;
+    }
+
+    // Returns the keys that the checkpoint records as confirmed, and whether the target has seen their versions.
+    private async IAsyncEnumerable<List<(Key Key, bool IsInTarget)>> Compare(
+        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
+    {
+        foreach (var bucket in notes.Buckets())
+        {
+            Key? after = null;
+            for (; notes.Unseen(bucket, after, long.MaxValue, PageKeys) is { Count: > 0 } keys; after = keys[^1])
+            {
+                var confirmed = keys.Zip(notes.Find(keys), static (key, note) => (Key: key, note.Tag, note.Versions))
+                    .Where(static note => note.Tag is not (KeyCopier.Unconfirmed or KeyCopier.Hidden)).ToList();
+                var responses = target.IsActive(CopyBucket.Of(bucket).Type)
+                    ? await target.Reader.ReadWithRetries(
+                        confirmed.ConvertAll(static n => ReadRequest.Of(n.Key)), 0, cancel)
+                    : [.. confirmed.Select(static _ => ReadResponse.Absent)];
+                if (Array.Find(responses, static response => response.IsError) is { } failed)
+                    throw new CommandFailure(ExitCode.Unavailable, $"The target cannot be read: {failed.Error}");
+                yield return [.. confirmed.Zip(responses,
+                    static (n, h) => (n.Key, CopiedVersions.HasSeen(h.Record, n.Versions)))];
+            }
+        }
+    }
+
+    private string[] Recorded(string name) =>
+        (notes.GetSetting(name) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    private void Record(string name, IEnumerable<string> ids) =>
+        notes.Keep(name, string.Join('\n', Recorded(name).Union(ids)));
+}

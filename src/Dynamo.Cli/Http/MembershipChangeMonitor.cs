@@ -1,0 +1,178 @@
+using Dynamo.Cli.Commands;
+
+namespace Dynamo.Cli.Http;
+
+/// <summary>A node's own report of its progress in a membership change.</summary>
+/// <param name="Name">The node.</param>
+/// <param name="Step">A step of <c>/admin/cluster</c>, "silent" if unresponsive, or "missing" if never started.</param>
+/// <param name="TransfersLeft">The remaining transfers or comparisons; null if unknown.</param>
+/// <param name="IsSettled">Whether the node has no pending ring and no transfers left.</param>
+/// <param name="Error">The error if another node responded at its address; otherwise null.</param>
+internal sealed record NodeChangeProgress(string Name, string Step, int? TransfersLeft, bool IsSettled, string? Error = null)
+{
+    public override string ToString() => Step switch
+    {
+        "silent" when Error is not null => $"{Name}: {Error}",
+        "silent" => $"{Name}: unresponsive; waiting for it",
+        "missing" => $"{Name}: was never started; waiting for it",
+        "settled" when TransfersLeft > 0 => $"{Name}: settled, {TransfersLeft} comparisons left before it drops its former partitions",
+        _ => TransfersLeft > 0 ? $"{Name}: {Step}, {TransfersLeft} transfers left" : $"{Name}: {Step}",
+    };
+}
+
+/// <summary>Polls the progress of a membership change on all nodes until it has settled.</summary>
+/// <param name="committer">The committing node. Once it has settled, every node has switched rings.</param>
+/// <param name="access">The credentials and TLS settings.</param>
+internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? access)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    // An unresponsive node must not hold up the other results.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Waits until the committing node and every other responsive node have settled.</summary>
+    /// <param name="onProgress">Called after each poll with all nodes, ordered by name.</param>
+    /// <param name="cancel">Stops waiting; the change continues.</param>
+    public async Task Run(Action<IReadOnlyList<NodeChangeProgress>> onProgress, CancellationToken cancel)
+    {
+        while (true)
+        {
+            var cluster = await committer.Json<ClusterMembershipResponse>(ClusterCommand.Path, cancel);
+            var membership = ClusterStatusCommand.Membership(cluster);
+            var statuses = await QueryAll(cluster, membership, cancel);
+            onProgress(statuses);
+            if (membership.Next is null && statuses.All(static status => status.Step != "leaving" && (status.IsSettled || status.Step == "silent"))
+                && membership.Nodes.All(static row => row.Step != "leaving")) return;
+            await Task.Delay(PollInterval, cancel);
+        }
+    }
+
+    /// <summary>Queries each node's progress, and returns the results in the order of the membership.</summary>
+    public Task<NodeChangeProgress[]> QueryAll(ClusterMembershipResponse cluster, MembershipDocument membership, CancellationToken cancel) =>
+        Task.WhenAll(membership.Nodes.Select(row => row.Name == cluster.Self
+            ? Task.FromResult(ProgressOf(row.Name, membership))
+            : row.Step == "gone" ? Task.FromResult(new NodeChangeProgress(row.Name, "gone", 0, true))
+            : Query(new MemberConnector(committer, cluster.Self, cluster.Id, access), row, cancel)));
+
+    private static async Task<NodeChangeProgress> Query(MemberConnector members, NodeStepDocument row, CancellationToken cancel)
+    {
+        try
+        {
+            if (row.IsMissing) return new NodeChangeProgress(row.Name, "missing", null, false);
+            // A leaving node that is no longer in any ring has no known address.
+            if (row.Url.Length == 0)
+                return row.Step == "leaving" ? new NodeChangeProgress(row.Name, row.Step, null, false) : Unresponsive(row.Name);
+            var (node, document) = await members.Connect(row.Name, row.Url, RequestTimeout, cancel);
+            using var client = node;
+            var response = node.Deserialize<ClusterMembershipResponse>(document, ClusterCommand.Path);
+            return response.Membership is { } membership ? ProgressOf(row.Name, membership) : Unresponsive(row.Name);
+        }
+        catch (CommandFailure failure)
+        {
+            return Unresponsive(row.Name) with { Error = failure.IsWrongNode ? failure.Message : null };
+        }
+    }
+
+    private static NodeChangeProgress ProgressOf(string name, MembershipDocument own)
+    {
+        var step = own.Nodes.FirstOrDefault(row => row.Name == name)?.Step ?? (own.Next is null ? "settled" : "unaware");
+        return new NodeChangeProgress(name, step, own.TransfersLeft, own.Next is null && own.TransfersLeft == 0);
+    }
+
+    private static NodeChangeProgress Unresponsive(string name) => new(name, "silent", null, false);
+}
+
+/// <summary><c>/admin/repair</c>: a node's anti-entropy totals since it started, and its remaining work.</summary>
+internal sealed record RepairStatusResponse(
+    string Name, int Pairs, int PairsOfRepair, int PairsLeft, long Exchanges, long Failed, long KeysRepaired);
+
+/// <summary>Starts a repair on one node and tracks its progress.</summary>
+internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    // An unresponsive node must not hold up the other results.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    private RepairStatusResponse? _initial;
+    private RepairStatusResponse? _latest;
+
+    /// <summary>The node's name.</summary>
+    public string Name => member.Name;
+
+    /// <summary>The number of replica pairs (this node and another owner) to compare in this repair.</summary>
+    public int Pairs => _initial?.PairsOfRepair ?? 0;
+
+    /// <summary>Pairs that are still to be compared; never more than <see cref="Pairs"/>.</summary>
+    public int Left => Math.Min(_latest?.PairsLeft ?? 0, Pairs);
+
+    /// <summary>The number of keys repaired since the start.</summary>
+    public long KeysRepaired => Since(static response => response.KeysRepaired);
+
+    /// <summary>The number of comparisons that failed because of a storage error or an unresponsive owner.</summary>
+    public long Failed => Since(static response => response.Failed);
+
+    /// <summary>Whether the node has reported that no pairs are left.</summary>
+    public bool IsFinished { get; private set; }
+
+    /// <summary>A lower bound on the pairs that were skipped because the other owner was unreachable.</summary>
+    /// <remarks>
+    /// Nodes count exchanges but not skips, so this is the shortfall in exchanges. Periodic exchanges that ran during
+    /// the repair make it an underestimate.
+    /// </remarks>
+    public long Skipped => IsFinished ? Math.Max(0, Pairs - Since(static response => response.Exchanges) - Failed) : 0;
+
+    /// <summary>The error that ended the repair; null if there is none.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>The exit code for this node's result.</summary>
+    public int Code { get; private set; }
+
+    /// <summary>Starts the repair.</summary>
+    public Task Begin(CancellationToken cancel) => Query(node => Begin(node, cancel), cancel);
+
+    /// <summary>Starts the repair and waits for it to finish.</summary>
+    /// <param name="onProgress">Called after each poll.</param>
+    /// <param name="cancel">Stops waiting; the repair continues.</param>
+    public Task Run(Action<NodeRepair> onProgress, CancellationToken cancel) => Query(async node =>
+    {
+        await Begin(node, cancel);
+        onProgress(this);
+        while (!IsFinished)
+        {
+            await Task.Delay(PollInterval, cancel);
+            Update(await node.Json<RepairStatusResponse>("/admin/repair", cancel));
+            onProgress(this);
+        }
+
+        if (Failed > 0 || Skipped > 0) Code = ExitCode.Failure;
+    }, cancel);
+
+    private async Task Begin(NodeClient node, CancellationToken cancel) =>
+        Update(await node.Json<RepairStatusResponse>(HttpMethod.Post, "/admin/repair", cancel));
+
+    private async Task Query(Func<NodeClient, Task> requests, CancellationToken cancel)
+    {
+        try
+        {
+            using var node = (await members.Connect(member.Name, member.Url, RequestTimeout, cancel)).Client;
+            await requests(node);
+        }
+        catch (CommandFailure failure)
+        {
+            (Error, Code) = (failure.Message, failure.ExitCode);
+        }
+    }
+
+    private void Update(RepairStatusResponse response)
+    {
+        _initial ??= response;
+        // PairsOfRepair drops to 0 only if the process has restarted.
+        if (response.PairsOfRepair == 0 && Pairs > 0)
+            throw new CommandFailure(ExitCode.Failure, "The node restarted during the repair. Run the repair again.");
+        _latest = response;
+        IsFinished = response.PairsLeft == 0;
+    }
+
+    private long Since(Func<RepairStatusResponse, long> count) =>
+        _initial is null || _latest is null ? 0 : Math.Max(0, count(_latest) - count(_initial));
+}

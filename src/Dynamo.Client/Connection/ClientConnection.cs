@@ -1,0 +1,288 @@
+using System.Net;
+using System.Net.Security;
+using System.Runtime.Serialization;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Akka.Actor;
+using Akka.Dispatch;
+using Akka.Remote.Transport.DotNetty;
+using Dynamo.Core;
+using Dynamo.Platform;
+
+namespace Dynamo.Client;
+
+/// <summary>Either end of a client's connection to a node, exposed as an actor reference.</summary>
+/// <remarks>
+/// Requests and responses (<see cref="ClientCodec"/>) share the connection, so a node never connects to a client. A
+/// message is written on the calling thread, unless another thread is already sending and takes it along.
+/// </remarks>
+internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposable
+{
+    private static long s_lastId;
+    private readonly Stream _stream;
+    private readonly ExtendedActorSystem _system;
+    private readonly ClientSerializer _serializer;
+    private readonly FrameSender _sender;
+    private readonly FrameReader _frames;
+    private readonly string _kinds;
+    private int _isClosed;
+
+    /// <summary>Wraps a connection whose handshake is complete.</summary>
+    /// <param name="stream">The connection.</param>
+    /// <param name="system">The local actor system.</param>
+    /// <param name="end">The remote endpoint.</param>
+    /// <param name="kinds">The kinds of messages to accept, one letter each.</param>
+    /// <param name="maxFrameBytes">The largest frame to accept.</param>
+    /// <param name="maxPendingBytes">The limit on queued outgoing bytes, above which the connection is closed.</param>
+    public ClientConnection(
+        Stream stream, ActorSystem system, IPEndPoint end, string kinds, int maxFrameBytes, int maxPendingBytes)
+    {
+        (_stream, _system, RemoteEndPoint, _kinds) = (stream, (ExtendedActorSystem)system, end, kinds);
+        _serializer = new ClientSerializer(_system);
+        (_sender, _frames) = (new FrameSender(stream, maxPendingBytes, Dispose), new FrameReader(maxFrameBytes));
+        // The address has no port, because it cannot be dialled.
+        var address = new Address("dynamo", "line", $"{end.Address}", null);
+        Path = new RootActorPath(address) / $"{Interlocked.Increment(ref s_lastId)}";
+    }
+
+    /// <inheritdoc/>
+    public override ActorPath Path { get; }
+
+    /// <inheritdoc/>
+    public override IActorRefProvider Provider => _system.Provider;
+
+    /// <inheritdoc/>
+    public IPEndPoint? RemoteEndPoint { get; }
+
+    /// <summary>The endpoint that was dialled. Set on the client side only.</summary>
+    public EndpointState? Endpoint { get; init; }
+
+    /// <summary>The remote node, once it has sent the ring. Set on the client side only.</summary>
+    public NodeId Node { get; set; }
+
+    /// <summary>A function that adds the sending node's identity to an outgoing ring snapshot.</summary>
+    public Func<RingSnapshot, RingSnapshot> AddSenderIdentity { get; init; } = static snapshot => snapshot;
+
+    /// <inheritdoc/>
+    public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
+
+    /// <inheritdoc/>
+    public bool TrySend(object message)
+    {
+        if (IsClosed) return false;
+        if (message is RingSnapshot snapshot) message = AddSenderIdentity(snapshot);
+        byte[] kind = [(byte)_serializer.Manifest(message)[0]];
+        var bytes = _serializer.ToBinary(message);
+        var isLowPriority = message is ClientChunk { MayBePassed: true } or ClientReplies { MayBePassed: true } or RemoteClusterFrame { IsChunk: true };
+        if (isLowPriority ? _sender.WriteLowPriority(kind, bytes) : _sender.Write(kind, bytes)) return true;
+        Dispose();
+        return false;
+    }
+
+    /// <summary>Forwards incoming messages to an actor until the connection closes.</summary>
+    /// <param name="to">The actor, which sees this connection as the sender.</param>
+    /// <param name="deliver">Runs each delivery on the reading thread.</param>
+    public async Task Run(IActorRef to, Action<Action> deliver)
+    {
+        try
+        {
+            Action deliverFrames = () => DeliverFrames(to);
+            while (await _stream.ReadAsync(_frames.GetMemory()).ConfigureAwait(false) is > 0 and var read)
+            {
+                _frames.Advance(read);
+                deliver(deliverFrames);
+            }
+        }
+        catch (Exception fault) when (fault is IOException or InvalidOperationException or InvalidDataException
+            or SerializationException or RejectedExecutionException)
+        {
+            // The peer has disconnected or violated the protocol, or this system has terminated. Drop unread messages.
+        }
+        finally
+        {
+            Dispose();
+        }
+    }
+
+    /// <summary>Closes the connection.</summary>
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref _isClosed, 1) != 0) return;
+        _sender.Dispose();
+        _stream.Dispose();
+    }
+
+    /// <inheritdoc/>
+    protected override void TellInternal(object message, IActorRef sender) => TrySend(message);
+
+    private void DeliverFrames(IActorRef to)
+    {
+        while (_frames.TryRead(out var frame))
+        {
+            if (frame.IsEmpty || !_kinds.Contains((char)frame[0], StringComparison.Ordinal))
+                throw new InvalidDataException("Received an unexpected kind of message.");
+            to.Tell(_serializer.FromBinary(Copy.Of(frame[1..]), ((char)frame[0]).ToString()), this);
+        }
+    }
+}
+
+/// <summary>The handshake and framing of a <see cref="ClientConnection"/>.</summary>
+/// <remarks>
+/// <code>
+///   from the client:  "DYNL" | 2 | carriage return, line feed
+///   response:         "DYNL" | 2
+///   then, each way:   length, 4 bytes, little-endian | kind, 1 byte | the message
+/// </code>
+/// The kind is the message's <see cref="ClientSerializer"/> manifest. A server that does not support this
+/// handshake closes the connection at once (see <see cref="ConnectionSorter"/>). The line ending makes an HTTP server
+/// respond, so that a wrong port can be reported.
+/// </remarks>
+internal static class ClientWireFormat
+{
+    public const byte Version = 2;
+
+    /// <summary>The largest frame that a node accepts: a chunk, its kind and a margin.</summary>
+    public const int MaxBytesToNode = Chunks.MaxBytes + 1024;
+
+    /// <summary>The largest frame that a client accepts. A large cluster's ring is larger than a chunk.</summary>
+    public const int MaxBytesToClient = 1024 * 1024;
+
+    /// <summary>The client's handshake.</summary>
+    public static ReadOnlySpan<byte> Handshake => "DYNL\u0002\r\n"u8;
+
+    /// <summary>The node's response to the handshake.</summary>
+    public static ReadOnlySpan<byte> HandshakeResponse => Handshake[..^2];
+
+    /// <summary>Describes a server by its unexpected response to the handshake; null if it sent nothing.</summary>
+    public static string? DescribeServer(ReadOnlySpan<byte> response) =>
+        response.StartsWith("HTTP"u8)
+            ? "It is an HTTP port; use the node's Akka.Remote port"
+        : response.Length >= 2 && response[0] is 0x15 or 0x16 && response[1] == 3
+            ? "It uses TLS; set Tls in the client's options"
+        : response.Length > 0
+            ? $"It is not a node; it sent \"{Encoding.ASCII.GetString(response).ReplaceLineEndings(" ")}\""
+        : null;
+}
+
+/// <summary>The client's TLS handshake, which validates certificates as <see cref="TlsHandshake"/> does.</summary>
+internal sealed class ClientTlsHandshake
+{
+    private const string DefaultServerName = "dynamo-node";
+    private readonly DynamoClientTls _tls;
+    private volatile Files _files;
+
+    /// <summary>Loads the certificate files.</summary>
+    /// <exception cref="ArgumentException">A file is unreadable or invalid.</exception>
+    public ClientTlsHandshake(DynamoClientTls tls)
+    {
+        _tls = tls;
+        _files = Read();
+    }
+
+    /// <summary>Encrypts a connection.</summary>
+    public async Task<Stream> Encrypt(Stream connection, CancellationToken cancel)
+    {
+        var stream = new SslStream(connection);
+        try
+        {
+            await stream.AuthenticateAsClientAsync(Reload().Options, cancel).ConfigureAwait(false);
+            return stream;
+        }
+        catch
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Returns the same TLS rules for the private actor system; null if HOCON can express them.</summary>
+    public DotNettySslSetup? ToSetup() => _files.Own is not null && _tls.Authority.Length + _tls.ServerName.Length == 0
+        ? null
+        : new DotNettySslSetup(
+            _files.Own ?? CreateSelfSignedCertificate(), !_tls.VerifyNodes, _tls.VerifyCallers,
+            (presented, presentedChain, _, _, _) =>
+                !_tls.VerifyNodes || (presented is not null && IsTrusted(presented, presentedChain)));
+
+    // Older nodes connect back to respond, which makes the client a TLS server that needs a certificate.
+    private static X509Certificate2 CreateSelfSignedCertificate()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=dynamo-client", key, HashAlgorithmName.SHA256);
+        var now = DateTimeOffset.UtcNow;
+        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(10));
+        // Some operating systems do not accept an ephemeral key, so export and reload it.
+        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+    }
+
+    // Reloads the files to pick up renewed certificates. If one is only partly written, the previous ones are kept.
+    private Files Reload()
+    {
+        try
+        {
+            return _files = Read();
+        }
+        catch (ArgumentException)
+        {
+            return _files;
+        }
+    }
+
+    private Files Read()
+    {
+        var all = Load(_tls.Certificate, path => CertificateFile.Load(path, _tls.Password));
+        var own = all.FirstOrDefault(static c => c.HasPrivateKey);
+        if (own is null && _tls.Certificate.Length > 0)
+            throw new ArgumentException($"The certificate file {_tls.Certificate} contains no private key.");
+        var name = own?.GetNameInfo(X509NameType.DnsName, forIssuer: false) ?? DefaultServerName;
+        X509Certificate2Collection chain = [.. all.Where(c => c != own)];
+        var options = new SslClientAuthenticationOptions
+        {
+            TargetHost = _tls.ServerName.Length > 0 ? _tls.ServerName : name,
+            ClientCertificateContext =
+                own is null ? null : SslStreamCertificateContext.Create(own, chain, offline: true),
+            RemoteCertificateValidationCallback =
+                (_, _, _, errors) => !_tls.VerifyNodes || errors == SslPolicyErrors.None,
+        };
+        if (_tls.Authority.Length == 0) return new Files(own, options);
+        options.CertificateChainPolicy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        options.CertificateChainPolicy.CustomTrustStore.AddRange(Load(_tls.Authority, LoadAuthorities));
+        return new Files(own, options);
+    }
+
+    private bool IsTrusted(X509Certificate2 presented, X509Chain? presentedChain)
+    {
+        var options = _files.Options;
+        using var chain = new X509Chain();
+        chain.ChainPolicy = options.CertificateChainPolicy?.Clone()
+            ?? new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck };
+        if (presentedChain is not null) chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);
+        return chain.Build(presented) && presented.MatchesHostname(options.TargetHost!);
+    }
+
+    private static X509Certificate2Collection LoadAuthorities(string path)
+    {
+        var found = new X509Certificate2Collection();
+        found.ImportFromPemFile(path);
+        return found.Count > 0 ? found : [X509CertificateLoader.LoadCertificateFromFile(path)];
+    }
+
+    private static X509Certificate2Collection Load(string path, Func<string, X509Certificate2Collection> load)
+    {
+        try
+        {
+            return path.Length == 0 ? [] : load(path);
+        }
+        catch (Exception fault) when (fault is CryptographicException or IOException or UnauthorizedAccessException)
+        {
+            throw new ArgumentException($"The certificate file {path} cannot be read: {fault.Message}", fault);
+        }
+    }
+
+    /// <summary>The most recently loaded contents of the certificate files.</summary>
+    private sealed record Files(X509Certificate2? Own, SslClientAuthenticationOptions Options);
+}

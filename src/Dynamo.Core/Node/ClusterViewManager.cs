@@ -1,0 +1,224 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The state machine that combines membership, reachability, clocks and properties into views.</summary>
+/// <remarks>
+/// <code>
+///   stored metadata -------------> Membership, Gossip -----.
+///   messages from peers ---------> FailureDetector,        +--> ClusterView
+///   Akka.Cluster's verdicts -----> ClockWatch -------------'
+/// </code>
+/// It never reads rows, because a message delayed in its mailbox would make the sender look unresponsive.
+/// </remarks>
+internal sealed class ClusterViewManager : INodeMachine
+{
+    // Set in the ids of property requests, to distinguish them from the coordinator's.
+    private const ulong PropertyRequestBit = 1UL << 62;
+    private readonly NodeId _self;
+    private readonly FailureDetector _detector;
+    private readonly ClockWatch _clocks;
+    private readonly Gossip _gossip;
+
+    // Property requests waiting for the next broadcast, and those waiting for a write, keyed by Gossip's request id.
+    private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
+    private readonly Dictionary<RequestId, List<RequestId>> _awaitingWrite = [];
+    private ulong _nextRequest;
+
+    // The inputs of the last published view.
+    private MembershipHistory? _history;
+    private RingState? _rings;
+    private int _revision = -1;
+    private RemoteCluster? _remoteCluster;
+
+    /// <summary>Creates the state machine from the node's stored metadata.</summary>
+    /// <exception cref="StoreFailedException">The metadata cannot be read.</exception>
+    public ClusterViewManager(NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
+    {
+        _self = self;
+        _detector = new FailureDetector(self, founding.Members.Select(static m => m.Node), settings) { WayTo = node => _clocks!.WayTo(node) };
+        _clocks = new ClockWatch(self, settings) { Rings = () => Membership!.State };
+        _gossip = new Gossip(self, founding, Gossip.Recall(store), settings, entropy()) { Rings = () => Membership!.State };
+        Membership = new Membership(self, founding, store.Cell(Core.Membership.Cell), store, settings, entropy())
+        {
+            NVals = () => _gossip.Buckets.NVals,
+            StoreSizes = store.Sizes,
+        };
+        UpdatePeers();
+    }
+
+    public Membership Membership { get; }
+
+    /// <summary>The last published view, or null before <see cref="Start"/>.</summary>
+    public ClusterView? View { get; private set; }
+
+    /// <inheritdoc cref="Core.Membership.Peers"/>
+    public ImmutableArray<NodeId> Peers { get; private set; }
+
+    /// <summary>The reason why the members reject this node, or "" if they do not.</summary>
+    public string Rejection { get; private set; } = "";
+
+    /// <inheritdoc/>
+    public Instant Deadline => Instant.Min(
+        _pendingChanges.Count == 0 ? Instant.Never : _gossip.NextBroadcastAt,
+        Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline),
+            Instant.Min(_detector.Deadline, _gossip.Deadline)));
+
+    // The reason for not serving comes from the membership, else from a rejection by the members, else from the clock.
+    private RingState Rings =>
+        Membership.State.WithNotServingReason(Rejection).WithNotServingReason(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
+
+    /// <inheritdoc/>
+    public void Start(Instant now, Effects effects)
+    {
+        Membership.Start(effects);
+        OnTime(now, effects);
+    }
+
+    /// <inheritdoc cref="FailureDetector.HasHeard"/>
+    public bool HasHeard(NodeId node) => _detector.HasHeard(node);
+
+    /// <summary>Records that a message has arrived from a peer.</summary>
+    public void OnHeard(NodeId node, Effects effects)
+    {
+        _detector.OnHeard(node, effects);
+        Publish(effects);
+    }
+
+    /// <summary>Records Akka.Cluster's verdict on a node.</summary>
+    public void OnVerdict(NodeId node, PeerVerdict verdict, Effects effects)
+    {
+        _detector.OnVerdict(node, verdict, effects);
+        Publish(effects);
+    }
+
+    /// <summary>Records why the members reject this node, or "" when they accept it again.</summary>
+    public void OnRejection(string reason, Effects effects)
+    {
+        if (reason == Rejection) return;
+        (Rejection, _revision) = (reason, -1);
+        Publish(effects);
+    }
+
+    /// <inheritdoc/>
+    public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        switch (message.RoomOf(out _))
+        {
+            case MessageRoom.Membership when message is AbroadSeen seen:
+                (_remoteCluster, _revision) = (seen.Remote, -1);
+                break;
+            case MessageRoom.Membership:
+                Membership.OnMessage(from, message, effects);
+                break;
+            case MessageRoom.Clocks:
+                _clocks.OnMessage(from, message, now, effects);
+                break;
+            default:
+                _gossip.OnMessage(from, message, effects);
+                break;
+        }
+
+        Publish(effects);
+    }
+
+    /// <inheritdoc/>
+    public void OnView(ClusterView view, Instant now, Effects effects)
+    {
+        // This state machine is the source of the view.
+    }
+
+    /// <inheritdoc/>
+    public void OnTime(Instant now, Effects effects)
+    {
+        _detector.OnTime(now, effects);
+        _clocks.OnTime(now, effects);
+        _gossip.OnTime(now, effects);
+        Membership.OnTime(now, effects);
+        if (_pendingChanges.Count > 0 && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
+        Publish(effects);
+    }
+
+    /// <inheritdoc/>
+    public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
+    {
+        if (Membership.OwnsWrite(id)) Membership.OnWritten(id, result, effects);
+        foreach (var (request, error) in _gossip.OnWritten(id, result))
+            if (_awaitingWrite.Remove(request, out var waiting))
+                foreach (var waiter in waiting) Respond(waiter, error, effects);
+        Publish(effects);
+    }
+
+    /// <summary>Queues a change of properties (null resets them); the request completes once locally durable.</summary>
+    public RequestId Set(string bucket, BucketProperties? properties)
+    {
+        var request = new RequestId(PropertyRequestBit | ++_nextRequest);
+        _pendingChanges.Add((request, bucket, properties));
+        return request;
+    }
+
+    /// <inheritdoc cref="DynamoNode.Stage"/>
+    public string Stage(MembershipChange change, bool force) => Membership.Stage(change, View, force);
+
+    /// <inheritdoc cref="DynamoNode.Plan"/>
+    public MembershipPlan Plan() => Membership.Plan(View);
+
+    /// <inheritdoc cref="DynamoNode.Commit"/>
+    public string Commit(MembershipPlan plan, Effects effects)
+    {
+        if (View?.Rings is { Absence: { Length: > 0 } reason }) return reason;
+        var error = Membership.Commit(plan, effects);
+        Publish(effects);
+        return error;
+    }
+
+    private void ApplyPropertyChanges(Instant now, Effects effects)
+    {
+        var (rings, waiting) = (Rings, new List<RequestId>());
+        foreach (var (request, bucket, properties) in _pendingChanges)
+        {
+            if (_gossip.TryChange(bucket, properties, rings) is { Length: > 0 } error) Respond(request, error, effects);
+            else waiting.Add(request);
+        }
+
+        _pendingChanges.Clear();
+        if (waiting.Count > 0) _awaitingWrite.Add(_gossip.BroadcastChanges(now, effects), waiting);
+    }
+
+    private static void Respond(RequestId request, string error, Effects effects) =>
+        effects.Reply(request, error.Length == 0 ? new Stored(ReadOnlyMemory<byte>.Empty, []) : new NotReady(error));
+
+    // Passes the current participants on to the failure detector, the gossip and the clock monitor.
+    private void UpdatePeers()
+    {
+        if (ReferenceEquals(_history, Membership.History) && _rings == Membership.State) return;
+        (_history, _rings, _revision) = (Membership.History, Membership.State, -1);
+        ImmutableArray<NodeId> peers = [.. Membership.Peers];
+        if (!Peers.IsDefault && peers.SequenceEqual(Peers)) return;
+        Peers = peers;
+        _detector.OnMembers(peers);
+        _gossip.OnMembers(peers);
+        _clocks.OnMembers(peers);
+    }
+
+    // Must be the last action of a step: a later failure would drop the effect that publishes the view.
+    private void Publish(Effects effects)
+    {
+        UpdatePeers();
+        if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, _gossip.Buckets)
+            && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways) return;
+        _revision = _detector.Revision;
+        var rings = Rings;
+        View = new ClusterView(_self, rings.Ring, _detector.IsReachable, _gossip.Buckets, rings)
+        {
+            HearsNobody = _detector.HearsNobody,
+            IsCutOff = _detector.IsCutOff,
+            Clock = _clocks.Verdict,
+            Ways = _clocks.Ways,
+            RemoteCluster = rings.Link is { } link && _remoteCluster?.Link.Id == link.Id ? _remoteCluster : null,
+            Peers = Peers,
+            Departed = [.. Membership.Departed],
+        };
+        effects.Publish(View);
+    }
+}

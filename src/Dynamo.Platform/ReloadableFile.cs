@@ -1,0 +1,141 @@
+using System.Text;
+
+namespace Dynamo.Platform;
+
+/// <summary>Parses a file's bytes; returns null and an error clause if they are invalid.</summary>
+internal delegate T? FileReader<out T>(byte[] bytes, out string error);
+
+/// <summary>A parsed file that is reloaded when it changes. Invalid content keeps the last valid value.</summary>
+/// <remarks>
+/// Contents are compared, because timestamps do not change behind the symbolic links of a Kubernetes secret. A change
+/// is loaded once two consecutive polls agree, which avoids partly written files. One thread polls, about once a
+/// second; any thread may read <see cref="Current"/>.
+/// </remarks>
+internal sealed class ReloadableFile<T>
+    where T : class
+{
+    private const int MaxBytes = 1 << 20;
+    private readonly FileReader<T> _read;
+    private byte[] _loaded;
+    private byte[]? _lastPolled;
+    private bool _isHandled = true;
+    private volatile T _current;
+
+    private ReloadableFile(string path, FileReader<T> read, byte[] bytes, T current)
+    {
+        (Path, _read, _current) = (path, read, current);
+        _lastPolled = _loaded = bytes;
+    }
+
+    public string Path { get; }
+
+    /// <summary>The last valid value.</summary>
+    public T Current => _current;
+
+    /// <summary>Loads a file; returns null and an error clause if it is invalid.</summary>
+    public static ReloadableFile<T>? Open(string path, FileReader<T> read, out string error) =>
+        Load(path, out error) is { } bytes && Try(read, bytes, out error) is { } current ? new(path, read, bytes, current) : null;
+
+    /// <summary>Polls the file for changes.</summary>
+    /// <returns>"" after a reload; an error clause, once per invalid content; otherwise null.</returns>
+    public string? Check()
+    {
+        var bytes = Load(Path, out var error);
+        if (!AreSame(bytes, _lastPolled))
+        {
+            (_lastPolled, _isHandled) = (bytes, false);
+            return null;
+        }
+
+        if (_isHandled) return null;
+        _isHandled = true;
+        if (bytes is null) return error;
+        if (AreSame(bytes, _loaded)) return null;
+        if (Try(_read, bytes, out error) is not { } current) return error;
+        (_loaded, _current) = (bytes, current);
+        return "";
+    }
+
+    private static T? Try(FileReader<T> read, byte[] bytes, out string error)
+    {
+#pragma warning disable CA1031 // No parser failure may discard the last valid value.
+        try
+        {
+            return read(bytes, out error);
+        }
+        catch (Exception fault)
+        {
+            error = $"cannot be used: {fault.Message.TrimEnd('.')}";
+            return null;
+        }
+#pragma warning restore CA1031
+    }
+
+    private static byte[]? Load(string path, out string error)
+    {
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            error = file.Length > MaxBytes ? $"has more than {MaxBytes} bytes" : "";
+            if (error.Length > 0) return null;
+            var bytes = new byte[file.Length];
+            var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+            return read == bytes.Length ? bytes : bytes[..read];
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
+        {
+            error = $"cannot be read: {fault.Message.TrimEnd('.')}";
+            return null;
+        }
+    }
+
+    private static bool AreSame(byte[]? one, byte[]? other) =>
+        one is null ? other is null : other is not null && one.AsSpan().SequenceEqual(other);
+}
+
+/// <summary>Files with one secret per line, so that an old and a new secret are valid at the same time.</summary>
+internal static class SecretLines
+{
+    /// <summary>The maximum number of secrets in a file, and the maximum length of each in characters.</summary>
+    public const int MaxCount = 100, MaxLength = 4096;
+
+    /// <summary>Parses a cluster key file; returns null and an error clause if it is invalid.</summary>
+    /// <remarks>
+    /// A key is any string, quoted or not, and <c>""</c> means no key. Key files have no comments: treating a key that
+    /// starts with <c>#</c> as one would cut the node off from its cluster.
+    /// </remarks>
+    public static string[]? Keys(byte[] saved, out string error)
+    {
+        var lines = SavedText.Decode(saved)
+            .Split(['\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        error = lines.Length > MaxCount ? $"has more than {MaxCount} lines"
+            : lines.Length > 0 && Array.TrueForAll(lines, static line => line.Length <= MaxLength) ? ""
+            : $"must contain one key of 1 to {MaxLength} characters per line";
+        if (error.Length > 0) return null;
+        return [.. lines.Select(static line => line == "\"\"" ? "" : Unquoted(line)).Distinct()];
+    }
+
+    /// <summary>Removes the quotes that environment files sometimes leave around a key.</summary>
+    public static string Unquoted(string key) => key is ['"', _, .., '"'] ? key[1..^1] : key;
+}
+
+/// <summary>Text as editors, shells and other systems save it: UTF-8 or UTF-16, with a byte-order mark or without.</summary>
+internal static class SavedText
+{
+    /// <summary>Decodes text and strips its byte-order mark. Invalid UTF-8 becomes U+FFFD.</summary>
+    public static string Decode(ReadOnlySpan<byte> saved)
+    {
+        var (encoding, mark) = saved switch
+        {
+            [0xEF, 0xBB, 0xBF, ..] => (Encoding.UTF8, 3),
+            [0xFF, 0xFE, 0, 0, ..] => (Encoding.UTF32, 4),
+            [0xFF, 0xFE, ..] => (Encoding.Unicode, 2),
+            [0xFE, 0xFF, ..] => (Encoding.BigEndianUnicode, 2),
+            // Without a mark, detect UTF-16 by its zero byte: these files start with ASCII and contain no NUL.
+            [not 0, 0, ..] => (Encoding.Unicode, 0),
+            [0, not 0, ..] => (Encoding.BigEndianUnicode, 0),
+            _ => (Encoding.UTF8, 0),
+        };
+        return encoding.GetString(saved[mark..]);
+    }
+}

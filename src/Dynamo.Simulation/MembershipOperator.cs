@@ -1,0 +1,178 @@
+using Dynamo.Core;
+
+namespace Dynamo.Simulation;
+
+/// <summary>Simulates operators who change the membership during a run, each time through a random node.</summary>
+/// <remarks>
+/// They avoid mistakes that no cluster survives: a node is taken out only if there are at least five members, a dead
+/// node is only removed or replaced, and a leaving node runs until a member reports that its handoff is complete.
+/// </remarks>
+internal sealed class MembershipOperator(Simulator simulator)
+{
+    private const long Second = 1_000_000;
+    private const int MinMembers = 4;
+    private const int MinServing = 2;
+    private readonly Prng _random = new(simulator.Environment.Seed ^ 0xAD319);
+    private readonly SortedSet<NodeId> _departing = [];
+    private int _pending;
+
+    /// <summary>Whether every pending leave, removal and replacement has completed.</summary>
+    public bool AreDone => _pending == 0;
+
+    /// <summary>Requests a membership change of the given kind, which may be skipped or rejected.</summary>
+    public void Change(FaultKind kind)
+    {
+        switch (kind)
+        {
+            case FaultKind.Join when AddNode() is { } joiner:
+                var member = new RingMember(joiner.Name, 1 + _random.Below(3));
+                Commit(AnyMember(), origin => new MembershipChange.Join(member, origin), force: false);
+                break;
+            case FaultKind.Leave when ChooseVictim() is { } leaving:
+                if (!Commit(AnyMember(), origin => new MembershipChange.Leave(leaving.Name, origin), force: false)) break;
+                _departing.Add(leaving.Name);
+                _pending++;
+                WaitUntilLeft(leaving, origin => new MembershipChange.Leave(leaving.Name, origin));
+                break;
+            case FaultKind.Remove when ChooseVictim() is { } dead:
+                Bury(dead);
+                RetryRemoval(dead, null);
+                break;
+            case FaultKind.Replace when ChooseVictim() is { } dead && AddNode() is { } successor:
+                Bury(dead);
+                RetryRemoval(dead, successor);
+                break;
+            case FaultKind.Weigh when StableMembers() is { Count: > 0 } known:
+                var node = known[_random.Below(known.Count)];
+                var weight = 1 + _random.Below(4);
+                Commit(AnyMember(), origin => new MembershipChange.Weigh(node, weight, origin), force: false);
+                break;
+        }
+    }
+
+    /// <summary>Picks a running member to replace, or returns null if none can be spared.</summary>
+    public SimulatedNode? ChooseRunningMember()
+    {
+        if (simulator.Nodes.Count >= simulator.Environment.Nodes + simulator.Environment.Newcomers || ChooseVictim() is not { Machine: not null } victim)
+            return null;
+        _departing.Add(victim.Name);
+        return victim;
+    }
+
+    /// <summary>Replaces a running member once another node can reach it, and stops it after its handoff.</summary>
+    public void ReplaceRunningMember(SimulatedNode old)
+    {
+        if (AddNode() is not { } successor) return;
+        _pending++;
+        TryReplace();
+
+        void TryReplace()
+        {
+            if (AnyMember() is { } at && at != old && Reaches(at, old) && Commit(at, Change, force: false)) WaitUntilLeft(old, Change);
+            else simulator.After(Second / 20, TryReplace);
+        }
+
+        MembershipChange Change(ChangeOrigin origin) => new MembershipChange.Replace(old.Name, successor.Name, origin);
+    }
+
+    private SimulatedNode? AddNode() =>
+        simulator.Nodes.Count < simulator.Environment.Nodes + simulator.Environment.Newcomers ? simulator.AddNode() : null;
+
+    // The nodes that every running process considers members, and that are not scheduled to depart.
+    private List<NodeId> StableMembers()
+    {
+        IEnumerable<NodeId>? known = null;
+        foreach (var node in simulator.Members)
+        {
+            if (node.Machine is not { } machine) continue;
+            var members = machine.Membership.History.Fold().Current.Ring.Members.Select(static member => member.Node);
+            known = known is null ? members : known.Intersect(members);
+        }
+
+        return [.. (known ?? []).Where(node => !_departing.Contains(node))];
+    }
+
+    private SimulatedNode? ChooseVictim()
+    {
+        var known = StableMembers();
+        if (known.Count <= MinMembers) return null;
+        var victim = simulator.NodeOf(known[_random.Below(known.Count)]);
+        // Keep some nodes serving: joining nodes wait for them, so otherwise no node could accept requests.
+        var serving = simulator.Serving.Count(node => node != victim && !_departing.Contains(node.Name));
+        return serving < MinServing ? null : victim;
+    }
+
+    private SimulatedNode? AnyMember()
+    {
+        var candidates = simulator.ClientTargets;
+        return candidates.Count == 0 ? null : candidates[_random.Below(candidates.Count)];
+    }
+
+    private bool Commit(SimulatedNode? at, Func<ChangeOrigin, MembershipChange> change, bool force)
+    {
+        if (at?.Machine is null || at.PausedUntil > simulator.Now) return false;
+        var description = "";
+        var error = simulator.Change(at, now => Capture(change(new ChangeOrigin(at.Name, "simulated", now))), force);
+        if (simulator.Trace.Tells)
+            simulator.Trace.WriteLine(simulator.Now, at.Name.Name, error.Length == 0 ? $"commits: {description}" : $"rejects: {error}");
+        return error.Length == 0;
+
+        MembershipChange Capture(MembershipChange change)
+        {
+            description = change.ToString();
+            return change;
+        }
+    }
+
+    private void Bury(SimulatedNode dead)
+    {
+        if (simulator.Trace.Tells) simulator.Trace.WriteLine(simulator.Now, dead.Name.Name, "fails permanently and loses its disk");
+        _departing.Add(dead.Name);
+        _pending++;
+        simulator.FailPermanently(dead);
+    }
+
+    // After a delay, requests the removal through random nodes until it takes effect.
+    private void RetryRemoval(SimulatedNode dead, SimulatedNode? successor) => simulator.After(Jitter(3 * Second), () =>
+    {
+        var at = AnyMember();
+        if (at is not null && IsMember(at, dead.Name))
+            Commit(
+                at,
+                origin => successor is null
+                    ? new MembershipChange.Remove(dead.Name, origin)
+                    : new MembershipChange.Replace(dead.Name, successor.Name, origin),
+                force: true);
+        List<SimulatedNode> up = [.. simulator.ClientTargets.Where(static node => node.Machine is not null)];
+        // Until a ring without the node has settled, the commit can be lost with the nodes that know of it.
+        if (up.Exists(node => node.Machine!.Membership.HasDeparted(dead.Name))) _pending--;
+        else RetryRemoval(dead, successor);
+    });
+
+    private void WaitUntilLeft(SimulatedNode leaving, Func<ChangeOrigin, MembershipChange> change) => simulator.After(Jitter(Second), () =>
+    {
+        if (!simulator.Members.Any(node => node.Machine?.Membership.HasDeparted(leaving.Name) == true))
+        {
+            // The commit may have been lost with the only node that knew of it.
+            List<SimulatedNode> up = [.. simulator.ClientTargets.Where(static node => node.Machine is not null)];
+            if (up.Count > 0 && up.TrueForAll(node => IsMember(node, leaving.Name)) && AnyMember() is { } at && Reaches(at, leaving))
+                Commit(at, change, force: false);
+            WaitUntilLeft(leaving, change);
+            return;
+        }
+
+        if (simulator.Trace.Tells) simulator.Trace.WriteLine(simulator.Now, leaving.Name.Name, "has left, and is stopped");
+        simulator.Kill(leaving);
+        leaving.IsGone = true;
+        _pending--;
+    });
+
+    private static bool IsMember(SimulatedNode at, NodeId node) =>
+        at.Machine?.Membership.History.Fold().Current.Ring.IndexOf(node) >= 0;
+
+    // A member is treated as dead if the node that commits its replacement cannot reach it.
+    private static bool Reaches(SimulatedNode at, SimulatedNode other) =>
+        at.Machine?.View is { } view && view.Ring.IndexOf(other.Name) is >= 0 and var index && view.IsReachable(index);
+
+    private long Jitter(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
+}

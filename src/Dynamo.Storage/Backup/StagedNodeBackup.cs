@@ -1,0 +1,145 @@
+using Dynamo.Core;
+using Dynamo.Platform;
+
+namespace Dynamo.Storage;
+
+/// <summary>The next backup of one node in a cluster's backup directory, staged beside the previous one.</summary>
+/// <remarks>
+/// <code>
+///   node1/store.db, manifest.json       the node's backup
+///   dynamo-backup.part/node1/..         the next one: starts as a copy, and changed chunks are written into it
+///   dynamo-backup.old/node1/..          the previous one, while the two are swapped
+/// </code>
+/// An interrupted download stays in place, and the next run resumes it.
+/// </remarks>
+internal sealed class StagedNodeBackup : IDisposable
+{
+    private const string PartName = "dynamo-backup.part", OldName = "dynamo-backup.old";
+    private readonly string _current, _part, _old;
+    private readonly FileStream _store;
+
+    /// <summary>Opens the staged backup of a node, creating it if necessary.</summary>
+    /// <exception cref="IOException">The directory cannot be used.</exception>
+    public StagedNodeBackup(string folder, NodeId node)
+    {
+        _current = Recover(folder, node.Name);
+        _part = Path.Combine(PrivateFiles.CreateDirectory(Path.Combine(folder, PartName)), node.Name);
+        _old = Path.Combine(folder, OldName, node.Name);
+        // An earlier version may have left the directory, or the file that is copied, readable by everyone.
+        PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_part));
+        var store = Path.Combine(_part, SqliteEngine.FileName);
+        var last = Path.Combine(_current, SqliteEngine.FileName);
+        if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store);
+        PrivateFiles.TryRestrict(store);
+
+        // Left by an attempt that was interrupted after its download.
+        File.Delete(store + LogShim.Suffix);
+        File.Delete(Path.Combine(_part, BackupManifest.FileName));
+        _store = PrivateFiles.Open(store, FileMode.OpenOrCreate);
+    }
+
+    /// <summary>The number of bytes staged so far.</summary>
+    public long Bytes => _store.Length;
+
+    /// <summary>Completes or undoes an interrupted swap, and returns the path of the node's backup.</summary>
+    public static string Recover(string folder, string node)
+    {
+        var (current, old) = (Path.Combine(folder, node), Path.Combine(folder, OldName, node));
+        if (!Directory.Exists(old)) return current;
+        if (Directory.Exists(current)) Directory.Delete(old, recursive: true);
+        else Directory.Move(old, current);
+        return current;
+    }
+
+    /// <summary>Reads a chunk and returns its length, which is shorter at the end of the file.</summary>
+    public int Read(long at, Span<byte> into)
+    {
+        _store.Position = at;
+        return _store.ReadAtLeast(into, into.Length, throwOnEndOfStream: false);
+    }
+
+    /// <summary>Writes a chunk at its offset.</summary>
+    public void Write(long at, ReadOnlySpan<byte> bytes)
+    {
+        _store.Position = at;
+        _store.Write(bytes);
+    }
+
+    /// <summary>Checks the downloaded database and writes its manifest. The previous backup is not touched.</summary>
+    /// <param name="bytes">The length of the database.</param>
+    /// <param name="mark">The node and cluster that it belongs to.</param>
+    /// <param name="runtime">The runtime of the node's data directory.</param>
+    /// <exception cref="IOException">The database cannot be written, or is damaged.</exception>
+    public BackupManifest Finish(long bytes, BackupMark mark, string runtime)
+    {
+        _store.SetLength(bytes);
+        Dispose();
+        var manifest = BackupManifest.Of(_part, mark, runtime, Check(_store.Name, mark));
+        manifest.Save(_part);
+        return manifest;
+    }
+
+    /// <summary>Makes the finished backup the node's backup, deleting the previous one if it is still there.</summary>
+    public void Commit()
+    {
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(_old)!);
+        if (Directory.Exists(_current)) Directory.Move(_current, _old);
+        Directory.Move(_part, _current);
+        if (Directory.Exists(_old)) Directory.Delete(_old, recursive: true);
+        RemoveParentIfEmpty(_old);
+        RemoveParentIfEmpty(_part);
+    }
+
+    /// <summary>Deletes the finished backup and leaves the previous one in place.</summary>
+    public void Discard()
+    {
+        Directory.Delete(_part, recursive: true);
+        RemoveParentIfEmpty(_part);
+    }
+
+    public void Dispose() => _store.Dispose();
+
+    private static void RemoveParentIfEmpty(string path)
+    {
+        var parent = Path.GetDirectoryName(path)!;
+        if (!Directory.EnumerateFileSystemEntries(parent).Any()) Directory.Delete(parent);
+    }
+
+    private static void SeedFromPrevious(string last, string store)
+    {
+        var copy = store + ".copy";
+        try
+        {
+            // On a copy-on-write file system this takes neither time nor space.
+            File.Copy(last, copy, overwrite: true);
+            File.Move(copy, store);
+        }
+        catch (IOException)
+        {
+            // The previous backup is unreadable, or there is no space for both: download everything.
+            File.Delete(copy);
+        }
+    }
+
+    private BackupContents Check(string store, BackupMark mark)
+    {
+        string damage;
+        try
+        {
+            damage = BackupStore.DamageOf(store);
+            if (damage.Length == 0) return BackupStore.Finish(store, mark);
+        }
+        catch (SqliteFailure fault) when (fault.IsCorruption)
+        {
+            damage = fault.Message;
+        }
+        catch (SqliteFailure fault)
+        {
+            throw new IOException(fault.Describe(store), fault);
+        }
+
+        // The next run starts again.
+        Directory.Delete(_part, recursive: true);
+        throw new IOException($"The database of {mark.Node} is damaged: {damage}. Its last backup stays.");
+    }
+}
