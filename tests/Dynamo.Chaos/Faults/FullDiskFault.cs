@@ -12,7 +12,7 @@ internal sealed class FullDiskFault(int node) : Fault
     private readonly List<string> _findings = [];
     private string _storageError = "";
 
-    public override string Description => $"the disk of {Names([node])} is full{(_said.Length == 0 ? "" : $"; it reports: {_storageError}")}";
+    public override string Description => $"the disk of {Names([node])} is full{(_storageError.Length == 0 ? "" : $"; it reports: {_storageError}")}";
 
     public override IReadOnlyList<int> Silenced => [];
 
