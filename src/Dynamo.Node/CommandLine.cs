@@ -2,7 +2,7 @@ using Dynamo.Actors;
 
 namespace Dynamo.Node;
 
-/// <summary>What the program was started with.</summary>
+/// <summary>The parsed command-line arguments.</summary>
 internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignments, bool Check, bool Json, bool Reference, bool Help)
 {
     public const string HelpText = """
@@ -18,7 +18,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
          2: wrong configuration, 3: port in use, 4: the data directory or the SQLite library cannot be used.
         """;
 
-    /// <summary>What is said to whoever starts the program without a word.</summary>
+    /// <summary>The text printed when the program is started without any configuration.</summary>
     public const string FirstSteps = """
         A node has to be told its name and its cluster. To begin with:
 
@@ -29,7 +29,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
         In a checkout dynamo-node is: dotnet run --project src/Dynamo.Node --
         """;
 
-    /// <summary>Reads the arguments; <paramref name="error"/> is one sentence when null is returned.</summary>
+    /// <summary>Parses the arguments; returns null and sets <paramref name="error"/> if they are invalid.</summary>
     public static CommandLine? Parse(string[] args, out string error)
     {
         error = "";

@@ -10,10 +10,9 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Node;
 
-/// <summary>A node of the cluster in this process: its store, its actors and its HTTP interface with the console.</summary>
+/// <summary>A cluster node hosted in this process: its store, actors, HTTP API and web console.</summary>
 /// <remarks>
-/// It has an actor system of its own, and leaves those of the application alone. The node program is one of these; an application may host one as
-/// well.
+/// The node creates its own actor system, separate from the application's. dynamo-node also uses this class.
 /// <code>
 /// await using var node = await HostedNode.StartAsync(NodeConfig.Load("node.conf", []));
 /// </code>
@@ -39,13 +38,13 @@ public sealed class HostedNode : IAsyncDisposable
         _storage = new NodeStorage(config);
     }
 
-    /// <summary>The node.</summary>
+    /// <summary>The node's id.</summary>
     public NodeId Self => _config.Node.Self;
 
     /// <summary>The node's HTTP URL for local clients.</summary>
     public string Url => _http!.Url;
 
-    /// <summary>The port where it serves Riak's protocol buffers; 0 when it does not.</summary>
+    /// <summary>The Riak Protocol Buffers port; 0 if it is disabled.</summary>
     public int RiakPort => _riak?.Port ?? 0;
 
     /// <summary>The current actors, which are replaced when the node restarts with an empty store.</summary>
@@ -55,13 +54,13 @@ public sealed class HostedNode : IAsyncDisposable
     /// <remarks>Fails with <see cref="StorageOpenException"/> if another process takes over the node's journal.</remarks>
     public Task Ended { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Starts a node; it serves when this is complete.</summary>
-    /// <param name="config">Its configuration.</param>
+    /// <summary>Starts a node. The task completes once the node is listening.</summary>
+    /// <param name="config">The node's configuration.</param>
     /// <param name="log">Receives events on any thread; null logs to standard output as set in dynamo.log.</param>
-    /// <exception cref="PortException">The port for other nodes cannot be listened on.</exception>
-    /// <exception cref="HttpStartException">That for HTTP cannot.</exception>
-    /// <exception cref="StorageOpenException">The data folder cannot be used.</exception>
-    /// <exception cref="DynamoStartException">The node cannot start for another reason; one sentence says which.</exception>
+    /// <exception cref="PortException">The Akka.Remote port cannot be bound.</exception>
+    /// <exception cref="HttpStartException">The HTTP port cannot be bound.</exception>
+    /// <exception cref="StorageOpenException">The data directory cannot be used.</exception>
+    /// <exception cref="DynamoStartException">The node cannot start for another reason; see the message.</exception>
     public static async Task<HostedNode> StartAsync(NodeConfig config, Action<NodeEvent>? log = null)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -85,7 +84,7 @@ public sealed class HostedNode : IAsyncDisposable
         await Task.WhenAll(_http?.Drain(limit.Token) ?? Task.CompletedTask, _riak?.Drain(limit.Token) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
-    /// <summary>Stops the node; what it has acknowledged stays.</summary>
+    /// <summary>Stops the node. Acknowledged writes remain in the store.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 1) return;
@@ -144,7 +143,7 @@ public sealed class HostedNode : IAsyncDisposable
         while (await Task.WhenAny(_stop.Task, Actors.ActorSystem.WhenTerminated, Actors.StartsOver, _storage.Lost).ConfigureAwait(false)
             == Actors.StartsOver)
         {
-            // HTTP stays; for the second or two in between, requests are told that the node is not ready.
+            // The HTTP server keeps running and reports "not ready" for the second or two that the restart takes.
             await StopActors().ConfigureAwait(false);
             await _storage.Erase().ConfigureAwait(false);
             _storage.Engine.Enqueue(await Actors.StartsOver.ConfigureAwait(false), static _ => { });

@@ -7,12 +7,12 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Node;
 
-/// <summary>What the HTTP side sees of a node of actors, through all actor systems that the process has in turn.</summary>
+/// <summary>Adapts the node's actors for the HTTP layer, and outlives restarts of the actor system.</summary>
 internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePort
 {
     private volatile DynamoSystem _node = first;
 
-    /// <summary>The actors that answer now.</summary>
+    /// <summary>The actors that currently serve requests.</summary>
     public DynamoSystem Node { set => _node = value; }
 
     public NodeId Self => _node.Self;

@@ -27,7 +27,7 @@ try
         return Print(command.Json
             ? CheckReport.Of(config)
             : $"The configuration is good: {self} of {founding.Members.Length}, cluster {founding.ClusterId}.");
-    // Before the data directory is touched.
+    // Fail on a missing SQLite library before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     await using var node = await HostedNode.StartAsync(config);
     Print($"{self} listening on {node.Url} ({node.Actors.Address})");

@@ -2,10 +2,10 @@ using System.Reflection;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>Which build this is.</summary>
+/// <summary>Version information for this build.</summary>
 public static class Build
 {
-    /// <summary>The version, such as "0.4.0", without the commit that a build may add to it.</summary>
+    /// <summary>The version, such as "0.4.0", without the commit hash suffix.</summary>
     public static readonly string Version = typeof(Build).Assembly
         .GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 }

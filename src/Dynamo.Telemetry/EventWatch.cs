@@ -4,9 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Telemetry;
 
 /// <summary>Turns observations into log events, with rate limiting.</summary>
-/// <remarks>
-/// Frequent events are logged once per subject, then once a minute with a count. Not thread-safe.
-/// </remarks>
+/// <remarks>Frequent events are logged once per subject, then once a minute with a count. Not thread-safe.</remarks>
 internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvider time)
 {
     private const int MaxSubjects = 256;
@@ -14,14 +12,14 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
     private readonly SortedDictionary<(string Event, string Subject), Burst> _bursts = [];
     private string? _storeError;
 
-    // A link that has just been made, or a node that has just started, has not heard the other cluster yet.
+    // A new link, or a node that has just started, needs time to reach the remote cluster.
     private static readonly TimeSpan UnreachableWarningDelay = TimeSpan.FromSeconds(10);
     private long? _unreachableSince;
     private bool _isUnreachableLogged;
     private ClusterView? _view;
     private long _checkedAt = time.GetTimestamp();
 
-    /// <summary>Whether an observation may become a line; the many that do not are passed over before anything is locked.</summary>
+    /// <summary>Returns whether an observation may be logged, so that callers can skip the lock for the rest.</summary>
     public static bool Concerns(Observation observation) => observation switch
     {
         Observation.RequestEnded { Outcome: Overloaded } => true,
@@ -29,7 +27,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         _ => true,
     };
 
-    /// <summary>Something was observed.</summary>
+    /// <summary>Logs or counts an observation.</summary>
     public void On(Observation observation)
     {
         switch (observation)
@@ -82,7 +80,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         }
     }
 
-    /// <summary>The cluster as the node sees it from now on.</summary>
+    /// <summary>Logs clock, membership and protocol level changes since the previous view.</summary>
     public void On(ClusterView view)
     {
         var (before, clock) = (_view?.Rings, _view?.Clock ?? ClockVerdict.Trusted);
@@ -112,7 +110,8 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 ("node", node), ("peer", silent), ("level", now.FormatLevel)));
     }
 
-    /// <summary>How the link with another cluster stands; null when there is none. It is told about once a second.</summary>
+    /// <summary>Logs when the remote cluster becomes unreachable or recovers. Called about once a second.</summary>
+    /// <param name="link">The replication progress; null if there is no link.</param>
     public void On(LinkProgress? link)
     {
         if (link is not { Problem.Length: > 0 })
@@ -131,8 +130,8 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
             ("node", node), ("linked", link.Name)));
     }
 
-    /// <summary>Looks, at most once a second, whether the store has failed or recovered and which storms have gone on.</summary>
-    /// <param name="storeError">null while the store works, else one sentence.</param>
+    /// <summary>Logs store failure and recovery and, at most once a second, repeated events that are due.</summary>
+    /// <param name="storeError">The store's error message; null while it is healthy.</param>
     public void Check(string? storeError)
     {
         if (storeError != _storeError)

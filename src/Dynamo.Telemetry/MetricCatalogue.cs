@@ -6,10 +6,10 @@ using Dynamo.Platform;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>Every metric of a node: the one list from which /metrics and the meter are made. docs/reference/metrics.md explains each.</summary>
+/// <summary>The node metrics behind both /metrics and the meter, documented in docs/reference/metrics.md.</summary>
 public static class MetricCatalogue
 {
-    /// <summary>Seconds from a client's request to its outcome.</summary>
+    /// <summary>The latency of client requests, in seconds.</summary>
     public static readonly Metric RequestDuration = new(
         "dynamo_request_duration_seconds", MetricKind.Histogram, "s",
         "Time from a client's request reaching the node to its outcome, by operation and outcome.", static _ => [])
@@ -17,28 +17,28 @@ public static class MetricCatalogue
         ReadBuckets = static node => node.Took.Select(static t => new Buckets(t.Seconds, ("operation", t.Operation), ("outcome", t.Outcome))),
     };
 
-    /// <summary>Versions that gets find.</summary>
+    /// <summary>The number of live versions (siblings) per get.</summary>
     public static readonly Metric GetSiblings = Distribution(
         "dynamo_get_siblings", "", "Live versions of the key that each get with a value found.", static node => node.Siblings);
 
-    /// <summary>Bytes that gets find.</summary>
+    /// <summary>The bytes per get, summed over all siblings.</summary>
     public static readonly Metric GetBytes = Distribution(
         "dynamo_get_bytes", "By", "Bytes of all live versions together that each get with a value found.", static node => node.BytesRead);
 
-    /// <summary>Bytes that puts store.</summary>
+    /// <summary>The value size per put, in bytes.</summary>
     public static readonly Metric PutBytes = Distribution(
         "dynamo_put_bytes", "By", "Bytes of the value of each acknowledged put.", static node => node.BytesWritten);
 
-    /// <summary>Seconds that a transaction takes.</summary>
+    /// <summary>The duration of storage transactions, in seconds.</summary>
     public static readonly Metric CommitDuration = Distribution(
         "dynamo_storage_commit_duration_seconds", "s", "Time that each transaction of the store took, failed ones included.",
         static node => node.Store.CommitSeconds);
 
-    /// <summary>Writes that a transaction holds.</summary>
+    /// <summary>The number of writes per storage transaction.</summary>
     public static readonly Metric CommitWrites = Distribution(
         "dynamo_storage_commit_writes", "", "Writes that each transaction of the store held.", static node => node.Store.BatchWrites);
 
-    /// <summary>Everything.</summary>
+    /// <summary>All node metrics.</summary>
     public static readonly ImmutableArray<Metric> All =
     [
         .. new NodeCounters().Snapshot().Keys.Select(Counter),
@@ -110,34 +110,32 @@ public static class MetricCatalogue
         new(name, MetricKind.Histogram, unit, help, static _ => []) { ReadBuckets = node => [new Buckets(values(node))] };
 }
 
-/// <summary>What kind of number a metric is.</summary>
+/// <summary>The type of a metric.</summary>
 public enum MetricKind
 {
-    /// <summary>It only grows while the process lives.</summary>
+    /// <summary>A value that only increases during the life of the process.</summary>
     Counter,
 
-    /// <summary>It is what it is at the moment.</summary>
+    /// <summary>A current value that can rise and fall.</summary>
     Gauge,
 
-    /// <summary>Values counted by size.</summary>
+    /// <summary>A distribution of values, counted in buckets.</summary>
     Histogram,
 }
 
-/// <summary>One number, or one family of numbers, that a node tells of itself.</summary>
-/// <param name="Name">Its name in Prometheus: base units, <c>_total</c> behind counters.</param>
-/// <param name="Kind">What kind of number it is.</param>
-/// <param name="Unit">"s", "By" or "" in the notation of OpenTelemetry.</param>
-/// <param name="Help">One sentence.</param>
-/// <param name="Read">Reads its values off a node; for a histogram see <see cref="Buckets"/>.</param>
+/// <summary>The definition of a metric, or of a family of labelled metrics.</summary>
+/// <param name="Name">The Prometheus name, with base units and a <c>_total</c> suffix for counters.</param>
+/// <param name="Kind">The metric type.</param>
+/// <param name="Unit">The unit in OpenTelemetry notation: "s", "By" or "".</param>
+/// <param name="Help">A one-sentence description.</param>
+/// <param name="Read">Extracts the samples from a node snapshot; for a histogram see <see cref="Buckets"/>.</param>
 public sealed record Metric(string Name, MetricKind Kind, string Unit, string Help, Func<NodeReading, IEnumerable<Sample>> Read)
 {
-    /// <summary>Reads a histogram's values off a node; empty for what is none.</summary>
+    /// <summary>The function that extracts histograms from a node snapshot; it yields none for other types.</summary>
     public Func<NodeReading, IEnumerable<Buckets>> ReadBuckets { get; init; } = static _ => [];
 
-    /// <summary>
-    /// Its name as an instrument of the meter: without the unit and <c>_total</c>, which exporters to Prometheus add, so that both
-    /// ways lead to the same name.
-    /// </summary>
+    /// <summary>The name of the meter's instrument.</summary>
+    /// <remarks>It omits the unit and <c>_total</c>, which Prometheus exporters add back.</remarks>
     public string Instrument
     {
         get
@@ -151,20 +149,20 @@ public sealed record Metric(string Name, MetricKind Kind, string Unit, string He
 
 /// <summary>One value of a metric.</summary>
 /// <param name="Value">The value.</param>
-/// <param name="Label">What tells it from its siblings; empty when it is the only one.</param>
+/// <param name="Label">The label's name; empty if the metric has a single sample.</param>
 /// <param name="Of">The label's value.</param>
 public readonly record struct Sample(double Value, string Label = "", string Of = "");
 
 /// <summary>One histogram of a family.</summary>
-/// <param name="Values">Its values.</param>
-/// <param name="Labels">What tells it from its siblings.</param>
+/// <param name="Values">The histogram.</param>
+/// <param name="Labels">The labels that identify it within the family.</param>
 public readonly record struct Buckets(HistogramSnapshot Values, params (string Name, string Value)[] Labels);
 
-/// <summary>What a process tells of itself, by the names that Prometheus uses for any process; several nodes in one share it.</summary>
-/// <remarks>Not part of the meter: the framework has a meter of its own for these, System.Runtime.</remarks>
+/// <summary>Process metrics with the standard Prometheus names, shared by all nodes in the process.</summary>
+/// <remarks>They are not part of the meter, because .NET's System.Runtime meter covers them.</remarks>
 public static class ProcessMetrics
 {
-    /// <summary>All of them.</summary>
+    /// <summary>All process metrics.</summary>
     public static readonly ImmutableArray<Metric> All =
     [
         Of("process_cpu_seconds_total", MetricKind.Counter, "s", "Processor time the process has used.",
@@ -196,12 +194,12 @@ public static class ProcessMetrics
         });
 }
 
-/// <summary>Counts what a node sends to the others. Counting takes no lock and allocates nothing; any thread may read.</summary>
+/// <summary>Counters of the messages sent to peer nodes. Thread-safe, lock-free and allocation-free.</summary>
 public sealed class LinkTraffic
 {
     private long _requestMessages, _backgroundMessages, _requestFrames, _backgroundFrames;
 
-    /// <summary>What was counted so far.</summary>
+    /// <summary>The current counts.</summary>
     public LinkCounts Counts => new(
         Volatile.Read(ref _requestMessages), Volatile.Read(ref _backgroundMessages),
         Volatile.Read(ref _requestFrames), Volatile.Read(ref _backgroundFrames));
@@ -209,18 +207,18 @@ public sealed class LinkTraffic
     /// <summary>Kept for compatibility and always empty: Akka.Remote is the only path between nodes.</summary>
     public ImmutableSortedDictionary<string, string> Detours { get; set; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>A message waits to be sent.</summary>
-    /// <param name="isOfRequest">Whether a client's request asks for it.</param>
+    /// <summary>Counts a message that is queued for sending.</summary>
+    /// <param name="isOfRequest">Whether the message serves a client request.</param>
     public void CountMessage(bool isOfRequest) => Interlocked.Increment(ref isOfRequest ? ref _requestMessages : ref _backgroundMessages);
 
-    /// <summary>Messages have left together.</summary>
-    /// <param name="isOfRequest">Whether a client's request asks for at least one of them.</param>
+    /// <summary>Counts a frame: a batch of messages sent together.</summary>
+    /// <param name="isOfRequest">Whether at least one of the messages serves a client request.</param>
     public void CountFrame(bool isOfRequest) => Interlocked.Increment(ref isOfRequest ? ref _requestFrames : ref _backgroundFrames);
 }
 
-/// <summary>What a node has sent to the others since its runtime started; all zero in one that has no link.</summary>
-/// <param name="RequestMessages">Messages that clients' requests ask for: reads, writes, their answers, forwarding, pages of listings, read repair.</param>
-/// <param name="BackgroundMessages">All others: anti-entropy, handoff, gossip, pings, reaping.</param>
-/// <param name="RequestFrames">Messages of the transport that held at least one that a request asks for.</param>
-/// <param name="BackgroundFrames">Messages of the transport that held none.</param>
+/// <summary>The traffic sent to peer nodes since the runtime started; all zero without peer connections.</summary>
+/// <param name="RequestMessages">Reads, writes, their responses, forwarding, list pages and read repair.</param>
+/// <param name="BackgroundMessages">All other messages: anti-entropy, handoff, gossip, pings and reaping.</param>
+/// <param name="RequestFrames">Transport frames that carried at least one request message.</param>
+/// <param name="BackgroundFrames">Transport frames that carried only background messages.</param>
 public readonly record struct LinkCounts(long RequestMessages, long BackgroundMessages, long RequestFrames, long BackgroundFrames);

@@ -6,12 +6,12 @@ using System.Text.Json;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>Something in a node's life that an operator would act on, or would look for afterwards.</summary>
-/// <param name="Level">How much it matters.</param>
-/// <param name="Name">What happened, from <see cref="EventNames"/>; it stays the same when the sentence is improved.</param>
-/// <param name="Source">Where in the node: "dynamo.ring", "dynamo.store" and so on.</param>
-/// <param name="Sentence">For a person.</param>
-/// <param name="Fields">For a program: names are lower case with underscores, values anything with a sensible text.</param>
+/// <summary>A structured log event of a node.</summary>
+/// <param name="Level">The severity.</param>
+/// <param name="Name">A name from <see cref="EventNames"/>; it is stable even if the message changes.</param>
+/// <param name="Source">The component, such as "dynamo.ring" or "dynamo.store".</param>
+/// <param name="Sentence">The human-readable message.</param>
+/// <param name="Fields">Structured fields: snake_case names, and values with a meaningful string form.</param>
 public sealed record NodeEvent(
     EventLevel Level, string Name, string Source, string Sentence, params (string Name, object Value)[] Fields)
 {
@@ -19,36 +19,36 @@ public sealed record NodeEvent(
     public override string ToString() => Sentence;
 }
 
-/// <summary>How much an event matters.</summary>
+/// <summary>The severity of an event.</summary>
 public enum EventLevel
 {
-    /// <summary>Of use to who changes the program.</summary>
+    /// <summary>Detail for developers.</summary>
     Debug,
 
-    /// <summary>Worth knowing when something is looked into.</summary>
+    /// <summary>Normal operation that is useful in an investigation.</summary>
     Info,
 
-    /// <summary>Somebody should look at it today.</summary>
+    /// <summary>A problem that an operator should look at the same day.</summary>
     Warning,
 
-    /// <summary>Something does not work.</summary>
+    /// <summary>A failure.</summary>
     Error,
 }
 
-/// <summary>How a log is written.</summary>
+/// <summary>The format of log lines.</summary>
 public enum LogFormat
 {
-    /// <summary>A sentence with its fields behind it.</summary>
+    /// <summary>The message followed by <c>name=value</c> fields.</summary>
     Text,
 
-    /// <summary>One JSON object a line.</summary>
+    /// <summary>One JSON object per line.</summary>
     Json,
 }
 
-/// <summary>The names of all events; docs/reference/logs.md says what each means.</summary>
+/// <summary>The names of all log events, documented in docs/reference/logs.md.</summary>
 public static class EventNames
 {
-    /// <summary>Every name.</summary>
+    /// <summary>All event names.</summary>
     public static IEnumerable<string> All =>
         typeof(EventNames).GetFields().Where(static f => f.IsLiteral).Select(static f => (string)f.GetRawConstantValue()!);
 
@@ -96,22 +96,22 @@ public static class EventNames
     public const string Akka = "akka";
 }
 
-/// <summary>Writes events as lines of a log.</summary>
+/// <summary>Formats events as log lines.</summary>
 /// <remarks>
 /// <code>
 ///   2026-11-20T07:40:09.123Z WARN  dynamo.ring: node3 is unreachable. event=node_unreachable node=node1 peer=node3
 ///   {"time":"2026-11-20T07:40:09.123Z","level":"warning","event":"node_unreachable","source":"dynamo.ring", ... }
 /// </code>
-/// Always one line: whatever would break it is escaped.
+/// An event is always a single line: line breaks are escaped.
 /// </remarks>
 public static class EventText
 {
-    // Quotation marks and what is not ASCII stay readable: a log is no web page.
+    // Logs are not embedded in HTML, so relaxed escaping is safe and keeps quotes and non-ASCII text readable.
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private static readonly SearchValues<char> Ambiguous = SearchValues.Create(" \"=\r\n\t");
 
-    /// <summary>The line for an event, without a line's end.</summary>
+    /// <summary>Formats an event as one line, without a line terminator.</summary>
     public static string Line(LogFormat format, DateTime at, NodeEvent said) =>
         format == LogFormat.Json ? Json(at, said) : Text(at, said);
 
@@ -181,7 +181,7 @@ public static class EventText
         _ => value.ToString() ?? "",
     };
 
-    // In quotation marks where a blank, a quotation mark or nothing at all would make it unclear where the value ends.
+    // Quotes a value that is empty or contains whitespace, '"' or '=', so that its end is unambiguous.
     private static void AppendValue(StringBuilder line, string value)
     {
         if (value.Length > 0 && !value.AsSpan().ContainsAny(Ambiguous))

@@ -4,7 +4,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>Every number that a node tells of itself, at one moment.</summary>
+/// <summary>A snapshot of all of a node's metrics.</summary>
 public sealed record NodeReading
 {
     /// <summary>The node's name.</summary>
@@ -13,76 +13,76 @@ public sealed record NodeReading
     /// <summary>The cluster's name.</summary>
     public required string Cluster { get; init; }
 
-    /// <summary>"akka" or "embedded".</summary>
+    /// <summary>The runtime: "akka" or "embedded".</summary>
     public required string Runtime { get; init; }
 
     /// <summary>Counters since the process started, by their names in <see cref="CounterNames"/>.</summary>
     public required ImmutableSortedDictionary<string, long> Counters { get; init; }
 
-    /// <summary>How long client requests took, by operation and outcome.</summary>
+    /// <summary>Client request latencies, by operation and outcome.</summary>
     public ImmutableArray<RequestTimes> Took { get; init; } = [];
 
-    /// <summary>Live versions that gets found.</summary>
+    /// <summary>The histogram of live versions (siblings) per get.</summary>
     public HistogramSnapshot Siblings { get; init; } = HistogramSnapshot.Empty(Histogram.Numbers);
 
-    /// <summary>Bytes that gets found, all versions of a key together.</summary>
+    /// <summary>The histogram of bytes per get, summed over all siblings.</summary>
     public HistogramSnapshot BytesRead { get; init; } = HistogramSnapshot.Empty(Histogram.Bytes);
 
-    /// <summary>Bytes of the values that puts stored.</summary>
+    /// <summary>The histogram of value sizes per put, in bytes.</summary>
     public HistogramSnapshot BytesWritten { get; init; } = HistogramSnapshot.Empty(Histogram.Bytes);
 
-    /// <summary>Requests being coordinated.</summary>
+    /// <summary>The number of requests being coordinated.</summary>
     public int RequestsInFlight { get; init; }
 
-    /// <summary>What was sent to the other nodes.</summary>
+    /// <summary>Counts of the messages sent to peer nodes.</summary>
     public LinkCounts Link { get; init; }
 
     /// <summary>See <see cref="LinkTraffic.Detours"/>.</summary>
     public ImmutableSortedDictionary<string, string> Detours { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>How far a linked cluster is behind, as far as this node sees to it; null without one.</summary>
+    /// <summary>The progress of this node's share of cross-cluster replication; null without a link.</summary>
     public LinkProgress? Linked { get; init; }
 
-    /// <summary>For how long it has lacked something.</summary>
+    /// <summary>The replication lag: the time for which the remote cluster has been missing writes.</summary>
     public TimeSpan LinkedBehind { get; init; }
 
-    /// <summary>Exchanges that a change of the ring still asks for.</summary>
+    /// <summary>The number of partition transfers that the current ring change still requires.</summary>
     public int TransfersLeft { get; init; }
 
-    /// <summary>"sqlite" or "memory".</summary>
+    /// <summary>The storage engine's name, such as "sqlite" or "memory".</summary>
     public string Engine { get; init; } = "memory";
 
-    /// <summary>null while the store works, else one sentence.</summary>
+    /// <summary>The store's error message; null while it is healthy.</summary>
     public string? StorageError { get; init; }
 
-    /// <summary>What lies in the store.</summary>
+    /// <summary>Counts of the store's contents.</summary>
     public StoreCounts Held { get; init; }
 
-    /// <summary>How the store does its work.</summary>
+    /// <summary>The store's performance metrics.</summary>
     public StoreMeasures Store { get; init; } = StoreMeasures.None;
 
-    /// <summary>Hints that wait, by the owner they wait for.</summary>
+    /// <summary>The number of pending hints, by owner.</summary>
     public ImmutableSortedDictionary<string, long> Hints { get; init; } = ImmutableSortedDictionary<string, long>.Empty;
 
-    /// <summary>The other nodes, and whether each can be reached.</summary>
+    /// <summary>The reachability of each other node, by name.</summary>
     public ImmutableSortedDictionary<string, bool> Peers { get; init; } = ImmutableSortedDictionary<string, bool>.Empty;
 
-    /// <summary>By how many seconds the other nodes' clocks are ahead of this one's, as last compared; negative when behind.</summary>
+    /// <summary>Each peer's last measured clock offset from this node, in seconds; negative if it is behind.</summary>
     public ImmutableSortedDictionary<string, double> ClocksAhead { get; init; } = ImmutableSortedDictionary<string, double>.Empty;
 
-    /// <summary>Whether the node is a member and takes requests.</summary>
+    /// <summary>Whether the node is a member and accepts requests.</summary>
     public bool IsServing { get; init; }
 
-    /// <summary>The number of the ring that everybody works by, or still reads by while another is coming.</summary>
+    /// <summary>The version of the settled ring, which reads still use during a ring change.</summary>
     public int RingVersion { get; init; }
 
-    /// <summary>Whether another ring is coming.</summary>
+    /// <summary>Whether a ring change is in progress.</summary>
     public bool RingIsChanging { get; init; }
 
-    /// <summary>Q, the partitions of the ring.</summary>
+    /// <summary>The number of partitions in the ring (Q in the paper).</summary>
     public int RingPartitions { get; init; }
 
-    /// <summary>Partitions that the node owns by the ring it reads by.</summary>
+    /// <summary>The number of partitions that the node owns in the ring used for reads.</summary>
     public int PartitionsOwned { get; init; }
 
     /// <summary>The protocol level that the cluster uses: the highest one that every member supports.</summary>
@@ -91,7 +91,7 @@ public sealed record NodeReading
     /// <summary>The expiry of the certificate of each listener that uses TLS.</summary>
     internal ImmutableArray<CertificateExpiry> Certificates { get; init; } = [];
 
-    /// <summary>The times of all requests of some operations, whatever their outcome.</summary>
+    /// <summary>Returns the combined latency histogram of the given operations, over all outcomes.</summary>
     public HistogramSnapshot TimesOf(params ReadOnlySpan<string> operations)
     {
         var all = HistogramSnapshot.Empty(Histogram.Seconds);
@@ -100,7 +100,7 @@ public sealed record NodeReading
         return all;
     }
 
-    /// <summary>How many requests of some operations ended in one way.</summary>
+    /// <summary>Returns the number of requests of the given operations that had the given outcome.</summary>
     public long CountOf(string outcome, params ReadOnlySpan<string> operations)
     {
         var count = 0L;

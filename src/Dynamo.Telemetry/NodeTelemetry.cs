@@ -7,14 +7,14 @@ using Dynamo.Storage;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>All that one node tells of itself: it takes the machines' observations and gives numbers, traces and events.</summary>
+/// <summary>A node's telemetry, which turns state machine observations into metrics, traces and log events.</summary>
 /// <remarks>
 /// <code>
 ///   observations --> NodeCounters --> NodeReading --> /metrics, /stats, the meter
 ///        |`--------> RequestTraces -> activities
 ///        `---------> EventWatch ----> the runtime's log
 /// </code>
-/// The same in both runtimes. Every member may be called from any thread.
+/// Both runtimes use this class. All members are thread-safe.
 /// </remarks>
 public sealed class NodeTelemetry : IDisposable
 {
@@ -37,12 +37,12 @@ public sealed class NodeTelemetry : IDisposable
     private long _replicaReads, _replicaWrites;
     private (long At, NodeReading? Reading) _last;
 
-    /// <summary>A node that has done nothing yet.</summary>
-    /// <param name="self">The node.</param>
-    /// <param name="founding">The cluster.</param>
+    /// <summary>Creates a node's telemetry and registers it with the meter.</summary>
+    /// <param name="self">The node's id.</param>
+    /// <param name="founding">The cluster's bootstrap configuration.</param>
     /// <param name="runtime">"akka" or "embedded".</param>
-    /// <param name="store">Its store; it is read until this is disposed.</param>
-    /// <param name="options">Where events go, and what traces show.</param>
+    /// <param name="store">The node's store, which is read until this instance is disposed.</param>
+    /// <param name="options">The logging and tracing options.</param>
     public NodeTelemetry(NodeId self, Founding founding, string runtime, IStorageEngine store, TelemetryOptions options)
     {
         (_self, _store, _options, Runtime) = (self, store, options, runtime);
@@ -59,17 +59,17 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>The node's name.</summary>
     public string Node { get; }
 
-    /// <summary>"akka" or "embedded".</summary>
+    /// <summary>The runtime: "akka" or "embedded".</summary>
     public string Runtime { get; }
 
-    /// <summary>Requests being coordinated now; the runtime keeps it up to date.</summary>
+    /// <summary>The number of requests being coordinated, set by the runtime.</summary>
     public int RequestsInFlight
     {
         get => _requestsInFlight;
         set => _requestsInFlight = value;
     }
 
-    /// <summary>How far a linked cluster is behind, and for how long it has lacked something; the runtime looks about once a second.</summary>
+    /// <summary>Cross-cluster replication progress and lag, set by the runtime about once a second.</summary>
     public (LinkProgress? Progress, TimeSpan Behind) Linked
     {
         get => _linked is { } linked ? (linked.Item1, linked.Item2) : default;
@@ -81,13 +81,13 @@ public sealed class NodeTelemetry : IDisposable
         }
     }
 
-    /// <summary>What is sent to the other nodes; a runtime that has a link counts here.</summary>
+    /// <summary>Counters of the messages sent to peer nodes, updated by a runtime that has peer connections.</summary>
     public LinkTraffic Link { get; } = new();
 
-    /// <summary>Counts what a machine observed, follows requests by it, and logs it when somebody should act on it.</summary>
+    /// <summary>Records an observation in the metrics and traces, and logs it if it concerns an operator.</summary>
     public void Observe(Observation observation)
     {
-        // Nobody logs or follows these two, and there are several of them a request: they are worth no lock.
+        // These two occur several times per request and are neither logged nor traced, so they bypass the lock.
         if (observation is Observation.ReplicaRead)
         {
             Interlocked.Increment(ref _replicaReads);
@@ -107,13 +107,13 @@ public sealed class NodeTelemetry : IDisposable
         lock (_eventsLock) _events.On(observation);
     }
 
-    /// <summary>A request has reached the node; null when nobody follows it.</summary>
+    /// <summary>Starts the trace activity for an incoming request; returns null if it is not traced.</summary>
     public Activity? Arrived(ClientRequest request) => _traces.Begin(request);
 
-    /// <summary>The request that arrived has this number from now on, by which observations name it.</summary>
+    /// <summary>Associates an activity with the request id that later observations carry.</summary>
     public void Follow(RequestId request, Activity? activity) => _traces.Follow(request, activity);
 
-    /// <summary>The node sees the cluster so from now on.</summary>
+    /// <summary>Records the node's new view of the cluster and logs the changes.</summary>
     public void OnView(ClusterView view)
     {
         _view = view;
@@ -121,7 +121,7 @@ public sealed class NodeTelemetry : IDisposable
         lock (_eventsLock) _events.On(view);
     }
 
-    /// <summary>Looks after what nobody tells: the store's health. To be called about once a second.</summary>
+    /// <summary>Polls the store's health and logs repeated events that are due. Call about once a second.</summary>
     public void Look()
     {
         if (_options.Log is null) return;
@@ -135,7 +135,7 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>Writes an event to the node's log.</summary>
     public void Say(NodeEvent said) => _options.Log?.Invoke(said);
 
-    /// <summary>Every counter and its value.</summary>
+    /// <summary>Returns a snapshot of all counters.</summary>
     public ImmutableSortedDictionary<string, long> Counters()
     {
         lock (_lock)
@@ -145,7 +145,7 @@ public sealed class NodeTelemetry : IDisposable
         }
     }
 
-    /// <summary>Every number now.</summary>
+    /// <summary>Returns a snapshot of all metrics.</summary>
     public NodeReading Read()
     {
         var view = _view;
@@ -195,17 +195,17 @@ public sealed class NodeTelemetry : IDisposable
         }
     }
 
-    /// <summary>Ends what is followed and leaves the meter; to be called before the store is disposed.</summary>
+    /// <summary>Ends open activities and unregisters from the meter. Call before disposing the store.</summary>
     public void Dispose()
     {
         NodeMeter.Remove(this);
         _traces.Dispose();
     }
 
-    // Under the lock.
+    // The caller must hold _lock.
     private void CountReplicas() => _counters.CountReplicas(Interlocked.Exchange(ref _replicaReads, 0), Interlocked.Exchange(ref _replicaWrites, 0));
 
-    // A listener reads metric by metric, and all of them are to be of one moment and of one reading of the store.
+    // A listener polls each metric separately; a cached snapshot keeps them consistent and reads the store once.
     internal NodeReading? TryReadLately()
     {
         lock (_readLock)
@@ -217,7 +217,7 @@ public sealed class NodeTelemetry : IDisposable
             }
             catch (Exception fault) when (fault is ObjectDisposedException or StoreFailedException)
             {
-                // The node is being stopped, or its store cannot be read: then there are no numbers.
+                // The node is stopping or its store is unreadable, so it reports no metrics.
                 _last = default;
             }
 
@@ -226,31 +226,31 @@ public sealed class NodeTelemetry : IDisposable
     }
 }
 
-/// <summary>Where a node's events go, and what its traces show.</summary>
+/// <summary>The logging and tracing options of a node.</summary>
 public sealed record TelemetryOptions
 {
-    /// <summary>Nothing is logged, and no key shown.</summary>
+    /// <summary>Options that log nothing and omit keys from traces.</summary>
     public static readonly TelemetryOptions Quiet = new();
 
-    /// <summary>Takes each event, from whichever thread; quick, and never throws. null, the default, logs nothing.</summary>
+    /// <summary>The event callback; null (the default) logs nothing.</summary>
+    /// <remarks>It is called from any thread, and must return quickly and never throw.</remarks>
     public Action<NodeEvent>? Log { get; init; }
 
-    /// <summary>Whether traces name keys, and not buckets alone. Off by default: a key may be a person's name.</summary>
+    /// <summary>Whether traces include keys as well as buckets. Off by default: keys may be personal data.</summary>
     public bool TraceKeys { get; init; }
 
-    /// <summary>The time.</summary>
+    /// <summary>The clock used to rate-limit log events.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }
 
-/// <summary>The <see cref="Meter"/> named Dynamo: what an exporter of OpenTelemetry, or <c>dotnet-counters</c>, listens to.</summary>
+/// <summary>The process-wide <see cref="Meter"/> named Dynamo, for OpenTelemetry and <c>dotnet-counters</c>.</summary>
 /// <remarks>
-/// One for the process. Counters and gauges are read off the nodes when a listener asks; histograms are told as things happen, since
-/// a listener counts those itself. Each value says by the tags <c>cluster</c> and <c>node</c> which node it is of. Without a
-/// listener nothing is read and nothing told.
+/// Counters and gauges are read when a listener polls. Histogram values are recorded as they occur, because the
+/// listener aggregates them. Every value is tagged with <c>cluster</c> and <c>node</c>. Idle without a listener.
 /// </remarks>
 public static class NodeMeter
 {
-    /// <summary>The name to listen to, of the meter and of the activity source.</summary>
+    /// <summary>The name of both the meter and the activity source.</summary>
     public const string Name = "Dynamo";
 
     private static readonly Lock Gate = new();

@@ -3,12 +3,12 @@ using Dynamo.Core;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>The <see cref="ActivitySource"/> named Dynamo: an activity for each client request, from its arrival to its outcome.</summary>
+/// <summary>The <see cref="ActivitySource"/> named Dynamo, with one activity per client request.</summary>
 /// <remarks>
-/// Names are <c>dynamo.get</c>, <c>dynamo.put</c>, <c>dynamo.delete</c>, <c>dynamo.increment</c>, <c>dynamo.list</c>,
-/// <c>dynamo.find</c>, a page of what an index field finds, and <c>dynamo.owner_get</c>, one owner's part of a get that a client
-/// coordinates. Who was asked and what each replica said are events of it. Nothing crosses to other nodes: their part is a read or a write of one row, and what
-/// an operator wants to know of it, who was slow, the events tell from here. Without a listener a request costs one look.
+/// <c>dynamo.find</c> is one page of a secondary index query; <c>dynamo.owner_get</c> is one owner's part of a
+/// client-coordinated get. Forwarding and replica responses are activity events. Trace context is not propagated to
+/// other nodes: each only reads or writes one row, and the events already show which one was slow. Without a listener,
+/// tracing costs one check per request.
 /// </remarks>
 internal sealed class RequestTraces(string cluster, string node, bool withKeys) : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
     private readonly Dictionary<RequestId, Activity> _open = [];
     private volatile int _count;
 
-    /// <summary>Begins an activity below the caller's; null when nobody listens.</summary>
+    /// <summary>Starts a child of the caller's current activity; returns null if there is no listener.</summary>
     public Activity? Begin(ClientRequest request)
     {
         if (!Source.HasListeners()) return null;
@@ -34,7 +34,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         };
         var caller = Activity.Current;
         var activity = Source.StartActivity(name);
-        // The request goes on in another thread; the caller's own context stays as it was.
+        // The request continues on another thread, so restore the caller's current activity.
         Activity.Current = caller;
         if (activity is not { IsAllDataRequested: true }) return activity;
         activity.SetTag("dynamo.cluster", cluster).SetTag("dynamo.node", node).SetTag("dynamo.bucket", TypedBucket.Show(bucket));
@@ -43,7 +43,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         return activity;
     }
 
-    /// <summary>From now on the activity is that of the request with this number.</summary>
+    /// <summary>Associates an activity with a request id.</summary>
     public void Follow(RequestId request, Activity? activity)
     {
         if (activity is null) return;
@@ -51,7 +51,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         _count = _open.Count;
     }
 
-    /// <summary>Takes note of what a machine observed about a request that is followed.</summary>
+    /// <summary>Adds an event to a traced request's activity, or ends the activity.</summary>
     public void Observe(Observation observation)
     {
         if (_count == 0) return;
@@ -69,7 +69,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         }
     }
 
-    /// <summary>Ends what is still open: the node stops.</summary>
+    /// <summary>Ends all open activities with an error status, because the node is stopping.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -103,7 +103,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         Stop(activity);
     }
 
-    // Stopping makes the caller's activity the current one, and this is the node's thread.
+    // Activity.Stop makes the caller's activity current, which must not leak into the node's thread.
     private static void Stop(Activity activity)
     {
         var current = Activity.Current;

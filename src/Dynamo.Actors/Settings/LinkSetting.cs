@@ -7,16 +7,16 @@ using Dynamo.Platform;
 
 namespace Dynamo.Actors;
 
-/// <summary>A link that a node's settings ask for, <c>dynamo.link</c>; those of the other cluster ask for the same.</summary>
-/// <param name="Name">What the other cluster is called here.</param>
-/// <param name="Address">Where it is, see <see cref="ClusterLink.Address"/>.</param>
-/// <param name="Id">The link's number, which follows from the key that both sides are given.</param>
+/// <summary>The cross-cluster replication link configured in <c>dynamo.link</c>, on both clusters.</summary>
+/// <param name="Name">The local name for the remote cluster.</param>
+/// <param name="Address">The remote cluster's address; see <see cref="ClusterLink.Address"/>.</param>
+/// <param name="Id">The link id, derived from the key that both clusters share.</param>
 internal sealed record LinkSetting(string Name, string Address, ulong Id)
 {
     private const string OfName = "dynamo.link.name", OfNodes = "dynamo.link.nodes", OfKey = "dynamo.link.key";
     private const int ShortestKey = 16;
 
-    /// <summary>Reads it; null when no link is asked for, or something is wrong.</summary>
+    /// <summary>Reads the settings; returns null if no link is configured or a setting is invalid.</summary>
     public static LinkSetting? Read(SettingsReader reader, List<string> errors)
     {
         var (name, key) = (reader.Text(OfName), SecretLines.Unquoted(reader.Secret(OfKey).Trim()));
@@ -35,7 +35,7 @@ internal sealed record LinkSetting(string Name, string Address, ulong Id)
         return errors.Count == before ? new LinkSetting(name, address, id) : null;
     }
 
-    /// <summary>Its name: the number is for nobody's eyes.</summary>
+    /// <summary>Returns only the name, because the id is a secret.</summary>
     public override string ToString() => Name;
 
     // The address is replicated to every node and shown by /admin/link.

@@ -7,16 +7,16 @@ using Dynamo.Storage;
 
 namespace Dynamo.Actors;
 
-/// <summary>Everything a node process is configured with, checked.</summary>
+/// <summary>The validated configuration of a node process.</summary>
 /// <remarks>
-/// reference.conf, which is inside this assembly, documents every setting and has its default; <see cref="NodeSettings.Standard"/> has the same.
+/// The embedded reference.conf documents every setting. Its defaults match <see cref="NodeSettings.Standard"/>.
 /// </remarks>
 public sealed record NodeConfig
 {
-    /// <summary>What the actors must know.</summary>
+    /// <summary>The options of the node's actors.</summary>
     public required DynamoActorOptions Node { get; init; }
 
-    /// <summary>What Akka.NET must know.</summary>
+    /// <summary>The Akka.NET settings.</summary>
     public required AkkaSettings Akka { get; init; }
 
     /// <summary>The store's options; null for the memory engine.</summary>
@@ -25,13 +25,13 @@ public sealed record NodeConfig
     /// <summary>The settings of the akka-persistence engine.</summary>
     internal PersistenceSetting Persistence { get; init; } = PersistenceSetting.Default;
 
-    /// <summary>Where the HTTP interface listens.</summary>
+    /// <summary>The host name or IP address that the HTTP server listens on.</summary>
     public required string HttpHost { get; init; }
 
-    /// <summary>Its port; 0 for any free one.</summary>
+    /// <summary>The HTTP port; 0 selects a free port.</summary>
     public required int HttpPort { get; init; }
 
-    /// <summary>The port for Riak's protocol buffers, on the same host; 0 for any free one, null for none.</summary>
+    /// <summary>The Riak Protocol Buffers port on the same host; 0 selects a free port, null disables it.</summary>
     public int? RiakPort { get; init; }
 
     /// <summary>Whether that port rejects every message until the client has sent StartTLS.</summary>
@@ -40,10 +40,10 @@ public sealed record NodeConfig
     /// <summary>Warnings about the content of the token files.</summary>
     internal ImmutableArray<TokenFileWarning> TokenFileWarnings { get; init; } = [];
 
-    /// <summary>Where others find it; "" where that follows from its host and port.</summary>
+    /// <summary>The advertised HTTP URL; "" to derive it from the host and port.</summary>
     public string HttpUrl { get; init; } = "";
 
-    /// <summary>Its bearer token that may everything; null for none.</summary>
+    /// <summary>The bearer token that grants every permission; null for none.</summary>
     public required string? HttpToken
     {
         get;
@@ -54,39 +54,38 @@ public sealed record NodeConfig
         }
     }
 
-    /// <summary>The file that <see cref="HttpToken"/> is from, which may change and hold several, one a line; "" when it is from elsewhere.</summary>
+    /// <summary>The file that <see cref="HttpToken"/> was read from; "" for none.</summary>
+    /// <remarks>The file holds one token per line and is reloaded when it changes.</remarks>
     public string HttpTokenFile { get; init; } = "";
 
-    /// <summary>Its other tokens, each with what it may.</summary>
+    /// <summary>Additional bearer tokens, each with its permission.</summary>
     public ImmutableArray<TokenSetting> HttpTokens { get; init; } = [];
 
-    /// <summary>The certificate file (PKCS #12) when it speaks HTTPS; null for HTTP.</summary>
+    /// <summary>The HTTPS certificate file (PKCS #12); null for plain HTTP.</summary>
     public required string? HttpCertificate { get; init; }
 
     /// <summary>The certificate file's password.</summary>
     public required string HttpCertificatePassword { get; init; }
 
-    /// <summary>Requests it serves at once.</summary>
+    /// <summary>The maximum number of concurrent HTTP requests.</summary>
     public required int HttpMaxConcurrent { get; init; }
 
-    /// <summary>How long HTTP requests under way may go on when the node is told to stop.</summary>
+    /// <summary>The time allowed for in-flight HTTP requests to finish during shutdown.</summary>
     public required TimeSpan HttpDrainTimeout { get; init; }
 
-    /// <summary>Of no effect.</summary>
+    /// <summary>The value of <c>dynamo.node.rehearsal</c>, which has no effect.</summary>
     public required bool Rehearses { get; init; }
 
-    /// <summary>The whole configuration, for what it says below <c>akka</c>.</summary>
+    /// <summary>The complete HOCON configuration, including the <c>akka</c> section.</summary>
     public required Config Hocon { get; init; }
 
     /// <summary>The text of reference.conf.</summary>
     public static string Reference => Resource.Text("reference.conf");
 
-    /// <summary>Reads and checks a configuration.</summary>
+    /// <summary>Reads and validates a configuration.</summary>
     /// <param name="file">A HOCON file; null for none.</param>
-    /// <param name="assignments">
-    /// Settings from the command line, <c>key=value</c> each, which override the file.
-    /// </param>
-    /// <exception cref="ConfigException">Something is wrong; it says everything at once.</exception>
+    /// <param name="assignments">Command-line settings, each <c>key=value</c>, which override the file.</param>
+    /// <exception cref="ConfigException">The configuration is invalid; the exception lists all errors.</exception>
     public static NodeConfig Load(string? file, IEnumerable<string> assignments)
     {
         ArgumentNullException.ThrowIfNull(assignments);
@@ -102,8 +101,8 @@ public sealed record NodeConfig
         return errors.Count == 0 ? read! : throw new ConfigException(errors);
     }
 
-    /// <summary>What to warn an operator of whose node's Akka.Remote listens beyond this machine: one sentence; else "".</summary>
-    /// <remarks>For HTTP, HttpOptions.Warning says it.</remarks>
+    /// <summary>Returns a warning if unauthenticated remote hosts can connect to Akka.Remote, else "".</summary>
+    /// <remarks>HttpOptions.Warning is the equivalent for HTTP.</remarks>
     public string Exposure()
     {
         var listens = Akka.BindHost.Length > 0 ? Akka.BindHost : Akka.Host;
@@ -115,8 +114,8 @@ public sealed record NodeConfig
                     + $"or let only nodes and their clients reach port {Akka.Port}.";
     }
 
-    /// <summary>Where other nodes, and whoever asks them, are told that it serves HTTP.</summary>
-    /// <param name="port">The port that it has, which is any free one where none is set.</param>
+    /// <summary>Returns the HTTP URL that this node advertises to other nodes and, through them, to clients.</summary>
+    /// <param name="port">The port actually bound, which matters when the configured port is 0.</param>
     public string AnnouncedHttp(int port) =>
         HttpUrl.Length > 0 ? HttpUrl : HttpUrlSetting.Of(HttpCertificate is null ? "http" : "https", HttpHost, Akka.Host, port);
 
@@ -137,7 +136,7 @@ public sealed record NodeConfig
         if (self is not null && address.Length > 0)
             errors.Add($"dynamo.node.address is set, and {name} is one of dynamo.cluster.members, which says where it is.");
         else if (address.Length > 0 && name.Length > 0) self = MemberSetting.OfJoining(name, address, errors);
-        // A list that is wrong in itself says nothing about who is missing from it.
+        // If the member list itself is invalid, do not also report members as missing.
         if (errors.Count == before && members.Count == 0 && !errors.Contains("dynamo.cluster must be a group of settings."))
             errors.Add(
                 "dynamo.cluster.members is empty; it must name the first members, such as [\"node1@127.0.0.1:9001\"].");
@@ -213,10 +212,10 @@ public sealed record NodeConfig
         };
     }
 
-    // The key that this node shows comes first, then those that it takes as well.
+    // The first key is the one that this node presents; the others are also accepted.
     private static (string[] Keys, string File) ReadKeys(SettingsReader reader, List<string> errors)
     {
-        // With quotes around it, which some variables bring along, it has always been what is in them; every node must take the same.
+        // Some environment variables include the quotes. Every version strips them, so that all nodes agree on the key.
         var key = SecretLines.Unquoted(reader.Secret("dynamo.cluster.key").Trim());
         var file = reader.File("dynamo.cluster.key-file");
         if (file.Length == 0) return ([key], "");
@@ -280,7 +279,7 @@ public sealed record NodeConfig
         };
     }
 
-    // The file of a group of TLS settings, tried out; "" where TLS is off.
+    // Returns the certificate path of a TLS settings group after checking that it loads; "" if TLS is off.
     private static string ReadCertificate(SettingsReader reader, string group, List<string> errors)
     {
         var file = reader.File($"{group}.certificate");
@@ -338,17 +337,15 @@ public sealed record NodeConfig
     }
 }
 
-/// <summary>
-/// A configuration cannot be used; the message is everything that is wrong with it, one sentence a line.
-/// </summary>
-/// <param name="errors">One sentence each; 1 or more.</param>
+/// <summary>An invalid configuration. The message lists every error, one per line.</summary>
+/// <param name="errors">The error messages; at least one.</param>
 public sealed class ConfigException(IReadOnlyList<string> errors) : Exception(string.Join('\n', errors))
 {
-    /// <summary>Everything that is wrong, one sentence each.</summary>
+    /// <summary>The error messages.</summary>
     public IReadOnlyList<string> Errors { get; } = errors;
 }
 
-/// <summary>The texts inside this assembly.</summary>
+/// <summary>The text resources embedded in this assembly.</summary>
 internal static class Resource
 {
     public static string Text(string name)

@@ -9,19 +9,15 @@ using Dynamo.Platform;
 namespace Dynamo.Actors;
 
 /// <summary>One entry of <c>dynamo.cluster.members</c> or <c>dynamo.node.contacts</c>.</summary>
-/// <param name="Member">The ring's side of it.</param>
-/// <param name="Endpoint">Where its actor system is.</param>
+/// <param name="Member">The member's name, weight and zone.</param>
+/// <param name="Endpoint">The host and port of its actor system.</param>
 internal sealed record MemberSetting(RingMember Member, NodeEndpoint Endpoint)
 {
     private const string Members = "dynamo.cluster.members";
     private static readonly string[] Fields = ["name", "host", "port", "weight", "zone"];
 
-    /// <summary>
-    /// Reads an entry; null, and one sentence or more in <paramref name="errors"/>, when it is wrong.
-    /// </summary>
-    /// <param name="entry">The entry.</param>
-    /// <param name="errors">Receives what is wrong.</param>
-    /// <param name="key">The setting it is an entry of.</param>
+    /// <summary>Parses an entry of the setting <paramref name="key"/>.</summary>
+    /// <returns>Null if the entry is invalid; the reasons are added to <paramref name="errors"/>.</returns>
     public static MemberSetting? Read(HoconValue entry, List<string> errors, string key = Members)
     {
         var before = errors.Count;
@@ -29,7 +25,7 @@ internal sealed record MemberSetting(RingMember Member, NodeEndpoint Endpoint)
         return errors.Count == before ? read : null;
     }
 
-    /// <summary>This node, when it is no first member and is to join later; null when name or address are wrong.</summary>
+    /// <summary>Returns the entry for a node that joins later; null if its name or address is invalid.</summary>
     public static MemberSetting? OfJoining(string name, string address, List<string> errors)
     {
         var colon = address.LastIndexOf(':');
@@ -82,15 +78,15 @@ internal sealed record MemberSetting(RingMember Member, NodeEndpoint Endpoint)
     }
 }
 
-/// <summary>Where others find a node's HTTP: as configured, or as its addresses say.</summary>
+/// <summary>The HTTP URL that a node advertises: configured, or derived from its listen addresses.</summary>
 internal static class HttpUrlSetting
 {
     private const string Key = "dynamo.http.url";
 
-    // Nodes tell it each other in a greeting, which holds no more than 500 bytes.
+    // Nodes exchange the URL in the handshake, which holds at most 500 bytes.
     private const int Longest = 400;
 
-    /// <summary>The configured one without a slash at its end; "" when there is none.</summary>
+    /// <summary>Returns the configured URL without a trailing slash; "" if it is unset or invalid.</summary>
     public static string Read(SettingsReader reader, List<string> errors)
     {
         var text = reader.Text(Key);
@@ -103,11 +99,8 @@ internal static class HttpUrlSetting
         return "";
     }
 
-    /// <summary>The address that follows from where a node listens.</summary>
-    /// <param name="scheme">http or https.</param>
-    /// <param name="host">Where it listens for HTTP.</param>
-    /// <param name="remote">Where the other nodes reach it, which counts when it listens everywhere.</param>
-    /// <param name="port">The port for HTTP.</param>
+    /// <summary>Builds the URL from the HTTP listener's scheme, host and port.</summary>
+    /// <remarks>A wildcard host is replaced by <paramref name="remote"/>, the node's Akka.Remote host.</remarks>
     public static string Of(string scheme, string host, string remote, int port)
     {
         if (IsEverywhere(host)) host = IsEverywhere(remote) ? "127.0.0.1" : remote;
@@ -119,20 +112,20 @@ internal static class HttpUrlSetting
         host == "*" || (IPAddress.TryParse(host.Trim('[', ']'), out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)));
 }
 
-/// <summary>Files and folders as shells let people write them: <c>~/data</c>, <c>%APPDATA%/data</c>, <c>$HOME/data</c>.</summary>
+/// <summary>Shell-style path expansion: <c>~/data</c>, <c>%APPDATA%/data</c>, <c>$HOME/data</c>.</summary>
 internal static partial class PathSetting
 {
-    /// <summary>The path; "" and a clause that says why when it cannot be one.</summary>
-    /// <param name="written">What is set.</param>
-    /// <param name="literally">The same, character by character.</param>
-    /// <param name="error">Such as "names …", with a full stop.</param>
+    /// <summary>Returns the expanded path, or "" if it is invalid.</summary>
+    /// <param name="written">The configured value.</param>
+    /// <param name="literally">The same value, taken literally.</param>
+    /// <param name="error">The end of an error message, such as "names …", with a full stop; "" on success.</param>
     public static string Read(string written, string literally, out string error)
     {
         error = "";
         var unset = "";
         var path = Beginning().Replace(written, match => match.Value == "~" ? Home() : ValueOf(match));
         path = Variable().Replace(path, static match => Environment.GetEnvironmentVariable(match.Groups["name"].Value) ?? match.Value);
-        // Names were taken literally once: whose data lies in a folder called ~ finds it there.
+        // Older versions did not expand paths, so existing data may be in a directory literally named ~.
         if (literally != path && HasContent(literally)) return literally;
         if (unset.Length > 0) error = $"names {unset}, which is no variable that is set.";
         else if (path.Any(char.IsControl))
