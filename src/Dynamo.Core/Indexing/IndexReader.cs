@@ -17,7 +17,8 @@ internal static class IndexReader
             var isUnfilled = Membership.IsUnfilled(store);
             var unindexedKeys = IndexField.IsOfAll(page.Range.Field) ? 0 : store.KeysToIndex;
             return (unindexedKeys > 0 ? new IndexPageReply(page.Id, [], null, unindexedKeys, Failed: false) : Read(store, page))
-                with { IsUnfilled = isUnfilled };
+                with
+            { IsUnfilled = isUnfilled };
         }
         catch (StoreFailedException)
         {

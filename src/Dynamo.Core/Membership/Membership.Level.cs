@@ -86,8 +86,12 @@ public sealed partial class Membership
         if (!result.Ok || level <= _level) return false;
         _level = level;
         _knowsLevel = true;
-        State = State with { FormatLevel = Math.Min(level, _settings.FormatLevel), SpokenLevel = WireLevel,
-            KnowsLevel = true };
+        State = State with
+        {
+            FormatLevel = Math.Min(level, _settings.FormatLevel),
+            SpokenLevel = WireLevel,
+            KnowsLevel = true
+        };
         return true;
     }
 

@@ -28,11 +28,19 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         query = new OperationQuery(
             new GetOptions
             {
-                R = r.IsDefault ? rw : r, PR = pr, NotFoundOk = notFoundOk, BasicQuorum = basicQuorum, Timeout = timeout,
+                R = r.IsDefault ? rw : r,
+                PR = pr,
+                NotFoundOk = notFoundOk,
+                BasicQuorum = basicQuorum,
+                Timeout = timeout,
             },
             new PutOptions
             {
-                W = w.IsDefault ? rw : w, PW = pw, DW = dw, Timeout = timeout, ReturnBody = returnBody ?? false,
+                W = w.IsDefault ? rw : w,
+                PW = pw,
+                DW = dw,
+                Timeout = timeout,
+                ReturnBody = returnBody ?? false,
             },
             target.Query("vtag"));
         return "";
