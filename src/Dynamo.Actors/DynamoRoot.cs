@@ -54,7 +54,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
-        if (message is CertificateRead read) _wiring.LogRenewed(read.File, read.Fault, $"Akka.Remote shows the certificate of {read.File}.");
+        if (message is CertificateRead read) _wiring.LogRenewed(read.File, read.Fault, $"Akka.Remote loaded the certificate from {read.File}.");
         if (message is CertificateRead { Fault: "" }) RemoteCertificate.Report(Context.System, _wiring.Telemetry);
         if (message is not CheckAll) return;
         _wiring.Telemetry.Look();

@@ -10,11 +10,11 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
 
           --config FILE   a HOCON file (FILE alone will do); config/node.conf explains the settings that every node needs
           -D key=value    one setting, such as -D dynamo.node.name=node1; overrides the file
-          --check         checks the configuration and ends
-          --json          with --check: what was read, as JSON
-          --reference     shows every setting there is, with its unit, range and default
+          --check         validate the configuration and exit
+          --json          with --check: print the parsed configuration as JSON
+          --reference     print every setting with its unit, range and default
 
-        Ends with 0 after SIGTERM or Ctrl-C, when requests under way are answered (a second signal ends at once),
+        Exits with 0 after SIGTERM or Ctrl-C, once in-flight requests have completed (a second signal exits immediately),
          2: wrong configuration, 3: port in use, 4: the data directory or the SQLite library cannot be used.
         """;
 
@@ -54,7 +54,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
             else if (config is null && args[i] is [not '-', ..] && File.Exists(args[i])) config = args[i];
             else
             {
-                error = $"{HoconSource.WithoutSecret(args[i])} is not understood; --help shows what is.";
+                error = $"{HoconSource.WithoutSecret(args[i])} is not a valid argument; see --help.";
                 return null;
             }
         }

@@ -33,7 +33,7 @@ try
     Print($"{self} listening on {node.Url} ({node.Actors.Address})");
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
-    return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system has ended by itself.");
+    return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");
 }
 catch (Exception fault) when (CodeOf(fault) is not failed)
 {

@@ -44,23 +44,23 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 log(new NodeEvent(
                     clock.IsOff ? EventLevel.Warning : EventLevel.Info, clock.IsOff ? EventNames.ClockOff : EventNames.ClockRight, "dynamo.ring",
                     !clock.IsOff ? $"{clock.Node}'s clock agrees with {node}'s again."
-                        : $"{clock.Node}'s clock is {clock.Ahead.Duration().TotalSeconds:0} s {(clock.Ahead > TimeSpan.Zero ? "ahead of" : "behind")} {node}'s, more than clocks may differ.",
+                        : $"{clock.Node}'s clock is {clock.Ahead.Duration().TotalSeconds:0} s {(clock.Ahead > TimeSpan.Zero ? "ahead of" : "behind")} {node}'s, which exceeds the allowed clock skew.",
                     ("node", node), ("peer", clock.Node), ("ahead_seconds", Math.Round(clock.Ahead.TotalSeconds, 3))));
                 break;
             case Observation.RepairEnded repair:
                 log(new NodeEvent(
                     repair.Failed == 0 ? EventLevel.Info : EventLevel.Warning, EventNames.RepairEnded, "dynamo.anti-entropy",
                     repair.Failed == 0 ? $"The repair has ended; {repair.KeysRepaired} keys were repaired."
-                        : $"The repair has ended; {repair.KeysRepaired} keys were repaired, and {repair.Failed} exchanges failed: ask for it again.",
+                        : $"The repair has ended; {repair.KeysRepaired} keys were repaired, and {repair.Failed} exchanges failed: run the repair again.",
                     ("node", node), ("pairs", repair.Pairs), ("keys_repaired", repair.KeysRepaired), ("failed", repair.Failed)));
                 break;
             case Observation.TransfersLeft { Pairs: 0 }:
                 log(new NodeEvent(EventLevel.Info, EventNames.TransfersDone, "dynamo.ring",
-                    "This node has copied, or handed over, all that the change of the ring asks of it.", ("node", node)));
+                    "This node has completed its transfers for the ring change.", ("node", node)));
                 break;
             case Observation.RecordMended mended:
                 log(new NodeEvent(EventLevel.Info, EventNames.RecordMended, "dynamo.store",
-                    "A sound record has taken the place of a damaged one.", ("node", node), ("partition", mended.Partition.Index)));
+                    "A corrupt record was replaced with a valid copy.", ("node", node), ("partition", mended.Partition.Index)));
                 break;
             case Observation.IndexMended mended:
                 Count(EventNames.IndexMended, TypedBucket.Show(mended.Key.Bucket));
@@ -88,24 +88,24 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         if (view.Clock.IsWrong != clock.IsWrong)
             log(view.Clock.IsWrong
                 ? new NodeEvent(EventLevel.Error, EventNames.ClockOff, "dynamo.ring",
-                    $"{view.Clock.Doubt} It takes no requests and lets go of nothing: set its clock right, and start it again.", ("node", node), ("peer", node))
+                    $"{view.Clock.Doubt} The node rejects requests and discards no data: correct its clock and restart it.", ("node", node), ("peer", node))
                 : new NodeEvent(EventLevel.Info, EventNames.ClockRight, "dynamo.ring", $"{node}'s clock agrees with most members' again.", ("node", node), ("peer", node)));
         if (before is null || view.Rings is not { } now) return;
         if (now.Next is { } next && before.Next?.Digest != next.Digest && before.Settled.Digest != next.Digest)
             log(new NodeEvent(EventLevel.Info, EventNames.ChangeCommitted, "dynamo.ring",
-                $"A change of the membership is under way, to ring {next.Number} of {next.Members.Length} nodes.",
+                $"A membership change is in progress, to ring {next.Number} of {next.Members.Length} nodes.",
                 ("node", node), ("ring", next.Number), ("members", next.Members.Length)));
         if (now.Settled.Digest != before.Settled.Digest)
             log(new NodeEvent(EventLevel.Info, EventNames.ChangeSettled, "dynamo.ring",
-                $"Ring {now.Settled.Number} of {now.Settled.Members.Length} nodes is settled: every node works by it.",
+                $"Ring {now.Settled.Number} of {now.Settled.Members.Length} nodes is settled: every node uses it.",
                 ("node", node), ("ring", now.Settled.Number), ("members", now.Settled.Members.Length)));
         if (now.FormatLevel > before.FormatLevel)
             log(new NodeEvent(EventLevel.Info, EventNames.FormatBegun, "dynamo.ring",
-                $"Every member knows the formats of level {now.FormatLevel}: they are in use, and no older version can serve here any more.",
+                $"Every member supports protocol level {now.FormatLevel}: it is now active, and older versions can no longer serve in this cluster.",
                 ("node", node), ("level", now.FormatLevel)));
         foreach (var silent in now.Unsaid.Intersect(now.Newcomers).Except(before.Unsaid))
             log(new NodeEvent(EventLevel.Warning, EventNames.NotLetIn, "dynamo.ring",
-                $"{silent} is to join and has not said that it knows the formats of level {now.FormatLevel}, which are in use: "
+                $"{silent} is joining but has not reported support for protocol level {now.FormatLevel}, which is active: "
                 + "it is not running, or its version is older than this cluster's.",
                 ("node", node), ("peer", silent), ("level", now.FormatLevel)));
     }
@@ -117,7 +117,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         if (link is not { Problem.Length: > 0 })
         {
             if (_isUnreachableLogged && link is not null)
-                log(new NodeEvent(EventLevel.Info, EventNames.LinkedClusterBack, "dynamo.link", $"What is written here goes on to {link.Name} again.",
+                log(new NodeEvent(EventLevel.Info, EventNames.LinkedClusterBack, "dynamo.link", $"Replication to {link.Name} has resumed.",
                     ("node", node), ("linked", link.Name)));
             (_unreachableSince, _isUnreachableLogged) = (null, false);
             return;
@@ -173,17 +173,17 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         log(name switch
         {
             EventNames.HintsRefused => new NodeEvent(EventLevel.Warning, name, "dynamo.handoff",
-                $"Hints for {subject} are refused: this node holds as many as it may.", ("node", node), ("owner", subject), ("times", times)),
+                $"Hints for {subject} are rejected: this node has reached its hint limit.", ("node", node), ("owner", subject), ("times", times)),
             EventNames.RecordDamaged => new NodeEvent(EventLevel.Error, name, "dynamo.store",
                 $"Records of partition {subject} failed their checksum: they are not served, and repaired from the other owners.",
                 ("node", node), ("partition", subject), ("times", times)),
             EventNames.IndexMended => new NodeEvent(EventLevel.Warning, name, "dynamo.store",
                 $"The index did not agree with records of bucket {subject}, and does now.", ("node", node), ("bucket", subject), ("times", times)),
             EventNames.ManySiblings => new NodeEvent(EventLevel.Warning, name, "dynamo.requests",
-                $"Keys of bucket {subject} have more siblings than is good: an application writes without reading first.",
+                $"Keys of bucket {subject} have too many siblings: an application writes without reading first.",
                 ("node", node), ("bucket", subject), ("times", times)),
             _ => new NodeEvent(EventLevel.Warning, name, "dynamo.requests",
-                "Requests are refused: more come than the node can answer in time.", ("node", node), ("times", times)),
+                "Requests are being rejected: the node is overloaded.", ("node", node), ("times", times)),
         });
     }
 

@@ -19,11 +19,11 @@ public static class MetricCatalogue
 
     /// <summary>The number of live versions (siblings) per get.</summary>
     public static readonly Metric GetSiblings = Distribution(
-        "dynamo_get_siblings", "", "Live versions of the key that each get with a value found.", static node => node.Siblings);
+        "dynamo_get_siblings", "", "Live siblings per get that found a value.", static node => node.Siblings);
 
     /// <summary>The bytes per get, summed over all siblings.</summary>
     public static readonly Metric GetBytes = Distribution(
-        "dynamo_get_bytes", "By", "Bytes of all live versions together that each get with a value found.", static node => node.BytesRead);
+        "dynamo_get_bytes", "By", "Total bytes of live siblings per get that found a value.", static node => node.BytesRead);
 
     /// <summary>The value size per put, in bytes.</summary>
     public static readonly Metric PutBytes = Distribution(
@@ -45,7 +45,7 @@ public static class MetricCatalogue
         RequestDuration, GetSiblings, GetBytes, PutBytes,
         Gauge("dynamo_requests_in_flight", "Requests being coordinated here.", static node => node.RequestsInFlight),
         new("dynamo_connections_refused_total", MetricKind.Counter, "",
-            "Connections to this process that were refused, or ended while they were silent, because few files were left.",
+            "Connections to this process that were rejected, or closed while idle, because file descriptors were running out.",
             static _ => [new Sample(OpenFiles.Rejected)]),
         Gauge("dynamo_serving", "1 while the node is a member and takes requests, else 0.", static node => node.IsServing ? 1 : 0),
         new("dynamo_certificate_expiry_timestamp_seconds", MetricKind.Gauge, "s",
@@ -59,24 +59,24 @@ public static class MetricCatalogue
             static node => node.Hints.Select(static h => new Sample(h.Value, "owner", h.Key))),
         new("dynamo_node_reachable", MetricKind.Gauge, "", "1 when this node can reach the peer, else 0.",
             static node => node.Peers.Select(static p => new Sample(p.Value ? 1 : 0, "peer", p.Key))),
-        new("dynamo_clock_ahead_seconds", MetricKind.Gauge, "s", "By how much the peer's clock is ahead of this node's; negative when it is behind.",
+        new("dynamo_clock_ahead_seconds", MetricKind.Gauge, "s", "Offset of the peer's clock from this node's; negative when it is behind.",
             static node => node.ClocksAhead.Select(static c => new Sample(c.Value, "peer", c.Key))),
-        new("dynamo_link_messages_sent_total", MetricKind.Counter, "", "Messages to other nodes, by what they are sent for.",
+        new("dynamo_link_messages_sent_total", MetricKind.Counter, "", "Messages to other nodes, by purpose.",
             static node => [new Sample(node.Link.RequestMessages, "purpose", "request"), new Sample(node.Link.BackgroundMessages, "purpose", "background")]),
-        new("dynamo_link_frames_sent_total", MetricKind.Counter, "", "Messages of the transport that those travelled in.",
+        new("dynamo_link_frames_sent_total", MetricKind.Counter, "", "Transport frames sent to other nodes, by purpose.",
             static node => [new Sample(node.Link.RequestFrames, "purpose", "request"), new Sample(node.Link.BackgroundFrames, "purpose", "background")]),
         new("dynamo_link_detours", MetricKind.Gauge, "", "Obsolete: Akka.Remote is the only path between nodes.",
             static node => node.Detours.CountBy(static d => d.Value).Select(static r => new Sample(r.Value, "reason", r.Key))),
-        OfLinked("dynamo_linked_cluster_well", "", "1 while what is written here goes on to the linked cluster, else 0.", static (_, linked) => linked.Problem.Length == 0 ? 1 : 0),
-        OfLinked("dynamo_linked_cluster_behind_seconds", "s", "For how long the linked cluster has lacked something that this node is to bring.",
+        OfLinked("dynamo_linked_cluster_well", "", "1 while replication to the linked cluster is healthy, else 0.", static (_, linked) => linked.Problem.Length == 0 ? 1 : 0),
+        OfLinked("dynamo_linked_cluster_behind_seconds", "s", "Replication lag from this node to the linked cluster.",
             static (node, _) => node.LinkedBehind.TotalSeconds),
-        OfLinked("dynamo_linked_cluster_behind_keys", "", "Keys that this node is to bring to the linked cluster.", static (_, linked) => linked.Keys),
+        OfLinked("dynamo_linked_cluster_behind_keys", "", "Keys awaiting replication from this node to the linked cluster.", static (_, linked) => linked.Keys),
         OfLinked("dynamo_linked_cluster_partitions_to_compare", "", "Partitions that this node is to compare with the linked cluster's.", static (_, linked) => linked.Pairs),
-        Gauge("dynamo_ring_version", "Number of the ring that all nodes work by, 0 for the founding's.", static node => node.RingVersion),
-        Gauge("dynamo_ring_changing", "1 while another ring is coming, else 0.", static node => node.RingIsChanging ? 1 : 0),
+        Gauge("dynamo_ring_version", "Version of the settled ring, 0 for the initial ring.", static node => node.RingVersion),
+        Gauge("dynamo_ring_changing", "1 while a ring change is in progress, else 0.", static node => node.RingIsChanging ? 1 : 0),
         Gauge("dynamo_ring_partitions", "Partitions of the ring.", static node => node.RingPartitions),
         Gauge("dynamo_ring_partitions_owned", "Partitions this node owns.", static node => node.PartitionsOwned),
-        Gauge("dynamo_transfers_left", "Exchanges that a change of the ring still asks of this node.", static node => node.TransfersLeft),
+        Gauge("dynamo_transfers_left", "Transfers that this node has yet to complete for a ring change.", static node => node.TransfersLeft),
         Gauge("dynamo_storage_healthy", "1 while the store works, else 0.", static node => node.StorageError is null ? 1 : 0),
         CommitDuration, CommitWrites,
         Gauge("dynamo_storage_queued_writes", "Writes that wait for the store.", static node => node.Store.QueuedWrites),
@@ -87,7 +87,7 @@ public static class MetricCatalogue
             static node => [new Sample(node.Store.HeldUpWrites)]),
         new("dynamo_storage_failed_transactions_total", MetricKind.Counter, "", "Transactions of the store that failed.",
             static node => [new Sample(node.Store.FailedTransactions)]),
-        new("dynamo_storage_row_cache_reads_total", MetricKind.Counter, "", "Reads of a record, by whether it was among those that the store keeps in memory.",
+        new("dynamo_storage_row_cache_reads_total", MetricKind.Counter, "", "Row cache lookups, by result (hit or miss).",
             static node => [new Sample(node.Store.RowCacheHits, "result", "hit"), new Sample(node.Store.RowCacheMisses, "result", "miss")]),
         Gauge("dynamo_storage_row_cache_bytes", "Bytes of the records that the store keeps in memory.", static node => node.Store.RowCacheBytes, "By"),
         Gauge("dynamo_storage_disk_bytes", "Bytes of the store's files.", static node => node.Store.DiskBytes, "By"),
@@ -168,15 +168,15 @@ public static class ProcessMetrics
         Of("process_cpu_seconds_total", MetricKind.Counter, "s", "Processor time the process has used.",
             static p => p.TotalProcessorTime.TotalSeconds),
         Of("process_resident_memory_bytes", MetricKind.Gauge, "By", "Memory of the process that is in RAM.", static p => p.WorkingSet64),
-        Of("process_start_time_seconds", MetricKind.Gauge, "s", "When the process began, seconds since 1970.",
+        Of("process_start_time_seconds", MetricKind.Gauge, "s", "Start time of the process in Unix seconds.",
             static p => new DateTimeOffset(p.StartTime).ToUnixTimeMilliseconds() / 1000.0),
         Files("process_open_fds", "Files that the process has open, connections among them.", static () => OpenFiles.Count),
-        Files("process_max_fds", "Files that it may have open.", static () => OpenFiles.Limit),
+        Files("process_max_fds", "Maximum number of open file descriptors.", static () => OpenFiles.Limit),
         Of("process_threads", MetricKind.Gauge, "", "Threads of the process.", static p => p.Threads.Count),
         Of("dotnet_gc_heap_bytes", MetricKind.Gauge, "By", "Bytes of objects on the heap of .NET.", static _ => GC.GetTotalMemory(false)),
-        Of("dotnet_gc_pause_seconds_total", MetricKind.Counter, "s", "Time that collections of garbage held the process up.",
+        Of("dotnet_gc_pause_seconds_total", MetricKind.Counter, "s", "Total garbage collection pause time.",
             static _ => GC.GetTotalPauseDuration().TotalSeconds),
-        new("dotnet_gc_collections_total", MetricKind.Counter, "", "Collections of garbage, by generation.", static _ =>
+        new("dotnet_gc_collections_total", MetricKind.Counter, "", "Garbage collections, by generation.", static _ =>
             Enumerable.Range(0, GC.MaxGeneration + 1).Select(static g =>
                 new Sample(GC.CollectionCount(g), "generation", g.ToString(CultureInfo.InvariantCulture)))),
         Of("dotnet_threadpool_queue_length", MetricKind.Gauge, "", "Work that waits for a thread of the pool.",

@@ -245,7 +245,7 @@ public sealed class LinkActorTests : NodeTestKit
             return received[^1].Contains("for another", StringComparison.Ordinal);
         });
         Assert.Equal(
-            ["node3 at there does not listen to this node: for a reason.", "node3 at there does not listen to this node: for another."],
+            ["node3 at there rejects messages from this node: for a reason.", "node3 at there rejects messages from this node: for another."],
             received.Where(static line => line.Contains("listen", StringComparison.Ordinal)));
     }
 

@@ -139,7 +139,7 @@ public sealed class HttpsTests : IDisposable
             cluster["node1"].Port, new HttpOptions { Tokens = [new AccessToken("grafana", Right.Read) { Token = "reads" }] });
         string[] connection = ["--url", http.Url, "--token", "reads"];
         Assert.Equal(0, (await Run([.. connection, "status"])).Code);
-        const string denied = "The token \"grafana\" may read; this needs one that may ";
+        const string denied = "The token \"grafana\" has read permission; this request requires ";
         foreach (var (command, needed) in new (string[], string)[]
         {
             (["put", "b", "k", "milk"], "write"), (["delete", "b", "k"], "write"), (["counter", "b", "k", "--add", "1"], "write"), (["set", "add", "b", "k", "milk"], "write"),

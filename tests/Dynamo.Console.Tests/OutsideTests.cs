@@ -69,7 +69,7 @@ public sealed class OutsideTests(Browser browser)
         await page["new-text"].FillAsync("stored with the other token");
         await Expect(page["other-token"]).ToBeHiddenAsync();
         await page["put"].ClickAsync();
-        await Expect(page["put-wrong"]).ToHaveTextAsync("The token \"leser\" may read; this needs one that may write.");
+        await Expect(page["put-wrong"]).ToHaveTextAsync("The token \"leser\" has read permission; this request requires write permission.");
         await page["other-token"].ClickAsync();
         await page.Page.Keyboard.PressAsync("Escape");
         await Expect(page["token-dialog"]).ToBeHiddenAsync();

@@ -68,7 +68,7 @@ public sealed class RightsTests
                         Assert.True(expected == 0 ? response.Status is not (401 or 403) : response.Status == expected, $"{method} {path} with token {Tokens[(int)granted]}: {response.Status}");
                         if (expected > 0) Assert.Equal(before, service.Node.Requests.Count);
                         if (expected == 403)
-                            Assert.Equal($"The token \"{tokens[(int)granted - 1].Name}\" may {granted}; this needs one that may {needed}.\n", response.Body, ignoreCase: true);
+                            Assert.Equal($"The token \"{tokens[(int)granted - 1].Name}\" has {granted} permission; this request requires {needed} permission.\n", response.Body, ignoreCase: true);
                         if (expected == 401) Assert.Equal("The bearer token is not valid on this node.\n", response.Body);
                     }
     }

@@ -27,7 +27,7 @@ public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTe
         await Nodes.WhenTheRingIs(0, 1, 2, 3);
         await AssertRingMatchesPlan(join, 0, 1, 2, 3);
         foreach (var (node, reason) in ((int, string)[])[(4, "it belongs to another cluster"), (5, "it belongs to another cluster"), (6, "its name is taken")])
-            await Nodes.WhenLogged(node, $"does not listen to this node: {reason}");
+            await Nodes.WhenLogged(node, $"rejects messages from this node: {reason}");
         // A second process on a running node's port must exit, or the two would receive each other's messages.
         Nodes.Start(7, $"dynamo.remote.port={Nodes.RemotePort(0)}");
         Assert.Equal(3, await Nodes.WhenExited(7));

@@ -48,7 +48,7 @@ public sealed class RightsTests
                     await wire.Send(Wire.Frame(codes[name]));
                     var (code, bytes) = (await wire.Read())!.Value;
                     var reported = code == MessageCodes.Error ? RpbErrorResp.Parser.ParseFrom(bytes).Errmsg.ToStringUtf8() : "";
-                    var denied = $"Permission denied: The token \"{token.Name}\" may {token.May.ToString().ToLowerInvariant()}; this needs one that may {needed.ToString().ToLowerInvariant()}.";
+                    var denied = $"Permission denied: The token \"{token.Name}\" has {token.May.ToString().ToLowerInvariant()} permission; this request requires {needed.ToString().ToLowerInvariant()} permission.";
                     Assert.True((reported == denied) == (token.May < needed), $"{name} of {token.Name}: {reported}");
                 }
 

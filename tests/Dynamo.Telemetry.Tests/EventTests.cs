@@ -113,7 +113,7 @@ public class EventTests
             watch.On(new Observation.ClockCompared(Node3, TimeSpan.FromSeconds(seconds), isOff) { IsNews = isNews });
         Assert.Equal(
             [
-                (EventNames.ClockOff, "node3's clock is 3600 s behind node1's, more than clocks may differ."),
+                (EventNames.ClockOff, "node3's clock is 3600 s behind node1's, which exceeds the allowed clock skew."),
                 (EventNames.ClockRight, "node3's clock agrees with node1's again."),
             ],
             _events.Select(static s => (s.Name, s.Sentence)));

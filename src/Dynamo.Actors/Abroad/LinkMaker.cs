@@ -69,7 +69,7 @@ internal sealed class LinkMaker : UntypedActor, IWithTimers
             _endpoints.Where(static place => place.LastError.Length > 0).Select(static place => $" {place.Contact}: {place.LastError}."));
         _wiring.Log(
             EventLevel.Warning, EventNames.LinkNotMade, "dynamo.link",
-            $"The link with {_setting.Name} that dynamo.link asks for is not made yet. {obstacle}{errors}", ("linked", _setting.Name));
+            $"The link with {_setting.Name} configured in dynamo.link is not established yet. {obstacle}{errors}", ("linked", _setting.Name));
     }
 
     private sealed record Check : INoSerializationVerificationNeeded;

@@ -234,7 +234,7 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         if (place.Channel == line) place.AwaitingResponseSince = null;
         if (_link is null || line.IsClosed) return;
         var error = snapshot.Founding.ClusterId != _link.ClusterId ? $"The cluster {snapshot.Founding.ClusterName} answers there, and it is not the linked one"
-            : snapshot.FormatLevel < ClusterLink.Level ? "Not all nodes there know links: upgrade them first"
+            : snapshot.FormatLevel < ClusterLink.Level ? "Not all remote nodes support links: upgrade them first"
             : "";
         if (error.Length > 0)
         {

@@ -212,7 +212,7 @@ internal sealed record RemotePage(RemoteListings.Reading Of, Outcome Outcome) : 
 internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Action<IActorRef, ulong, Outcome> respond)
 {
     private static readonly NotReady Unknown = new(
-        "The listing is not known here: the node has started anew, or nobody has read it for "
+        "The listing is not known here: the node has restarted, or the listing has not been read for "
         + $"{ListCoordinator.ReaderPatience.TotalMinutes} minutes.");
 
     private readonly Dictionary<ulong, Reading> _open = [];

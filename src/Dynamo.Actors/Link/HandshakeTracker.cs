@@ -116,7 +116,7 @@ internal sealed class RejectionLog(NodeWiring wiring, string source)
     public void NoteRejectedByPeer(string peer, string reason)
     {
         if (IsNew($"own|{peer}|{reason}"))
-            wiring.Log(EventLevel.Warning, EventNames.NotListenedTo, source, $"{peer} does not listen to this node: {WithPeriod(reason)}", ("peer", peer));
+            wiring.Log(EventLevel.Warning, EventNames.NotListenedTo, source, $"{peer} rejects messages from this node: {WithPeriod(reason)}", ("peer", peer));
     }
 
     /// <summary>Logs that a peer rejects another process that uses this node's name.</summary>
@@ -124,7 +124,7 @@ internal sealed class RejectionLog(NodeWiring wiring, string source)
     {
         if (IsNew($"namesake|{peer}"))
             wiring.Log(EventLevel.Warning, EventNames.InputRefused, source,
-                $"Another process says that it is {wiring.Self}, and {peer} refuses it: stop it, or give it a name of its own.", ("from", wiring.Self));
+                $"Another process claims to be {wiring.Self}, and {peer} refuses it: stop it, or give it a name of its own.", ("from", wiring.Self));
     }
 
     /// <summary>Logs that something other than the expected node is listening at an address.</summary>
@@ -132,7 +132,7 @@ internal sealed class RejectionLog(NodeWiring wiring, string source)
     {
         if (IsNew($"at|{node}|{address}|{reason}"))
             wiring.Log(
-                EventLevel.Warning, EventNames.WrongAddress, source, $"{node} is said to be at {address}, and {WithPeriod(reason)}", ("peer", node), ("address", address));
+                EventLevel.Warning, EventNames.WrongAddress, source, $"{node} is expected at {address}, but {WithPeriod(reason)}", ("peer", node), ("address", address));
     }
 
     private bool IsNew(string rejection) => _logged.Count < MaxRemembered && _logged.Add(rejection);

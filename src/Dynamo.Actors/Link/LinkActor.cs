@@ -280,7 +280,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     {
         _wiring.Log(
             EventLevel.Warning, EventNames.LinkRenewed, "dynamo.link",
-            $"{peer.Node} can be heard but does not hear this node: the link to {peer.Address} is made anew.",
+            $"{peer.Node} is sending messages but not receiving this node's: reconnecting to {peer.Address}.",
             ("peer", peer.Node), ("address", peer.Address));
         Disconnect(peer);
     }
@@ -296,7 +296,7 @@ internal sealed class LinkActor : UntypedActor, IWithTimers
     {
         if (!WireCodec.TryReadFrame(frame, out var from, out var messages, out var error) || from != peer.Node)
         {
-            _rejections.Note("a frame", peer.Address, error.Length > 0 ? error : $"it says it is of {from}");
+            _rejections.Note("a frame", peer.Address, error.Length > 0 ? error : $"it claims to be from {from}");
             return;
         }
 

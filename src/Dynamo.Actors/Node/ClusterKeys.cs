@@ -59,7 +59,7 @@ internal sealed class ClusterKeyFile
     {
         if (_file?.Check() is not { } error) return;
         var keys = _file.Current.Length == 1 ? "the key" : $"the first of the {_file.Current.Length} keys";
-        _wiring.LogRenewed(_file.Path, error, $"This node shows {keys} of {_file.Path} to the others, and takes {(_file.Current.Length == 1 ? "no other" : "all of them")}.");
+        _wiring.LogRenewed(_file.Path, error, $"This node presents {keys} of {_file.Path} to its peers, and accepts {(_file.Current.Length == 1 ? "no other" : "all of them")}.");
         if (error.Length > 0) return;
         _wiring.Keys = new ClusterKeys(_wiring.Founding, _file.Current);
         _wiring.Link.Tell(_wiring.Keys, ActorRefs.NoSender);
@@ -71,7 +71,7 @@ internal sealed class ClusterKeyFile
     {
         if (SecretLines.Keys(content, out error) is not { } keys) return null;
         if (_file is null || _wiring.Keys.SharesOneOf(keys)) return keys;
-        error = "has none of the keys that this node takes; a new one is added as a second line first";
+        error = "has none of the keys that this node accepts; add a new key as a second line first";
         return null;
     }
 }

@@ -39,7 +39,7 @@ internal sealed record NodeIdentity(ulong Identity, ulong Incarnation)
         if (store.Cell(BootstrapEntry) is not { } entry) return;
         var reader = new WireReader(entry.Span);
         if (Founding.Read(ref reader) is not { } stored)
-            throw new DynamoStartException($"The store does not say soundly which cluster it belongs to: {reader.Error}");
+            throw new DynamoStartException($"The cluster identity in the store is corrupt: {reader.Error}");
         if (stored != founding)
             throw new DynamoStartException(
                 $"This node belongs to the cluster {stored.ClusterName} with the id {stored.ClusterId}, and the "

@@ -226,7 +226,7 @@ internal sealed class NodeWiring : IMailboxes
     public void LogRenewed(string file, string fault, string successMessage)
     {
         if (fault.Length == 0) Log(EventLevel.Info, EventNames.SecretTaken, "dynamo.node", successMessage, ("file", file));
-        else Log(EventLevel.Warning, EventNames.SecretRefused, "dynamo.node", $"The node goes on with what {file} held before: it {fault}.", ("file", file));
+        else Log(EventLevel.Warning, EventNames.SecretRefused, "dynamo.node", $"The node keeps using the previous content of {file}: the file {fault}.", ("file", file));
     }
 
     public ImmutableSortedDictionary<string, long> Counters() => Telemetry.Counters();

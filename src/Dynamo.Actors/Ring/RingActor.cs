@@ -88,7 +88,7 @@ internal sealed class RingActor : MachineActor
         var before = _ring.Rejection;
         _ring.OnRejection(rejection, Effects);
         if (_ring.Membership.State.Absence.Length > 0 || (rejection.Length > 0) == (before.Length > 0)) return;
-        if (rejection.Length > 0) Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", $"{rejection} It takes no requests.");
+        if (rejection.Length > 0) Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", $"{rejection} The node rejects requests.");
         else Wiring.Log(EventLevel.Info, EventNames.NotAccepted, "dynamo.ring", $"{Wiring.Self} is accepted, and takes requests again.");
     }
 }

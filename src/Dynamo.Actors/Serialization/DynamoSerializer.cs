@@ -47,7 +47,7 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
         Chunk => new LinkChunk(bytes),
         Hello => new LinkHello(bytes),
         Rejection => new LinkRefusal(bytes),
-        _ => throw new SerializationException($"No message of nodes has the manifest {manifest}."),
+        _ => throw new SerializationException($"No inter-node message has the manifest {manifest}."),
     };
 
     // Frames are never modified, so the underlying array needs no copy.
@@ -57,7 +57,7 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
             : bytes.ToArray();
 
     private static SerializationException UnsupportedType(object o) =>
-        new($"{o.GetType().Name} is no message between nodes.");
+        new($"{o.GetType().Name} is not an inter-node message.");
 }
 
 /// <summary>Akka.Cluster's serializer, restricted to reject remote Leave, Down and router messages.</summary>
@@ -77,5 +77,5 @@ public sealed class AkkaClusterMessages(ExtendedActorSystem system) : ClusterMes
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => Array.IndexOf(RejectedManifests, manifest) < 0
         ? base.FromBinary(bytes, manifest)
-        : throw new SerializationException($"Akka.Cluster's {manifest} is refused from afar.");
+        : throw new SerializationException($"Akka.Cluster's {manifest} is not accepted from a remote sender.");
 }

@@ -247,7 +247,7 @@ internal sealed record Grant(string Name, Right Permission, byte[] Hash)
 
     /// <summary>Returns an error message if the grant lacks the permission, or "".</summary>
     public string Authorize(Right needed) =>
-        needed <= Permission ? "" : $"The token \"{Name}\" may {Word(Permission)}; this needs one that may {Word(needed)}.";
+        needed <= Permission ? "" : $"The token \"{Name}\" has {Word(Permission)} permission; this request requires {Word(needed)} permission.";
 
     private static string Word(Right right) => right.ToString().ToLowerInvariant();
 }
