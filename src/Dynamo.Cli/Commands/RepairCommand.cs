@@ -117,7 +117,7 @@ internal static class RepairCommand
         PairsLeft = repair.Left,
         repair.KeysRepaired,
         repair.Failed,
-        repair.Skipped,
-        Error = repair.Error,
+        LeftOut = repair.Skipped,
+        repair.Error,
     };
 }
