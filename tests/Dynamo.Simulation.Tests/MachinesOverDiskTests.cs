@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>
@@ -96,7 +98,13 @@ public class MachinesOverDiskTests
             if (member.Node != Self) Step(() => node.OnMessage(member.Node, new Ping(1), Now, _effects), node, Now);
         // The node has no stored membership, so it serves requests only after a peer has sent it the state.
         var state = new MembershipState(MembershipHistory.Of(founding), [], WantsReply: false);
-        Step(() => node.OnMessage(founding.Members.First(static m => m.Node != Self).Node, state, Now, _effects), node, Now);
+        var peer = founding.Members.First(static m => m.Node != Self).Node;
+        Step(() => node.OnMessage(peer, state, Now, _effects), node, Now);
+        // It also waits for the bucket properties, which end with the cluster's settings.
+        var settings = ImmutableSortedDictionary.Create<string, PropertyEntry>(StringComparer.Ordinal)
+            .Add(ClusterSettings.Bucket, new PropertyEntry(1, peer, ClusterSettings.Of(PlusInKeys.Blank)));
+        var properties = new GossipState(founding.ClusterId, settings, WantsReply: false);
+        Step(() => node.OnMessage(peer, properties, Now, _effects), node, Now);
         // No owner responds, so both puts end up being coordinated locally at the same instant.
         for (var id = 1; id <= 2; id++)
         {

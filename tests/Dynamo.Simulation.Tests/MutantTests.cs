@@ -10,7 +10,7 @@ public class MutantTests
     private static readonly Dictionary<string, ulong> FirstSeeds = new()
     {
         ["forget-membership"] = 140, ["count-repairs"] = 441, ["fence-in-word-only"] = 19, ["keep-generation"] = 37, ["conceal-emptiness"] = 38,
-        ["conceal-hints"] = 138, ["index-first-owner"] = 9, ["conceal-failures"] = 79, ["drop-rows-early"] = 4, ["lose-commit"] = 15,
+        ["conceal-hints"] = 65, ["index-first-owner"] = 9, ["conceal-failures"] = 79, ["drop-rows-early"] = 4, ["lose-commit"] = 15,
         ["ignore-hint-stamp"] = 10,
     };
 
