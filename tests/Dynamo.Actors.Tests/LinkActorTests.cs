@@ -246,7 +246,7 @@ public sealed class LinkActorTests : NodeTestKit
         });
         Assert.Equal(
             ["node3 at there rejects messages from this node: for a reason.", "node3 at there rejects messages from this node: for another."],
-            received.Where(static line => line.Contains("listen", StringComparison.Ordinal)));
+            received.Where(static line => line.Contains("rejects messages", StringComparison.Ordinal)));
     }
 
     [Fact]
