@@ -98,6 +98,10 @@ public sealed class OperatorTests(MultiHostFixture nodes) : IClassFixture<MultiH
     {
         await nodes.AssertRejected(MultiHostFixture.WrongKeyPort, "its dynamo.cluster.key is another one");
         await nodes.AssertRejected(MultiHostFixture.DuplicateNamePort, "another process has its name");
+        // A duplicate sends a hello only every 30 s, and is not listed for one that arrives while the holder is late.
+        await nodes.Until(
+            nodes.Http, new Uri(nodes.Url(1), "/admin/node"),
+            static (_, body) => body.Contains("another process has its name", StringComparison.Ordinal));
         var status = await nodes.Cluster.RunCli(1, "status");
         Assert.Contains("claims to be node3 and is rejected: it belongs to another cluster", status);
         Assert.Contains("claims to be node2 and is rejected: another process has its name and that address.", status);
