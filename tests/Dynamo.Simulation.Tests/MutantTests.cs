@@ -9,9 +9,9 @@ public class MutantTests
     // search continues with the following ones.
     private static readonly Dictionary<string, ulong> FirstSeeds = new()
     {
-        ["forget-membership"] = 140, ["count-repairs"] = 441, ["fence-in-word-only"] = 19, ["keep-generation"] = 37, ["conceal-emptiness"] = 38,
-        ["conceal-hints"] = 65, ["index-first-owner"] = 9, ["conceal-failures"] = 79, ["drop-rows-early"] = 4, ["lose-commit"] = 15,
-        ["ignore-hint-stamp"] = 10,
+        ["forget-membership"] = 243, ["count-repairs"] = 441, ["fence-in-word-only"] = 19, ["keep-generation"] = 37, ["conceal-emptiness"] = 38,
+        ["conceal-hints"] = 65, ["index-first-owner"] = 201, ["conceal-failures"] = 79, ["drop-rows-early"] = 13, ["lose-commit"] = 15,
+        ["ignore-hint-stamp"] = 38,
     };
 
     public static TheoryData<string> Bugs => [.. PlantedBug.All.Select(static bug => bug.Name)];
