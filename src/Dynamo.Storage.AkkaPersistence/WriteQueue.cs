@@ -16,7 +16,7 @@ internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<W
     /// <summary>True if it needs an event even though it has no changes.</summary>
     public bool ForcesEvent { get; init; }
 
-    /// <summary>What its changes replaced.</summary>
+    /// <summary>The previous state that its changes replaced.</summary>
     public List<MemoryEngine.Undo> Undo { get; init; } = [];
 
     /// <summary>The store's counts after it; null if it has no changes.</summary>

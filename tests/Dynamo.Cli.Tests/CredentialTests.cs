@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>How the command reads tokens from URLs and files, and that it never prints them.</summary>
+/// <summary>Tests that the command reads tokens from URLs and files, and never prints them.</summary>
 public sealed class CredentialTests
 {
     private const string Secret = "s3cret";

@@ -183,7 +183,7 @@ internal sealed class CopyTally(CopyBucket bucket)
     /// <summary>The properties that the target does not support.</summary>
     public IReadOnlyList<string> LeftOut { get; set; } = [];
 
-    /// <summary>Why the bucket is incomplete, apart from individual keys; "" if it is not.</summary>
+    /// <summary>The reason why the bucket is incomplete, apart from individual keys; "" if it is not.</summary>
     public string Error { get; private set; } = "";
 
     /// <summary>Adds an error; "" is ignored.</summary>

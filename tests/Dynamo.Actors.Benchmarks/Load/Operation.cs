@@ -20,6 +20,6 @@ internal sealed class Operation(ulong number)
     /// <summary>Stopwatch time at which it began or, in an open loop, should have begun.</summary>
     public long Began { get; set; }
 
-    /// <summary>What the get of a <see cref="BenchOperation.ReadThenPut"/> returned, for its put.</summary>
+    /// <summary>The result that the get of a <see cref="BenchOperation.ReadThenPut"/> returned, for its put.</summary>
     public ReadOnlyMemory<byte> Context { get; set; }
 }
