@@ -2,7 +2,7 @@ namespace Dynamo.Core;
 
 /// <summary>The replication and conflict settings of a bucket. A request may override the quorums.</summary>
 /// <remarks>A bucket that has not been configured uses <see cref="Standard"/>.</remarks>
-public sealed record BucketProperties
+public sealed partial record BucketProperties
 {
     /// <summary>The largest <see cref="NVal"/>.</summary>
     public const int MaxNVal = 16;
@@ -49,7 +49,7 @@ public sealed record BucketProperties
     public bool LastWriteWins { get; init; }
 
     /// <summary>The time to live of values whose put specifies none, or null (the default) for no expiry.</summary>
-    /// <remarks><see cref="Expiry.Shortest"/> to <see cref="Expiry.Longest"/>. Counters never expire.</remarks>
+    /// <remarks><see cref="Expiry.MinTtl"/> to <see cref="Expiry.MaxTtl"/>. Counters never expire.</remarks>
     public TimeSpan? Ttl { get; init; }
 
     /// <summary>The CRDT kind of all keys in the bucket, or null to allow plain values and any CRDT.</summary>
@@ -70,20 +70,15 @@ public sealed record BucketProperties
         static QuorumSize Plain(QuorumSize size) => size.IsOneKeyword ? QuorumSize.One : size;
     }
 
-    /// <summary>Validates the properties. Returns an error message, or an empty string if they are valid.</summary>
-    public string Check()
+    /// <summary>Returns the first error in the properties, or null if they are valid.</summary>
+    internal DynamoError? Validate()
     {
-        if (NVal is < 1 or > MaxNVal) return $"n_val is {NVal}; it must be 1 to {MaxNVal}.";
-        if (DataType is { } kind && !DataKinds.IsOfBuckets(kind)) return "A bucket's datatype must be one of counter, set, map, hll and gset.";
-        if (DataType is not null && IsLastWriteWins) return DataTypes.NeedsSiblings;
-        if (Ttl is { } ttl && Expiry.Check(ttl) is { Length: > 0 } error) return error;
-        return CheckSize("r", R, 1, NVal) ?? CheckSize("w", W, 1, NVal) ?? CheckSize("pr", PR, 0, NVal)
-            ?? CheckSize("pw", PW, 0, NVal) ?? CheckSize("dw", DW, 0, NVal) ?? CheckSize("rw", RW, 1, NVal) ?? "";
+        if (NVal is < 1 or > MaxNVal) return DynamoError.Invalid($"n_val is {NVal}; it must be 1 to {MaxNVal}.");
+        if (DataType is { } kind && !DataKinds.IsOfBuckets(kind))
+            return DynamoError.Invalid("A bucket's datatype must be one of counter, set, map, hll and gset.");
+        if (DataType is not null && IsLastWriteWins) return DynamoError.Invalid(DataTypes.NeedsSiblings);
+        if (Ttl is { } ttl && Expiry.Validate(ttl) is { } error) return error;
+        return R.Validate("r", 1, NVal) ?? W.Validate("w", 1, NVal) ?? PR.Validate("pr", 0, NVal)
+            ?? PW.Validate("pw", 0, NVal) ?? DW.Validate("dw", 0, NVal) ?? RW.Validate("rw", 1, NVal);
     }
-
-    /// <summary>Returns an error message if a numeric quorum is outside the given range, otherwise null.</summary>
-    public static string? CheckSize(string name, QuorumSize size, int min, int n) =>
-        size.Number is { } number && (number < min || number > n)
-            ? $"{name} is {number}; it must be {min} to {n}, the bucket's n_val, or one of quorum, all, one, default."
-            : null;
 }

@@ -248,7 +248,6 @@ public sealed class Coordinator : INodeMachine
         effects.Send(_self, new RequestsEnded(_awaitedStamp));
     }
 
-
     /// <summary>The limit for a host that admits client requests before they reach the coordinator's mailbox.</summary>
     /// <remarks>Requests admitted under this limit are not checked against it again.</remarks>
     public int DoorLimit => HasCapacity ? Admission.Limit : 0;
@@ -346,7 +345,7 @@ public sealed class Coordinator : INodeMachine
         if (request is not PutRequest { Value: { } value }) return null;
         if (value.Body.Length > _settings.MaxValueBytes)
             return new TooLarge($"The value has {value.Body.Length} bytes; at most {_settings.MaxValueBytes} are allowed.");
-        return value.Check() is { Length: > 0 } error ? new BadRequest(error) : null;
+        return value.Validate() is { } error ? new BadRequest(error.Message) : null;
     }
 
     private static TimeSpan? TimeoutOf(ClientRequest request) => request switch
@@ -395,7 +394,6 @@ public sealed class Coordinator : INodeMachine
     private static TimeSpan EnsurePositive(TimeSpan remaining) =>
         remaining > TimeSpan.Zero ? remaining : TimeSpan.FromMilliseconds(1);
 
-
     /// <summary>Requests the next page of a listing. Does nothing if the listing has ended.</summary>
     public void ReadOn(RequestId listing, Instant now, Effects effects)
     {
@@ -412,7 +410,6 @@ public sealed class Coordinator : INodeMachine
         Respond(list, new Listing(null, [], Last: true), now, effects);
         Advance(list, now, effects);
     }
-
 
     /// <summary>Returns a one-line description of each request in flight.</summary>
     public IEnumerable<string> Describe() =>

@@ -121,7 +121,7 @@ internal sealed class ListPlan
 
     private (int N, int R) QuorumOf(BucketProperties properties)
     {
-        var quorum = ReadQuorum.Resolve(properties, GetOptions.None, _view.Ring.Nodes.Length, out _);
+        var quorum = ReadQuorum.Resolve(properties, GetOptions.None, _view.Ring.Nodes.Length);
         return (quorum.N, quorum.R);
     }
 }

@@ -1,4 +1,8 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
+using System.Runtime.Serialization;
+using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Dynamo.Core;
 
@@ -13,7 +17,19 @@ public abstract record Outcome
     public virtual bool IsSuccess => false;
 
     /// <summary>A human-readable message that describes the outcome. Branch on the type, not on this text.</summary>
+    [JsonIgnore, IgnoreDataMember]
+    public string Message => Sentence;
+
+    /// <summary>The same text as <see cref="Message"/>, under the name that JSON and <c>ToString</c> use.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public abstract string Sentence { get; }
+
+    /// <summary>Prints the members for <c>ToString</c>, with the message only once.</summary>
+    protected virtual bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append("IsSuccess = ").Append(IsSuccess).Append(", Sentence = ").Append(Sentence);
+        return true;
+    }
 }
 
 /// <summary>The result of a get that found at least one value.</summary>

@@ -51,11 +51,11 @@ public sealed class OwnerReader
         if (refusal is not null) return null;
 
         var bucket = view.PropertiesOf(request.Key.Bucket);
-        var quorum = ReadQuorum.Resolve(bucket, request.Options, view.Ring.Nodes.Length, out var error);
+        var quorum = ReadQuorum.Resolve(bucket, request.Options, view.Ring.Nodes.Length);
         var partition = view.Ring.PartitionOf(request.Key);
         Span<int> owners = stackalloc int[quorum.N];
         owners = owners[..view.Ring.PreferenceList(partition, owners)];
-        if (error.Length > 0) refusal = new BadRequest(error);
+        if (ReadQuorum.Validate(bucket, request.Options) is { } error) refusal = new BadRequest(error.Message);
         else if (!owners.Contains(view.SelfIndex)) refusal = new Unavailable(QuorumKind.R, quorum.R, 0);
         return refusal is null ? new OwnerReader(request, quorum, bucket.IsLastWriteWins, view.Self, partition, deadline) : null;
     }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Dynamo.Core;
 
 /// <summary>The quorum of one get, resolved from its options and its bucket's properties.</summary>
@@ -8,13 +6,15 @@ namespace Dynamo.Core;
 /// <param name="PR">The number of owners that must respond.</param>
 /// <param name="NotFoundOk">Whether an owner's "not found" response counts towards R.</param>
 /// <param name="BasicQuorum">Whether a majority of "not found" responses always ends the get.</param>
-public readonly record struct ReadQuorum(int N, int R, int PR, bool NotFoundOk, bool BasicQuorum)
+public readonly partial record struct ReadQuorum(int N, int R, int PR, bool NotFoundOk, bool BasicQuorum)
 {
-    /// <summary>Resolves a get's quorum. <paramref name="error"/> is empty unless an option is out of range.</summary>
-    public static ReadQuorum Resolve(BucketProperties bucket, GetOptions options, int nodes, out string error)
+    /// <summary>Returns an error if a get's quorum option is out of range for the bucket, otherwise null.</summary>
+    internal static DynamoError? Validate(BucketProperties bucket, GetOptions options) =>
+        options.R.Validate("r", 1, bucket.NVal) ?? options.PR.Validate("pr", 0, bucket.NVal);
+
+    /// <summary>Resolves a get's quorum for a cluster of <paramref name="nodes"/> nodes.</summary>
+    internal static ReadQuorum Resolve(BucketProperties bucket, GetOptions options, int nodes)
     {
-        error = BucketProperties.CheckSize("r", options.R, 1, bucket.NVal)
-            ?? BucketProperties.CheckSize("pr", options.PR, 0, bucket.NVal) ?? "";
         var n = Math.Min(bucket.NVal, nodes);
         return new ReadQuorum(
             n,
@@ -30,107 +30,21 @@ public readonly record struct ReadQuorum(int N, int R, int PR, bool NotFoundOk, 
 /// <param name="W">The number of replicas, including fallbacks, that must acknowledge.</param>
 /// <param name="PW">The number of owners that must acknowledge.</param>
 /// <param name="DW">The number of replicas that must sync the write to disk, at most <paramref name="W"/>.</param>
-public readonly record struct WriteQuorum(int N, int W, int PW, int DW)
+public readonly partial record struct WriteQuorum(int N, int W, int PW, int DW)
 {
-    /// <summary>Resolves a put's quorum. <paramref name="error"/> is empty unless an option is out of range.</summary>
-    public static WriteQuorum Resolve(BucketProperties bucket, PutOptions options, int nodes, out string error)
+    /// <summary>Returns an error if a write's quorum option is out of range for the bucket, otherwise null.</summary>
+    internal static DynamoError? Validate(BucketProperties bucket, PutOptions options) =>
+        options.W.Validate("w", 1, bucket.NVal) ?? options.PW.Validate("pw", 0, bucket.NVal)
+        ?? options.DW.Validate("dw", 0, bucket.NVal);
+
+    /// <summary>Resolves a write's quorum for a cluster of <paramref name="nodes"/> nodes.</summary>
+    internal static WriteQuorum Resolve(BucketProperties bucket, PutOptions options, int nodes)
     {
-        error = BucketProperties.CheckSize("w", options.W, 1, bucket.NVal)
-            ?? BucketProperties.CheckSize("pw", options.PW, 0, bucket.NVal)
-            ?? BucketProperties.CheckSize("dw", options.DW, 0, bucket.NVal) ?? "";
         var n = Math.Min(bucket.NVal, nodes);
         var w = options.W.Or(bucket.W).Or(BucketProperties.Standard.W).Resolve(n);
         var dw = options.DW.Or(bucket.DW).Or(BucketProperties.Standard.DW).Resolve(n);
         return new WriteQuorum(n, w, options.PW.Or(bucket.PW).Or(BucketProperties.Standard.PW).Resolve(n), Math.Min(dw, w));
     }
-}
-
-/// <summary>The number of replicas that a request waits for: a count, or a keyword that depends on N.</summary>
-/// <remarks>The <c>default</c> value is <see cref="Default"/>, which defers to the bucket's properties.</remarks>
-public readonly record struct QuorumSize
-{
-    private const int OneKeywordCode = -3;
-    private readonly int _code;
-
-    private QuorumSize(int code) => _code = code;
-
-    /// <summary>No override: a request uses the bucket's property, and a bucket uses the built-in default.</summary>
-    public static readonly QuorumSize Default;
-
-    /// <summary>A majority of N: N/2 + 1.</summary>
-    public static readonly QuorumSize Quorum = new(-1);
-
-    /// <summary>All N replicas.</summary>
-    public static readonly QuorumSize All = new(-2);
-
-    /// <summary>One replica.</summary>
-    public static readonly QuorumSize One = Of(1);
-
-    /// <summary>The keyword "one". It equals <see cref="One"/>, but is printed as the user wrote it.</summary>
-    internal static readonly QuorumSize OneKeyword = new(OneKeywordCode);
-
-    /// <summary>No replicas, which disables the requirement. Valid for PR, PW and DW.</summary>
-    public static readonly QuorumSize Zero = Of(0);
-
-    /// <summary>Whether this is <see cref="Default"/>.</summary>
-    public bool IsDefault => _code == 0;
-
-    /// <summary>The fixed number of replicas, or null for the default, a majority or all.</summary>
-    public int? Number => _code > 0 ? _code - 1 : IsOneKeyword ? 1 : null;
-
-    /// <summary>Whether this is the keyword "one" rather than the number 1.</summary>
-    internal bool IsOneKeyword => _code == OneKeywordCode;
-
-    /// <summary>The largest count that <see cref="Of"/> accepts.</summary>
-    public const int MaxNumber = 255;
-
-    /// <summary>Returns a fixed number of replicas.</summary>
-    /// <exception cref="ArgumentOutOfRangeException"><paramref name="count"/> is not 0 to 255.</exception>
-    public static QuorumSize Of(int count)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegative(count);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MaxNumber);
-        return new QuorumSize(count + 1);
-    }
-
-    /// <summary>Returns this size, or <paramref name="other"/> if this is <see cref="Default"/>.</summary>
-    public QuorumSize Or(QuorumSize other) => IsDefault ? other : this;
-
-    /// <summary>Returns the count for <paramref name="n"/> replicas. <see cref="Default"/> gives a majority.</summary>
-    public int Resolve(int n) => _code switch
-    {
-        0 or -1 => n / 2 + 1,
-        -2 => n,
-        OneKeywordCode => 1,
-        _ => _code - 1,
-    };
-
-    /// <summary>Attempts to parse "quorum", "all", "one" or "default" (ignoring case), or 0 to 255.</summary>
-    public static bool TryParse(string? text, out QuorumSize size)
-    {
-        text = text?.ToLowerInvariant();
-        size = text switch { "quorum" => Quorum, "all" => All, "one" => OneKeyword, _ => Default };
-        if (!size.IsDefault || text == "default") return true;
-        if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)) return false;
-        size = Of(number);
-        return true;
-    }
-
-    /// <summary>Returns whether two sizes are equal. The keyword "one" equals the number 1.</summary>
-    public bool Equals(QuorumSize other) => _code == other._code || (Number == 1 && other.Number == 1);
-
-    /// <inheritdoc/>
-    public override int GetHashCode() => IsOneKeyword ? One._code : _code;
-
-    /// <summary>Returns the keyword or number, in the form that <see cref="TryParse"/> accepts.</summary>
-    public override string ToString() => _code switch
-    {
-        0 => "default",
-        -1 => "quorum",
-        -2 => "all",
-        OneKeywordCode => "one",
-        _ => (_code - 1).ToString(CultureInfo.InvariantCulture),
-    };
 }
 
 /// <summary>The progress of a request towards a quorum.</summary>

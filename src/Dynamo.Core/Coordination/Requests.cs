@@ -36,8 +36,9 @@ public sealed record PutRequest(Key Key, ReadOnlyMemory<byte> Context, Value? Va
 /// <param name="Context">The causal context from a read, or empty to apply removes to the current contents.</param>
 /// <param name="Update">The changes.</param>
 /// <param name="Options">Overrides of the bucket's properties.</param>
-/// <param name="DecodeError">The error message if the update could not be decoded, otherwise empty.</param>
-internal sealed record UpdateRequest(Key Key, ReadOnlyMemory<byte> Context, DataUpdate Update, PutOptions Options, string DecodeError) : ClientRequest
+/// <param name="DecodeError">The error if the update could not be decoded, otherwise null.</param>
+internal sealed record UpdateRequest(
+    Key Key, ReadOnlyMemory<byte> Context, DataUpdate Update, PutOptions Options, DynamoError? DecodeError) : ClientRequest
 {
     /// <summary>Decodes a request that carries a CRDT update, and returns any other request unchanged.</summary>
     public static ClientRequest Read(ClientRequest request) => request switch
@@ -165,7 +166,7 @@ public sealed record PutOptions
     public bool ReturnBody { get; init; }
 
     /// <summary>The value's time to live, or null for the bucket's <see cref="BucketProperties.Ttl"/>.</summary>
-    /// <remarks><see cref="Expiry.Shortest"/> to <see cref="Expiry.Longest"/>. Only for puts of a value.</remarks>
+    /// <remarks><see cref="Expiry.MinTtl"/> to <see cref="Expiry.MaxTtl"/>. Only for puts of a value.</remarks>
     public TimeSpan? Ttl { get; init; }
 
     /// <summary>Returns these options with W raised, if necessary, so that enough distinct nodes acknowledge.</summary>

@@ -23,7 +23,7 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
 
     private static Outcome? Reject(Key key, DataRows rows, BucketProperties bucket, ClusterView view)
     {
-        if (DataTypes.UnsupportedReason(view.Rings) is { } reason) return new NotReady(reason);
+        if (DataTypes.CheckSupported(view.Rings) is { } error) return new NotReady(error.Message);
         if (bucket.IsLastWriteWins) return new BadRequest(DataTypes.NeedsSiblings);
         foreach (var (path, _) in rows.Items)
         {
@@ -39,11 +39,12 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
     {
         foreach (var sibling in record.Siblings)
         {
-            if (sibling.ExpiresAt != 0 && Expiry.UnsupportedReason(view.Rings) is { } reason) return new NotReady(reason);
+            if (sibling.ExpiresAt != 0 && Expiry.CheckSupported(view.Rings) is { } unsupported)
+                return new NotReady(unsupported.Message);
             if (sibling.Value is not { } value) continue;
             if (value.Body.Length > settings.MaxValueBytes)
                 return new TooLarge($"The value has {value.Body.Length} bytes; at most {settings.MaxValueBytes} are allowed.");
-            if (value.Check() is { Length: > 0 } error) return new BadRequest(error);
+            if (value.Validate() is { } error) return new BadRequest(error.Message);
             if (bucket.IsLastWriteWins && CounterEntry.TryRead(value, out _)) return new BadRequest(IncrementRequest.NeedsSiblings);
         }
 

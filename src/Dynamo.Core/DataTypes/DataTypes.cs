@@ -27,19 +27,24 @@ public static class DataTypes
         _ => null,
     };
 
-    /// <summary>Returns an error message if some member is too old to support CRDTs, otherwise null.</summary>
-    internal static string? UnsupportedReason(RingState? rings) => rings is null or { FormatLevel: >= Level } ? null
-        : $"Data types cannot be used until every member runs a version that supports them{rings.PendingUpgradeSuffix}";
+    /// <summary>Returns an error if some member is too old to support CRDTs, otherwise null.</summary>
+    internal static DynamoError? CheckSupported(RingState? rings) => rings is null or { FormatLevel: >= Level }
+        ? null
+        : new DynamoError(
+            ErrorCode.UpgradeRequired,
+            $"Data types cannot be used until every member runs a version that supports them{rings.PendingUpgradeSuffix}");
+
+    internal static string? UnsupportedReason(RingState? rings) => CheckSupported(rings)?.Message;
 
     private static NotReady? Reject(Key key, ClusterView view) =>
-        key.IsData && UnsupportedReason(view.Rings) is { } reason ? new NotReady(reason) : null;
+        key.IsData && CheckSupported(view.Rings) is { } error ? new NotReady(error.Message) : null;
 
     private static Outcome? Reject(UpdateRequest request, ClusterView view, NodeSettings settings)
     {
         var (bucket, update) = (view.PropertiesOf(request.Key.Bucket), request.Update);
         if (request.Options.Ttl is not null) return new BadRequest("A data type cannot have a time to live.");
         if (bucket.IsLastWriteWins) return new BadRequest(NeedsSiblings);
-        if (request.DecodeError.Length > 0) return new BadRequest(request.DecodeError);
+        if (request.DecodeError is { } error) return new BadRequest(error.Message);
         if (update.Bytes > settings.MaxValueBytes)
             return new TooLarge($"The update has {update.Bytes} bytes; at most {settings.MaxValueBytes} are allowed.");
         var longest = request.Key.Row([]).Name.Length

@@ -1,20 +1,18 @@
 using System.Collections.Immutable;
-using System.Text;
-using System.Text.RegularExpressions;
 
 namespace Dynamo.Core;
 
 /// <summary>A secondary index query for one page of <see cref="Matches"/>.</summary>
 /// <remarks>Paging is stateless: set <see cref="IndexRange.After"/> to the last match and query any node.</remarks>
 /// <param name="Range">The range of terms.</param>
-/// <param name="Limit">The maximum number of matches, 1 to <see cref="MostOnPage"/>.</param>
-public sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
+/// <param name="Limit">The maximum number of matches, 1 to <see cref="MaxPageSize"/>.</param>
+public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRequest
 {
     /// <summary>The protocol level (<see cref="FormatLevel"/>) that index queries require.</summary>
     internal const int Level = 4;
 
     /// <summary>The maximum page size.</summary>
-    public const int MostOnPage = 1000;
+    public const int MaxPageSize = 1000;
 
     /// <summary>The maximum length of a term or regular expression, in bytes.</summary>
     internal const int MaxTermBytes = Value.MaxMetadataBytes;
@@ -29,21 +27,25 @@ public sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
     internal static Outcome? Reject(ClientRequest request, RingState? rings) => request switch
     {
         not FindRequest => null,
-        FindRequest find when find.Check() is { Length: > 0 } error => new BadRequest(error),
+        FindRequest find when find.Validate() is { } error => new BadRequest(error.Message),
         _ when rings is not null and { FormatLevel: < Level } =>
             new NotReady(
                 $"Indexes cannot be queried until every member runs a version that supports them{rings.PendingUpgradeSuffix}"),
         _ => null,
     };
 
-    private string Check() =>
-        IndexField.Check(Range.Field) is { Length: > 0 } error ? error
-        : Key.CheckBucket(Range.Bucket) is { Length: > 0 } bucket && !TypedBucket.IsTyped(Range.Bucket) ? bucket
-        : Limit is < 1 or > MostOnPage ? $"The page size must be 1 to {MostOnPage}."
-        : Range.From.Length > MaxTermBytes || Range.To.Length > MaxTermBytes ? $"A term must not exceed {MaxTermBytes} bytes."
-        : Pattern.Length == 0 ? ""
-        : IndexField.IsOfNumbers(Range.Field) ? "A regular expression cannot be used with an integer field."
-        : TermPattern.TryRead(Pattern, out _);
+    private DynamoError? Validate()
+    {
+        if (IndexField.Validate(Range.Field) is { } error) return error;
+        if (Key.CheckBucket(Range.Bucket) is { Length: > 0 } bucket && !TypedBucket.IsTyped(Range.Bucket)) return DynamoError.Invalid(bucket);
+        if (Limit is < 1 or > MaxPageSize) return DynamoError.Invalid($"The page size must be 1 to {MaxPageSize}.");
+        if (Range.From.Length > MaxTermBytes || Range.To.Length > MaxTermBytes)
+            return new DynamoError(ErrorCode.LimitExceeded, $"A term must not exceed {MaxTermBytes} bytes.");
+        if (Pattern.Length == 0) return null;
+        return IndexField.IsInteger(Range.Field)
+            ? DynamoError.Invalid("A regular expression cannot be used with an integer field.")
+            : TermPattern.Compile(Pattern, out _);
+    }
 }
 
 /// <summary>One page of results of a secondary index query, sorted by term and then by key.</summary>
@@ -62,63 +64,4 @@ public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Out
 
     /// <inheritdoc/>
     public override int GetHashCode() => Places.Length;
-}
-
-/// <summary>A regular expression filter for index terms. As in Riak, it matches bytes, not characters.</summary>
-/// <remarks>
-/// The syntax is .NET's, plus POSIX character classes. Constructs that need backtracking (lookaround, backreferences,
-/// atomic groups) are rejected. Large or nested repetitions can still take minutes, hence <see cref="MatchTimeout"/>.
-/// </remarks>
-internal static class TermPattern
-{
-    /// <summary>The timeout per term. Normal patterns take microseconds, far below it even on a busy host.</summary>
-    public static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(250);
-
-    private static readonly (string Name, string Characters)[] Classes =
-    [
-        ("[:alpha:]", "a-zA-Z"), ("[:digit:]", "0-9"), ("[:alnum:]", "a-zA-Z0-9"), ("[:upper:]", "A-Z"), ("[:lower:]", "a-z"),
-        ("[:space:]", @"\s"), ("[:punct:]", @"!-/:-@\[-`{-~"), ("[:xdigit:]", "0-9a-fA-F"), ("[:word:]", @"\w"),
-    ];
-
-    /// <summary>Compiles a pattern. Returns an error message, or an empty string on success.</summary>
-    public static string TryRead(string pattern, out Regex regex)
-    {
-        regex = null!;
-        if (Encoding.UTF8.GetByteCount(pattern) > FindRequest.MaxTermBytes) return $"A regular expression must not exceed {FindRequest.MaxTermBytes} bytes.";
-        foreach (var (name, characters) in Classes) pattern = pattern.Replace(name, characters, StringComparison.Ordinal);
-        try
-        {
-            var bytes = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(pattern));
-            regex = new Regex(bytes, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
-            return "";
-        }
-        catch (ArgumentException error)
-        {
-            return $"The regular expression '{pattern}' is invalid: {error.Message}";
-        }
-        catch (NotSupportedException)
-        {
-            return $"The regular expression '{pattern}' is not supported. Remove lookaround, backreferences, "
-                + "atomic groups and very large repetition counts.";
-        }
-    }
-
-    /// <summary>Returns whether a term matches, or null on a timeout.</summary>
-    public static bool? IsMatch(Regex pattern, ReadOnlySpan<byte> term)
-    {
-        var text = Encoding.Latin1.GetString(term);
-        // Retry once, since a process pause can also cause a timeout.
-        for (var attempt = 0; attempt < 2; attempt++)
-        {
-            try
-            {
-                return pattern.IsMatch(text);
-            }
-            catch (RegexMatchTimeoutException)
-            {
-            }
-        }
-
-        return null;
-    }
 }

@@ -17,7 +17,7 @@ namespace Dynamo.Core;
 /// </code>
 /// Encoded integers sort in numeric order, so an index can compare all terms as bytes.
 /// </remarks>
-public static class IndexField
+public static partial class IndexField
 {
     /// <summary>The built-in field whose term is the key's name.</summary>
     public const string Keys = "$key";
@@ -26,7 +26,7 @@ public static class IndexField
     public const string Bucket = "$bucket";
 
     /// <summary>The name suffixes of string fields (<c>_bin</c>) and integer fields (<c>_int</c>).</summary>
-    public const string OfTexts = "_bin", OfNumbers = "_int";
+    public const string StringSuffix = "_bin", IntegerSuffix = "_int";
 
     /// <summary>The maximum length of an integer term. Each digit takes a byte of the value's metadata.</summary>
     internal const int MaxDigits = 1000;
@@ -34,15 +34,17 @@ public static class IndexField
     private const int LengthPrefixBytes = 2, Zero = 0x8000;
 
     /// <summary>Returns whether a field holds integers.</summary>
-    public static bool IsOfNumbers(string field) => field.EndsWith(OfNumbers, StringComparison.Ordinal);
+    public static bool IsInteger(string field) => field.EndsWith(IntegerSuffix, StringComparison.Ordinal);
 
     /// <summary>Returns whether a field is built in: <c>$key</c> or <c>$bucket</c>.</summary>
-    public static bool IsOfAll(string field) => field is Keys or Bucket;
+    public static bool IsBuiltIn(string field) => field is Keys or Bucket;
 
-    /// <summary>Validates a lowercase field name. Returns an error message, or an empty string if valid.</summary>
-    public static string Check(string field) =>
-        IsOfAll(field) || IsOfNumbers(field) || field.EndsWith(OfTexts, StringComparison.Ordinal) ? ""
-            : $"'{field}' is not a valid index field: the name must end in _bin (strings) or _int (integers).";
+    /// <summary>Returns an error if a lowercase field name is invalid, otherwise null.</summary>
+    internal static DynamoError? Validate(string field) =>
+        IsBuiltIn(field) || IsInteger(field) || field.EndsWith(StringSuffix, StringComparison.Ordinal)
+            ? null
+            : DynamoError.Invalid(
+                $"'{field}' is not a valid index field: the name must end in _bin (strings) or _int (integers).");
 
     /// <summary>Attempts to encode a term. Returns false if an integer field is given an invalid integer.</summary>
     /// <param name="field">The field.</param>
@@ -50,7 +52,7 @@ public static class IndexField
     /// <param name="term">The encoded term.</param>
     public static bool TryRead(string field, ReadOnlySpan<byte> written, out byte[] term)
     {
-        if (!IsOfNumbers(field))
+        if (!IsInteger(field))
         {
             term = written.ToArray();
             return true;
@@ -71,7 +73,7 @@ public static class IndexField
         : $"Could not parse field '{field}', value '{written}'.";
 
     /// <summary>Decodes a term to UTF-8 text.</summary>
-    public static byte[] Write(string field, ReadOnlySpan<byte> term) => IsOfNumbers(field)
+    public static byte[] Write(string field, ReadOnlySpan<byte> term) => IsInteger(field)
         ? Encoding.ASCII.GetBytes(NumberOf(term).ToString(CultureInfo.InvariantCulture)) : term.ToArray();
 
     /// <summary>Encodes an integer as a term.</summary>

@@ -15,7 +15,7 @@ internal static class IndexReader
         try
         {
             var isUnfilled = Membership.IsUnfilled(store);
-            var unindexedKeys = IndexField.IsOfAll(page.Range.Field) ? 0 : store.KeysToIndex;
+            var unindexedKeys = IndexField.IsBuiltIn(page.Range.Field) ? 0 : store.KeysToIndex;
             return (unindexedKeys > 0 ? new IndexPageReply(page.Id, [], null, unindexedKeys, Failed: false) : Read(store, page))
                 with
             { IsUnfilled = isUnfilled };
@@ -54,12 +54,13 @@ internal static class IndexReader
     private static IndexPageReply Read(INodeStore store, IndexPage page)
     {
         Regex? pattern = null;
-        if (page.Pattern.Length > 0 && TermPattern.TryRead(page.Pattern, out pattern).Length > 0) return new IndexPageReply(page.Id, [], null, 0, Failed: true);
+        if (page.Pattern.Length > 0 && TermPattern.Compile(page.Pattern, out pattern) is not null)
+            return new IndexPageReply(page.Id, [], null, 0, Failed: true);
         var isRequested = new bool[page.Partitions.IsEmpty ? 0 : page.Partitions.Max(static partition => partition.Index) + 1];
         foreach (var partition in page.Partitions) isRequested[partition.Index] = true;
         var rows = ImmutableArray.CreateBuilder<IndexRow>();
         var (scanned, bytes, after) = (0, 0, page.Range.After);
-        var all = IndexField.IsOfAll(page.Range.Field) ? KeyIndex.RowsOf(store, page) : RowsOf(store, page.Range);
+        var all = IndexField.IsBuiltIn(page.Range.Field) ? KeyIndex.RowsOf(store, page) : RowsOf(store, page.Range);
         foreach (var row in all)
         {
             if (rows.Count >= page.Limit || bytes >= MaxPageBytes || scanned >= MaxRowsScanned)

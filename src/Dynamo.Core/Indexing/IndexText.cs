@@ -31,16 +31,17 @@ internal static class IndexText
         term.Length > 0 && !term.Contains(Separator, StringComparison.Ordinal) && term.AsSpan().Trim().Length == term.Length
         && !term.Any(char.IsControl) && term[^1] != ',';
 
-    /// <summary>Replaces a field's terms in metadata. Returns an error message, or an empty string.</summary>
+    /// <summary>Replaces a field's terms in metadata. Returns the error, or null on success.</summary>
     /// <remarks>The field name is case-insensitive. Terms are unencoded; passing none removes the field.</remarks>
-    public static string Write(IDictionary<string, string> metadata, string field, IEnumerable<byte[]> terms)
+    public static DynamoError? SetTerms(IDictionary<string, string> metadata, string field, IEnumerable<byte[]> terms)
     {
         field = field.ToLowerInvariant();
-        if (IndexField.Check(field) is { Length: > 0 } error) return error;
+        if (IndexField.Validate(field) is { } error) return error;
         var all = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
         foreach (var written in terms)
         {
-            if (!IndexField.TryRead(field, written, out var term)) return IndexField.InvalidIntegerMessage(field, Encoding.UTF8.GetString(written));
+            if (!IndexField.TryRead(field, written, out var term))
+                return DynamoError.Invalid(IndexField.InvalidIntegerMessage(field, Encoding.UTF8.GetString(written)));
             all.Add(term);
         }
 
@@ -56,8 +57,11 @@ internal static class IndexText
         metadata.Remove(Exact + field);
         if (plain.Count > 0) metadata[Plain + field] = string.Join(Separator, plain);
         if (exact.Count > 0) metadata[Exact + field] = WriteExact(exact);
-        return "";
+        return null;
     }
+
+    public static string Write(IDictionary<string, string> metadata, string field, IEnumerable<byte[]> terms) =>
+        SetTerms(metadata, field, terms)?.Message ?? "";
 
     private static string? TryDecodeUtf8(byte[] utf8)
     {
@@ -144,7 +148,7 @@ internal static class IndexText
         if (textOf(Latin)?.Split('\n').Contains(Plain + field) == true) return ContainsTerm(TermsOf(Plain + field, text, isLatin: true, out _), field, term);
         var canonical = IndexField.Write(field, term);
         if (!ContainsTerm([canonical], field, term) || !System.Text.Unicode.Utf8.IsValid(canonical)) return false;
-        var (wanted, isInteger) = (Encoding.UTF8.GetString(canonical), IndexField.IsOfNumbers(field));
+        var (wanted, isInteger) = (Encoding.UTF8.GetString(canonical), IndexField.IsInteger(field));
         foreach (var range in text.AsSpan().Split(Separator))
         {
             var written = text.AsSpan(range);

@@ -134,7 +134,7 @@ public sealed partial class Replica
         { Ttl = ask.Ttl };
         if (ask.Update is null) IssueVersion(from, ask, write, owner, now, effects);
         else if (DataUpdate.Read(ask.Update, out var error) is { } update) IssueRowVersions(from, write, update, owner, now, effects);
-        else effects.Send(from, Reject(ask, WriteRefusal.TooLarge, error));
+        else effects.Send(from, Reject(ask, WriteRefusal.TooLarge, error!.Message));
     }
 
     private void IssueVersion(NodeId from, VersionAsk ask, CoordinateWrite write, NodeId owner, Instant now, Effects effects)

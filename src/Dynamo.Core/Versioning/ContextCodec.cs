@@ -109,17 +109,24 @@ public sealed class ContextCodec
     /// <summary>Attempts to decode an untrusted token. On failure, <paramref name="error"/> has the message.</summary>
     public bool TryDecode(Key key, ReadOnlySpan<byte> token, out CausalContext context, out string error)
     {
+        var failure = Decode(key, token, out context);
+        error = failure?.Message ?? "";
+        return failure is null;
+    }
+
+    /// <summary>Decodes an untrusted token. Returns the error, or null on success.</summary>
+    internal DynamoError? Decode(Key key, ReadOnlySpan<byte> token, out CausalContext context)
+    {
         context = CausalContext.Empty;
-        if (!TryValidate(key, token, [VersionWithHmac, Version], MaxTokenBytes, out error)) return false;
+        if (Validate(key, token, [VersionWithHmac, Version], MaxTokenBytes) is { } error) return error;
         var reader = new WireReader(token[HeaderBytes..]);
         var fastest = reader.Node();
         var timestamp = reader.Signed();
         var vector = RecordCodec.ReadVector(ref reader);
         reader.End();
-        error = reader.Error ?? "";
-        if (reader.Failed) return false;
+        if (reader.Error is { } malformed) return new DynamoError(ErrorCode.Corrupt, malformed);
         context = new CausalContext(vector, fastest, timestamp);
-        return true;
+        return null;
     }
 
     /// <summary>Returns whether two valid tokens for one key cover the same versions.</summary>
@@ -153,16 +160,21 @@ public sealed class ContextCodec
         }
     }
 
-    private bool TryValidate(Key key, ReadOnlySpan<byte> token, ReadOnlySpan<byte> versions, int maxBytes, out string error)
+    // Checks a token's length, format version and checksum.
+    private DynamoError? Validate(Key key, ReadOnlySpan<byte> token, ReadOnlySpan<byte> versions, int maxBytes)
     {
-        if (token.Length <= HeaderBytes) error = "The context is truncated.";
-        else if (token.Length > maxBytes) error = $"The context has more than {maxBytes} bytes.";
-        else if (!versions.Contains(token[0]) && IsRiakContext(token)) error = RiakContextMessage;
-        else if (!versions.Contains(token[0]))
-            error = $"The context has format version {token[0]}; this node reads versions {string.Join(" and ", versions.ToArray())} here.";
-        else if (HasValidChecksum(key, token)) error = "";
-        else error = "The context is damaged, or was made for another bucket, key or cluster.";
-        return error.Length == 0;
+        if (token.Length <= HeaderBytes) return new(ErrorCode.Corrupt, "The context is truncated.");
+        if (token.Length > maxBytes) return new(ErrorCode.LimitExceeded, $"The context has more than {maxBytes} bytes.");
+        if (!versions.Contains(token[0]))
+        {
+            return new(ErrorCode.Unsupported, IsRiakContext(token)
+                ? RiakContextMessage
+                : $"The context has format version {token[0]}; this node reads versions {string.Join(" and ", versions.ToArray())} here.");
+        }
+
+        return HasValidChecksum(key, token)
+            ? null
+            : new(ErrorCode.Corrupt, "The context is damaged, or was made for another bucket, key or cluster.");
     }
 
     private bool HasValidChecksum(Key key, ReadOnlySpan<byte> token)
@@ -196,14 +208,15 @@ public sealed class ContextCodec
     /// <summary>Encodes the context of a CRDT's rows.</summary>
     internal byte[] Encode(Key key, DataRows rows) => Seal(DataTypeVersion, key.Row([]), DataContext.Write(rows));
 
-    /// <summary>Decodes an untrusted CRDT token. Returns null and an error message if it is invalid.</summary>
-    internal DataContext? ReadData(Key key, ReadOnlySpan<byte> token, out string error)
+    /// <summary>Decodes an untrusted CRDT token. Returns null and an error if it is invalid.</summary>
+    internal DataContext? ReadData(Key key, ReadOnlySpan<byte> token, out DynamoError? error)
     {
-        if (!TryValidate(key.Row([]), token, [DataTypeVersion], DataContext.MaxTokenBytes, out error)) return null;
+        error = Validate(key.Row([]), token, [DataTypeVersion], DataContext.MaxTokenBytes);
+        if (error is not null) return null;
         var reader = new WireReader(token[HeaderBytes..]);
         var context = DataContext.Read(ref reader);
         reader.End();
-        error = reader.Error ?? "";
+        if (reader.Error is { } malformed) error = new DynamoError(ErrorCode.Corrupt, malformed);
         return reader.Failed ? null : context;
     }
 }

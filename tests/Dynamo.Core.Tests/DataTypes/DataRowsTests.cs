@@ -62,11 +62,11 @@ public class DataRowsTests
             var update = AnyData.Update(random);
             var value = update.ToValue();
             Assert.Equal(update.Changes.Select(Text), DataUpdate.Read(value, out var error)!.Changes.Select(Text));
-            Assert.Equal("", error);
+            Assert.Null(error);
             var bytes = value.Body.ToArray();
             bytes = Mutation.Of(random, bytes);
             var damaged = DataUpdate.Read(new Value { ContentType = DataUpdate.ContentType, Body = bytes }, out error);
-            Assert.Equal(damaged is null, error.Length > 0);
+            Assert.Equal(damaged is null, error is not null);
         }
 
         static string Text(DataChange change) =>

@@ -102,8 +102,7 @@ public class ContextCodecTests(ITestOutputHelper output)
             {
                 var changed = token.ToArray();
                 changed[at] ^= (byte)(1 << bit);
-                Assert.False(Codec.TryDecode(Key, changed, out _, out var error));
-                Assert.Equal(MismatchMessage, error);
+                Assert.Equal(ErrorCode.Corrupt, Codec.Decode(Key, changed, out _)?.Code);
             }
 
         Assert.False(Codec.TryDecode(Key, [.. token, 0], out _, out _));
@@ -128,8 +127,9 @@ public class ContextCodecTests(ITestOutputHelper output)
     {
         Assert.False(Codec.TryDecode(Key, Convert.FromBase64String(token), out _, out var error));
         Assert.StartsWith("The context was issued by Riak. ", error);
-        Assert.Null(Codec.ReadData(Key.OfData("default", "carts", "alice"), Convert.FromBase64String(token), out error));
-        Assert.StartsWith("The context was issued by Riak. ", error);
+        Assert.Null(Codec.ReadData(Key.OfData("default", "carts", "alice"), Convert.FromBase64String(token), out var dataError));
+        Assert.Equal(ErrorCode.Unsupported, dataError?.Code);
+        Assert.Equal(error, dataError?.Message);
     }
 
     [Fact]
@@ -137,10 +137,8 @@ public class ContextCodecTests(ITestOutputHelper output)
     {
         var token = Codec.Encode(Key, Context);
         token[0] = 3;
-        Assert.False(Codec.TryDecode(Key, token, out _, out var error));
-        Assert.Equal("The context has format version 3; this node reads versions 1 and 2 here.", error);
-        Assert.False(Codec.TryDecode(Key, new byte[ContextCodec.MaxTokenBytes + 1], out _, out error));
-        Assert.Equal("The context has more than 65536 bytes.", error);
+        Assert.Equal(ErrorCode.Unsupported, Codec.Decode(Key, token, out _)?.Code);
+        Assert.Equal(ErrorCode.LimitExceeded, Codec.Decode(Key, new byte[ContextCodec.MaxTokenBytes + 1], out _)?.Code);
     }
 
     [Fact]

@@ -126,7 +126,7 @@ internal sealed class InFlightUpdate(CoordinatingNode node, RequestOrigin origin
         if (!request.Context.IsEmpty)
         {
             _context = Node.Contexts.ReadData(request.Key, request.Context.Span, out var error);
-            if (_context is null) Rejection = new BadContext(error);
+            if (error is not null) Rejection = new BadContext(error.Message);
         }
 
         if (Rejection is not null) return;

@@ -136,10 +136,10 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     {
         var view = node.View!;
         var bucket = view.PropertiesOf(key.Bucket);
-        var quorum = ReadQuorum.Resolve(bucket, options, view.Ring.Nodes.Length, out var error);
-        if (error.Length > 0)
+        var quorum = ReadQuorum.Resolve(bucket, options, view.Ring.Nodes.Length);
+        if (ReadQuorum.Validate(bucket, options) is { } error)
         {
-            Rejection = new BadRequest(error);
+            Rejection = new BadRequest(error.Message);
             return null;
         }
 

@@ -167,7 +167,7 @@ internal abstract class InFlightWrite(
         var view = Node.View!;
         var bucket = view.PropertiesOf(write.Key.Bucket);
         (Write, _lastWriteWins) = (write, bucket.IsLastWriteWins);
-        _quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length, out _);
+        _quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length);
         StopLagTimer(now);
         var put = NewCoordinator(CausalContext.Empty, TargetsFor(view, _quorum), now);
         put.Start(version, VersionVector.Empty, Record.Empty, now, effects);
@@ -206,9 +206,9 @@ internal abstract class InFlightWrite(
         if (DecodeContext(write, out var context) is { } invalid) return invalid;
         var bucket = view.PropertiesOf(write.Key.Bucket);
         if (delta is not null && bucket.IsLastWriteWins) return new Rejected(new BadRequest(IncrementRequest.NeedsSiblings));
-        var quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length, out var error);
-        if (error.Length > 0) return new Rejected(new BadRequest(error));
+        if (WriteQuorum.Validate(bucket, write.Options) is { } error) return new Rejected(new BadRequest(error.Message));
 
+        var quorum = WriteQuorum.Resolve(bucket, write.Options, view.Ring.Nodes.Length);
         (Write, _quorum, _lastWriteWins) = (write, quorum, bucket.IsLastWriteWins);
         var targets = TargetsFor(view, quorum);
         if (HasFailedLocally || !(isLastResort || targets.IsCoordinator(Node.Self) || !Origin.ReplyTo.IsOwnClient))
@@ -265,9 +265,9 @@ internal abstract class InFlightWrite(
     private Rejected? DecodeContext(PutRequest write, out CausalContext context)
     {
         context = CausalContext.Empty;
-        return write.Context.IsEmpty || Node.Contexts.TryDecode(write.Key, write.Context.Span, out context, out var error)
+        return write.Context.IsEmpty || Node.Contexts.Decode(write.Key, write.Context.Span, out context) is not { } error
             ? null
-            : new Rejected(new BadContext(error));
+            : new Rejected(new BadContext(error.Message));
     }
 
     private PutCoordinator NewCoordinator(CausalContext context, ReplicaTargets targets, Instant now)
@@ -305,7 +305,7 @@ internal abstract class InFlightWrite(
     private WriteGroup? OtherGroup(BucketProperties bucket)
     {
         if (Node.View!.Other is not { } other) return null;
-        var quorum = WriteQuorum.Resolve(bucket, Write!.Options, other.Ring.Nodes.Length, out _);
+        var quorum = WriteQuorum.Resolve(bucket, Write!.Options, other.Ring.Nodes.Length);
         return new WriteGroup(TargetsFor(other, quorum), quorum);
     }
 
