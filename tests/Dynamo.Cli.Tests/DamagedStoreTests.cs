@@ -9,6 +9,11 @@ namespace Dynamo.Cli.Tests;
 /// <summary>A cluster in which one node's SQLite file is damaged, as clients and operators see it.</summary>
 public sealed class DamagedStoreTests : IAsyncLifetime, IDisposable
 {
+    private const int PageBytes = 4096;
+
+    // The first byte of a leaf page of a table without row ids, in SQLite's file format.
+    private const byte LeafPageType = 0x0A;
+
     private static readonly string[] Names = [.. Enumerable.Range(0, 120).Select(static i => $"key-{i:d4}")];
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("dynamo-damage-");
     private readonly HttpClient _http = new();
@@ -37,16 +42,17 @@ public sealed class DamagedStoreTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task An_unreadable_page_on_one_replica_breaks_neither_listings_nor_status()
     {
-        // The first row of a partition, which counting the partitions must read.
-        var first = Names.First(name => _cluster["node2"].Port.Ring.PartitionOf(Key.Of("b", name)).Index == 8);
+        // Status counts the partitions by reading the first row of each, so it must hit a page that holds such a row.
+        var ring = _cluster["node2"].Port.Ring;
+        var firstRows = Names.GroupBy(name => ring.PartitionOf(Key.Of("b", name)).Index)
+            .Where(static partition => partition.Key >= 8).Select(static partition => partition.First());
         await Damage(file =>
         {
-            while (file.AsSpan().IndexOf(Encoding.UTF8.GetBytes(first)) is >= 0 and var at)
-            {
-                // A stale copy in the root page is left alone: without the root nothing is readable.
-                if (file[at / 4096 * 4096] == 0x0A) file.AsSpan(at / 4096 * 4096, 4096).Clear();
-                else file[at] = (byte)'K';
-            }
+            // Interior pages of the B-tree hold rows too, and which ones depends on the order of the concurrent puts.
+            // Clearing an interior page would make most of the table unreadable, so choose a row that is in a leaf.
+            var pages = firstRows.Select(name => PagesContaining(file, name))
+                .First(pages => pages.Count > 0 && pages.TrueForAll(page => file[page] == LeafPageType));
+            foreach (var page in pages) file.AsSpan(page, PageBytes).Clear();
         });
 
         foreach (var node in (string[])["node1", "node2"])
@@ -82,10 +88,16 @@ public sealed class DamagedStoreTests : IAsyncLifetime, IDisposable
         Assert.Equal(Names.Length, _cluster["node2"].Port.Reading().Held.Records);
     }
 
+    // Returns the offsets of the pages. There may be several, because a page split can leave a stale copy of a row.
+    private static List<int> PagesContaining(byte[] file, string name) =>
+        [.. Enumerable.Range(0, file.Length / PageBytes).Select(static page => page * PageBytes)
+            .Where(page => file.AsSpan(page, PageBytes).IndexOf(Encoding.UTF8.GetBytes(name)) >= 0)];
+
     private async Task Damage(Action<byte[]> change)
     {
         _cluster.Kill("node2");
         var path = Path.Combine(_data.FullName, "node2", "store.db");
+        Assert.False(File.Exists(path + "-wal"), "The write-ahead log would hide damage to the database file.");
         var bytes = await File.ReadAllBytesAsync(path);
         change(bytes);
         await File.WriteAllBytesAsync(path, bytes);
