@@ -12,9 +12,9 @@ public class StyleTests
         "ActorClient",
         "Dynamo.Actors", "Dynamo.Client", "Dynamo.Node", "Dynamo.MultiNode.TestKit", "ShoppingCart", "Dynamo.Actors.Tests",
         "Dynamo.Client.Tests", "Dynamo.Node.Tests", "Dynamo.MultiNode.Tests", "Dynamo.Actors.Benchmarks", "Dynamo.Actors.Fuzz",
-        "Dynamo.Hosting", "Dynamo.Hosting.Akka", "Dynamo.Hosting.Node", "Dynamo.Hosting.Akka.Node", "Dynamo.AspNetCore", "Dynamo.Hosting.Tests",
+        "Dynamo.Hosting", "Dynamo.Hosting.Akka", "Dynamo.Hosting.Node", "Dynamo.Hosting.Akka.Node", "Dynamo.AspNetCore",
         "Dynamo.Packages.Tests", "Dynamo.Actors.Testing", "Dynamo.Docs.Tests",
-        "Dynamo.Hosts.Tests", "Dynamo.Client.Testing",
+        "Dynamo.Remoting", "Dynamo.Client.Testing",
         "Dynamo.Storage.AkkaPersistence", "Dynamo.Storage.Tests",
     ];
 
@@ -60,7 +60,7 @@ public class StyleTests
     private static IEnumerable<string> Files(string pattern, [CallerFilePath] string here = "")
     {
         var root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", ".."));
-        return new[] { "src", "tests", "samples" }.Select(folder => Path.Combine(root, folder)).Where(Directory.Exists)
+        return new[] { "src", "tests", "tools", "samples" }.Select(folder => Path.Combine(root, folder)).Where(Directory.Exists)
             .SelectMany(folder => Directory.EnumerateFiles(folder, pattern, SearchOption.AllDirectories))
             .Where(static f => !f.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal));
     }

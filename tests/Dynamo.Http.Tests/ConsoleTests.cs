@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>Serving of the console's files. Dynamo.Console.Tests tests their behaviour in a browser.</summary>
+/// <summary>Serving of the console's files. The tests in Console/ check their behaviour in a browser.</summary>
 public sealed class ConsoleTests
 {
     private const string Browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8";

@@ -156,7 +156,7 @@ internal sealed class BenchSession : IAsyncDisposable
 }
 
 /// <summary>Runs a Dynamo.Client benchmark in a separate process, since this tool does not use Akka.NET.</summary>
-/// <remarks>The program is tests/Dynamo.Actors.Benchmarks. Its last line of output is its report.</remarks>
+/// <remarks>The program is tools/Dynamo.Actors.Benchmarks. Its last line of output is its report.</remarks>
 internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
 {
     /// <summary>The file name of the program.</summary>
