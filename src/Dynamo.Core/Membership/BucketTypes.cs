@@ -13,7 +13,7 @@ public sealed record BucketType(string Name, BucketProperties Properties, bool I
 /// Types are gossiped and stored as bucket properties, under the names defined by <see cref="TypedBucket"/>.
 /// Activation is a separate entry, so that a concurrent change to the type's properties cannot undo it.
 /// </remarks>
-public static class BucketTypes
+public static partial class BucketTypes
 {
     /// <summary>The protocol level (<see cref="FormatLevel"/>) that introduced bucket types.</summary>
     internal const int Level = 1;
@@ -45,14 +45,11 @@ public static class BucketTypes
     /// <summary>Returns the error message for a type that does not exist or is not active.</summary>
     internal static string UnknownTypeMessage(string type) => $"Unknown bucket type: {type}";
 
-    /// <summary>Returns why a type cannot be created, or "" if it can. An inactive type may be recreated.</summary>
-    /// <param name="type">The unvalidated name.</param>
-    /// <param name="known">The existing types.</param>
-    public static string RefuseNew(string type, ImmutableSortedDictionary<string, BucketType> known) =>
-        TypedBucket.CheckType(type) is { Length: > 0 } error ? error
-        : type == TypedBucket.Default || known.GetValueOrDefault(type) is { IsActive: true }
-            ? $"{type} is already an active bucket type."
-        : "";
+    /// <summary>Checks whether a type can be created. An inactive type may be created again.</summary>
+    internal static DynamoError? ValidateNew(string type, ImmutableSortedDictionary<string, BucketType> existing) =>
+        TypedBucket.ValidateType(type)
+        ?? (type == TypedBucket.Default || existing.GetValueOrDefault(type) is { IsActive: true }
+            ? new(ErrorCode.AlreadyExists, $"{type} is already an active bucket type.") : null);
 
     /// <summary>Returns a rejection if the request names a type that is not active, or null otherwise.</summary>
     internal static Outcome? Reject(ClientRequest request, ClusterView view)
@@ -81,32 +78,31 @@ public static class BucketTypes
 
     /// <summary>Returns why the properties of a bucket, type or activation cannot be set, or null.</summary>
     /// <remarks>Null <paramref name="properties"/> request a reset.</remarks>
-    internal static string? Reject(
-        string bucket, BucketProperties? properties, RingState rings, ImmutableSortedDictionary<string, PropertyEntry> known)
+    internal static DynamoError? Reject(
+        string bucket, BucketProperties? properties, RingState rings,
+        ImmutableSortedDictionary<string, PropertyEntry> known)
     {
-        if (!TypedBucket.IsTyped(bucket)) return properties?.DataType is null ? null : DataTypes.RequiresBucketTypeMessage;
-        if (rings.FormatLevel < Level)
-            return $"Bucket types cannot be created until every member runs a version that supports them{rings.PendingUpgradeSuffix}";
+        var dataTypeError = properties?.DataType is null ? null : DynamoError.Invalid(DataTypes.RequiresBucketTypeMessage);
+        if (!TypedBucket.IsTyped(bucket)) return dataTypeError;
+        if (rings.RequireLevel(Level, "Bucket types cannot be created until every member runs a version that supports them")
+            is { } error) return error;
         var type = TypedBucket.TypeOf(bucket);
         if (type == TypedBucket.Default)
-        {
-            return rings.FormatLevel < DataTypes.Level ? $"The default bucket type cannot be changed until every member runs a version that supports this{rings.PendingUpgradeSuffix}"
-                : properties?.DataType is not null ? DataTypes.RequiresBucketTypeMessage : null;
-        }
-
+            return rings.RequireLevel(DataTypes.Level,
+                "The default bucket type cannot be changed until every member runs a version that supports this")
+                ?? dataTypeError;
         if (TypedBucket.IsActivation(bucket))
-            return known.ContainsKey(TypedBucket.OfType(type)) ? null : $"{type} is not an existing bucket type.";
-        if (TypedBucket.IsType(bucket))
-        {
-            return properties is null
-                ? $"The bucket type {type} cannot be reset or deleted; change its properties instead."
-                : properties.DataType is not null && DataTypes.UnsupportedReason(rings) is { } notYet ? notYet
-                : IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType
-                    ? $"The data type of {type} cannot be changed after activation."
-                : null;
-        }
-
-        return IsActive(bucket, known) ? null : UnknownTypeMessage(type);
+            return known.ContainsKey(TypedBucket.OfType(type)) ? null
+                : new(ErrorCode.NotFound, $"{type} is not an existing bucket type.");
+        if (!TypedBucket.IsType(bucket))
+            return IsActive(bucket, known) ? null : new(ErrorCode.NotFound, UnknownTypeMessage(type));
+        if (properties is null)
+            return new(ErrorCode.Unsupported,
+                $"The bucket type {type} cannot be reset or deleted; change its properties instead.");
+        if (properties.DataType is not null && DataTypes.UnsupportedReason(rings) is { } reason)
+            return new(ErrorCode.UpgradeRequired, reason);
+        return IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType
+            ? DynamoError.Precondition($"The data type of {type} cannot be changed after activation.") : null;
     }
 
     private static bool IsActive(string bucket, ImmutableSortedDictionary<string, PropertyEntry> known) =>

@@ -27,9 +27,8 @@ internal static class ClusterSettings
     private const int Level = 1;
 
     /// <summary>Returns an error if this is the settings bucket and the protocol level is too low, or null.</summary>
-    public static string? Reject(string bucket, RingState rings) =>
-        bucket != Bucket || rings.FormatLevel >= Level ? null
-        : $"Cluster settings cannot be changed until every member runs a version that supports them{rings.PendingUpgradeSuffix}";
+    public static DynamoError? Reject(string bucket, RingState rings) => bucket != Bucket ? null : rings.RequireLevel(
+        Level, "Cluster settings cannot be changed until every member runs a version that supports them");
 
     /// <summary>Decodes the meaning of '+' from the properties of the settings bucket.</summary>
     public static PlusInKeys PlusOf(BucketProperties properties) =>

@@ -44,29 +44,32 @@ public sealed record Founding
         string clusterName, int partitionCount, int targetNVal, IEnumerable<RingMember> members,
         out Founding founding, out string error)
     {
-        founding = null!;
         ImmutableArray<RingMember> sorted = [.. members.OrderBy(static m => m.Node)];
-        error = "";
-        if (!NodeId.TryParse(clusterName, out _))
-            error = "The cluster's name must have 1 to 64 letters, digits, '-', '_' or '.'.";
-        else if (!PartitionId.IsValidCount(partitionCount))
-            error = $"The number of partitions is {partitionCount}; it must be a power of two, 8 to 65536.";
-        else if (targetNVal is < 1 or > BucketProperties.MaxNVal)
-            error = $"target_n_val is {targetNVal}; it must be 1 to {BucketProperties.MaxNVal}.";
-        else if (sorted.Length == 0)
-            error = "A cluster needs at least one initial member.";
-        else if (sorted.Length > partitionCount)
-            error = $"{sorted.Length} members cannot share {partitionCount} partitions.";
-        for (var i = 0; i < sorted.Length && error.Length == 0; i++)
+        var invalid = Validate(clusterName, partitionCount, targetNVal, sorted);
+        founding = invalid is null ? new Founding(clusterName, partitionCount, targetNVal, sorted) : null!;
+        error = invalid?.Message ?? "";
+        return invalid is null;
+    }
+
+    private static DynamoError? Validate(string name, int partitions, int targetNVal, ImmutableArray<RingMember> sorted)
+    {
+        if (!NodeId.TryParse(name, out _))
+            return DynamoError.Invalid("The cluster's name must have 1 to 64 letters, digits, '-', '_' or '.'.");
+        if (!PartitionId.IsValidCount(partitions))
+            return DynamoError.Invalid($"The number of partitions is {partitions}; it must be a power of two, 8 to 65536.");
+        if (targetNVal is < 1 or > BucketProperties.MaxNVal)
+            return DynamoError.Invalid($"target_n_val is {targetNVal}; it must be 1 to {BucketProperties.MaxNVal}.");
+        if (sorted.Length == 0) return DynamoError.Invalid("A cluster needs at least one initial member.");
+        if (sorted.Length > partitions)
+            return DynamoError.Invalid($"{sorted.Length} members cannot share {partitions} partitions.");
+        for (var i = 0; i < sorted.Length; i++)
         {
-            if (i > 0 && sorted[i].Node == sorted[i - 1].Node) error = $"The member {sorted[i].Node} is listed twice.";
-            else if (sorted[i].Weight is < 1 or > RingMember.MaxWeight)
-                error = $"The weight of {sorted[i].Node} is {sorted[i].Weight}; it must be 1 to {RingMember.MaxWeight}.";
+            if (i > 0 && sorted[i].Node == sorted[i - 1].Node)
+                return DynamoError.Invalid($"The member {sorted[i].Node} is listed twice.");
+            if (MembershipChange.ValidateWeight(sorted[i].Node, sorted[i].Weight) is { } error) return error;
         }
 
-        if (error.Length > 0) return false;
-        founding = new Founding(clusterName, partitionCount, targetNVal, sorted);
-        return true;
+        return null;
     }
 
     /// <summary>Computes the initial ring, which is the same on every node.</summary>

@@ -69,14 +69,16 @@ public sealed class Gossip
         return BroadcastChanges(default, effects);
     }
 
-    /// <summary>Queues a change (null resets) for the next broadcast; returns an error, or "" on success.</summary>
-    internal string TryChange(string bucket, BucketProperties? properties, RingState rings)
+    /// <summary>Validates a change (null resets the properties) and queues it for the next broadcast.</summary>
+    internal DynamoError? QueueChange(string bucket, BucketProperties? properties, RingState rings)
     {
-        if (rings.Absence.Length > 0) return rings.Absence;
-        if (PropertyChange.Reject(bucket, properties, rings, Buckets) is { } error) return error;
-        Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
-        return "";
+        var error = rings.NotServingError ?? PropertyChange.Reject(bucket, properties, rings, Buckets);
+        if (error is null) Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
+        return error;
     }
+
+    internal string TryChange(string bucket, BucketProperties? properties, RingState rings) =>
+        QueueChange(bucket, properties, rings)?.Message ?? "";
 
     /// <summary>Stores and broadcasts the pending changes; the request completes once locally durable.</summary>
     internal RequestId BroadcastChanges(Instant now, Effects effects)

@@ -119,16 +119,17 @@ public sealed partial class Membership
         CheckLevels(effects);
     }
 
-    /// <summary>Stages a change; returns an error message, or "" on success.</summary>
+    /// <summary>Stages a change, or returns the reason why it is rejected.</summary>
     /// <param name="change">The change.</param>
     /// <param name="view">This node's cluster view, or null if it has none yet.</param>
     /// <param name="force">Whether to declare a removed or replaced node dead even if it is reachable.</param>
-    public string Stage(MembershipChange change, ClusterView? view, bool force)
+    internal DynamoError? StageChange(MembershipChange change, ClusterView? view, bool force)
     {
         var reachable = false;
         if (change is MembershipChange.Remove { Node: var node })
         {
-            if (History.Fold().Leavers.Contains(node) && !TakesPart(node)) return $"{node} has already left.";
+            if (History.Fold().Leavers.Contains(node) && !TakesPart(node))
+                return new(ErrorCode.NotFound, $"{node} has already left.");
             reachable = view?.IsReachable(node) == true;
         }
 
@@ -138,9 +139,9 @@ public sealed partial class Membership
             change = replace with { HandsOver = !force && CanHandOver(replace.Old, view) };
         }
 
-        if (change is MembershipChange.Link or MembershipChange.Unlink && State.FormatLevel < ClusterLink.Level)
-            return $"Clusters cannot be linked until every member runs a version that supports links{State.PendingUpgradeSuffix}";
-        return Staged.TryStage(change, History, reachable, force, out var error) ? "" : error;
+        var levelError = change is not (MembershipChange.Link or MembershipChange.Unlink) ? null : State.RequireLevel(
+            ClusterLink.Level, "Clusters cannot be linked until every member runs a version that supports links");
+        return levelError ?? Staged.Stage(change, History, reachable, force);
     }
 
     /// <summary>Returns the staged changes as they would be committed now.</summary>
@@ -156,20 +157,20 @@ public sealed partial class Membership
     private bool CanHandOver(NodeId replaced, ClusterView? view) =>
         State.FormatLevel >= MembershipChange.Replace.HandoverLevel && view?.IsReachable(replaced) == true;
 
-    /// <summary>Commits a plan; returns an error message, or "" if the commit was made.</summary>
-    public string Commit(MembershipPlan plan, Effects effects)
+    /// <summary>Commits a plan, or returns the reason why it is rejected.</summary>
+    internal DynamoError? CommitPlan(MembershipPlan plan, Effects effects)
     {
         // No member would accept a commit from this node.
-        if (State.Absence.Length > 0) return State.Absence;
-        if (!History.Fold().Current.HasMember(_self)) return $"{_self} is leaving the cluster.";
+        if (State.NotServingError is { } notServing) return notServing;
+        if (!History.Fold().Current.HasMember(_self)) return DynamoError.Precondition($"{_self} is leaving the cluster.");
         // After a disk loss the node knows only the initial members, and a commit based on them could fork the ring.
-        if (!_knowsMembership && Peers.Any()) return RingState.AskingSentence(_self);
-        if (!plan.TryCommit(History, History.Lamport + 1, _self, out var commit, out var error)) return error;
+        if (!_knowsMembership && Peers.Any()) return new(ErrorCode.Unavailable, RingState.AskingSentence(_self));
+        if (plan.CreateCommit(History, History.Lamport + 1, _self, out var commit) is { } error) return error;
         History = History.Add(commit);
         Staged.Clear();
         Advance(effects);
         Persist(effects);
-        return "";
+        return null;
     }
 
     /// <summary>Handles gossip or a local progress report; returns whether the ring state changed.</summary>

@@ -11,7 +11,7 @@ namespace Dynamo.Core;
 /// Differs: the paper has only joins and leaves.
 /// </remarks>
 /// <param name="Origin">The requester, node and time of the request.</param>
-public abstract record MembershipChange(ChangeOrigin Origin)
+public abstract partial record MembershipChange(ChangeOrigin Origin)
 {
     // The smallest encoded size: the kind, an origin and a node, both with one-letter names.
     internal const int MinBytes = 7;
@@ -106,21 +106,20 @@ public abstract record MembershipChange(ChangeOrigin Origin)
         public override ImmutableArray<NodeId> Names => [];
     }
 
-    /// <summary>Validates the change without regard to the membership; returns an error, or "" if valid.</summary>
-    public string Check()
+    /// <summary>Validates the change without regard to the current membership.</summary>
+    internal DynamoError? Validate()
     {
-        foreach (var name in Names)
-            if (!NodeId.TryParse(name.Name, out _))
-                return $"A node's name must have 1 to {NodeId.MaxLength} letters, digits, '-', '_' or '.'.";
-        var origin = Origin.Check();
-        return origin.Length > 0 ? origin : this switch
+        if (Names.Any(static name => !NodeId.TryParse(name.Name, out _)))
+            return DynamoError.Invalid(
+                $"A node's name must have 1 to {NodeId.MaxLength} letters, digits, '-', '_' or '.'.");
+        return Origin.Validate() ?? this switch
         {
-            Join join when CheckWeight(join.Member.Node, join.Member.Weight) is { Length: > 0 } error => error,
-            Join join => ChangeOrigin.CheckText("zone", join.Member.Zone),
-            Weigh weigh => CheckWeight(weigh.Node, weigh.Weight),
-            Link link => link.With.Check(),
-            Unlink unlink => ClusterLink.CheckName(unlink.Name),
-            _ => "",
+            Join { Member: var member } =>
+                ValidateWeight(member.Node, member.Weight) ?? ChangeOrigin.ValidateText("zone", member.Zone),
+            Weigh weigh => ValidateWeight(weigh.Node, weigh.Weight),
+            Link link when link.With.Check() is { Length: > 0 } error => DynamoError.Invalid(error),
+            Unlink unlink when ClusterLink.CheckName(unlink.Name) is { Length: > 0 } error => DynamoError.Invalid(error),
+            _ => null,
         };
     }
 
@@ -195,31 +194,28 @@ public abstract record MembershipChange(ChangeOrigin Origin)
             _ => null,
         };
         if (change is null) from.Fail($"Unknown kind of membership change: {kind}.");
-        if (!from.Failed && change!.Check() is { Length: > 0 } error) from.Fail(error);
+        if (!from.Failed && change!.Validate() is { } error) from.Fail(error.Message);
         return from.Failed ? null : change;
     }
 
-    private static string CheckWeight(NodeId node, int weight) => weight is >= 1 and <= RingMember.MaxWeight
-        ? ""
-        : $"The weight of {node} is {weight}; it must be 1 to {RingMember.MaxWeight}.";
+    internal static DynamoError? ValidateWeight(NodeId node, int weight) => weight is >= 1 and <= RingMember.MaxWeight
+        ? null : DynamoError.Invalid($"The weight of {node} is {weight}; it must be 1 to {RingMember.MaxWeight}.");
 }
 
 /// <summary>The audit information of a membership change; no decision depends on it.</summary>
 /// <param name="Node">The node on which the change was staged.</param>
 /// <param name="By">The requester: 0..256 bytes of UTF-8 without control characters, since terminals print it.</param>
 /// <param name="At">That node's time, 0 or more. Clocks disagree, so never order changes by it.</param>
-public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
+public readonly partial record struct ChangeOrigin(NodeId Node, string By, Instant At)
 {
     /// <summary>The maximum length of a string in a change, in UTF-8 bytes.</summary>
     public const int MaxTextBytes = 256;
 
-    /// <summary>Validates the origin; returns an error message, or "" if it is valid.</summary>
-    public string Check()
-    {
-        if (!NodeId.TryParse(Node.Name, out _)) return "The node on which the change was staged has an invalid name.";
-        if (At.Microseconds < 0) return "The time of the change is before 1970.";
-        return CheckText("requester's name", By);
-    }
+    internal DynamoError? Validate() =>
+        !NodeId.TryParse(Node.Name, out _)
+            ? DynamoError.Invalid("The node on which the change was staged has an invalid name.")
+        : At.Microseconds < 0 ? DynamoError.Invalid("The time of the change is before 1970.")
+        : ValidateText("requester's name", By);
 
     /// <summary>Appends the binary form: node, by, microseconds.</summary>
     public void Write(WireWriter to)
@@ -229,19 +225,19 @@ public readonly record struct ChangeOrigin(NodeId Node, string By, Instant At)
         to.Number((ulong)At.Microseconds);
     }
 
-    /// <summary>Reads the form written by <see cref="Write"/>. The caller must call <see cref="Check"/>.</summary>
+    /// <summary>Reads the form written by <see cref="Write"/>. The caller must call <see cref="Validate"/>.</summary>
     public static ChangeOrigin Read(ref WireReader from) =>
         new(from.Node(), from.Text(MaxTextBytes), new Instant((long)from.Number()));
 
-    /// <summary>Validates a string's length and characters; returns an error message, or "" if it is valid.</summary>
-    internal static string CheckText(string fieldName, string? text)
+    /// <summary>Validates a string's length and characters.</summary>
+    internal static DynamoError? ValidateText(string fieldName, string? text)
     {
         if (text is null || Encoding.UTF8.GetByteCount(text) > MaxTextBytes)
-            return $"The {fieldName} must have at most {MaxTextBytes} bytes.";
+            return new(ErrorCode.LimitExceeded, $"The {fieldName} must have at most {MaxTextBytes} bytes.");
         // An unpaired surrogate enumerates as the replacement character, and would not round-trip through UTF-8.
         foreach (var rune in text.EnumerateRunes())
             if (Rune.IsControl(rune) || rune == Rune.ReplacementChar)
-                return $"The {fieldName} contains control characters or invalid Unicode.";
-        return "";
+                return DynamoError.Invalid($"The {fieldName} contains control characters or invalid Unicode.");
+        return null;
     }
 }

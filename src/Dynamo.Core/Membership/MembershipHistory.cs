@@ -205,16 +205,27 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
         ulong lamport, NodeId author, ulong plannedOn, ImmutableArray<MembershipChange> changes,
         out MembershipCommit commit, out string error)
     {
+        var invalid = Create(lamport, author, plannedOn, changes, out commit);
+        error = invalid?.Message ?? "";
+        return invalid is null;
+    }
+
+    /// <summary>Creates a commit; returns an error if an argument is invalid.</summary>
+    internal static DynamoError? Create(
+        ulong lamport, NodeId author, ulong plannedOn, ImmutableArray<MembershipChange> changes,
+        out MembershipCommit commit)
+    {
         commit = null!;
-        error = "";
-        if (lamport is 0 or > MaxLamport) error = $"The Lamport time is {lamport}; it must be 1 to {MaxLamport}.";
-        else if (!NodeId.TryParse(author.Name, out _)) error = "The author of the commit has an invalid name.";
-        else if (changes.IsDefaultOrEmpty) error = "A commit needs at least one change.";
-        else if (changes.Length > MaxChanges)
-            error = $"The commit has {changes.Length} changes; at most {MaxChanges} are allowed.";
-        for (var i = 0; error.Length == 0 && i < changes.Length; i++) error = changes[i].Check();
-        if (error.Length == 0) commit = new MembershipCommit(lamport, author, plannedOn, changes);
-        return error.Length == 0;
+        if (lamport is 0 or > MaxLamport)
+            return DynamoError.Invalid($"The Lamport time is {lamport}; it must be 1 to {MaxLamport}.");
+        if (!NodeId.TryParse(author.Name, out _)) return DynamoError.Invalid("The author of the commit has an invalid name.");
+        if (changes.IsDefaultOrEmpty) return DynamoError.Invalid("A commit needs at least one change.");
+        if (changes.Length > MaxChanges)
+            return new(ErrorCode.LimitExceeded, $"The commit has {changes.Length} changes; at most {MaxChanges} are allowed.");
+        foreach (var change in changes)
+            if (change.Validate() is { } error) return error;
+        commit = new MembershipCommit(lamport, author, plannedOn, changes);
+        return null;
     }
 
     /// <inheritdoc/>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 
 namespace Dynamo.Core;
 
@@ -97,128 +96,25 @@ public sealed class MembershipPlan
     public bool TryCommit(
         MembershipHistory history, ulong lamport, NodeId author, out MembershipCommit commit, out string error)
     {
+        var rejection = CreateCommit(history, lamport, author, out commit);
+        error = rejection?.Message ?? "";
+        return rejection is null;
+    }
+
+    /// <summary>Like <see cref="TryCommit"/>, but returns a typed error.</summary>
+    internal DynamoError? CreateCommit(MembershipHistory history, ulong lamport, NodeId author, out MembershipCommit commit)
+    {
         commit = null!;
-        error = "";
         if (BasedOn != history.Digest)
-            error = "The membership has changed since this plan was made; review a new plan before committing.";
-        else if (Changes.IsEmpty)
-            error = Ignored.IsEmpty
-                ? "Nothing is staged."
-                : "None of the staged changes would have an effect any more.";
-        else if (lamport <= history.Lamport)
-            error = $"The Lamport time {lamport} is not above {history.Lamport}, the highest in the history.";
+            return DynamoError.Precondition(
+                "The membership has changed since this plan was made; review a new plan before committing.");
+        if (Changes.IsEmpty)
+            return DynamoError.Precondition(
+                Ignored.IsEmpty ? "Nothing is staged." : "None of the staged changes would have an effect any more.");
+        if (lamport <= history.Lamport)
+            return DynamoError.Invalid($"The Lamport time {lamport} is not above {history.Lamport}, the highest in the history.");
         // Leave out the ignored changes: after a merge they could take effect although the plan did not show them.
-        return error.Length == 0
-            && MembershipCommit.TryCreate(lamport, author, BasedOn, Changes, out commit, out error);
-    }
-}
-
-/// <summary>A mutable member list that validates and applies membership changes one at a time.</summary>
-/// <remarks>Staging, planning and folding a history all use it, so that they cannot disagree.</remarks>
-internal sealed class MembershipRoster
-{
-    private readonly Founding _founding;
-    private ImmutableSortedDictionary<NodeId, RingMember> _members;
-    private readonly SortedSet<NodeId> _leavers;
-
-    // Accumulated since the last ring was derived.
-    private ImmutableArray<(NodeId Old, NodeId New)> _replaced = [];
-    private bool _sharesChanged;
-
-    public MembershipRoster(Founding founding, IEnumerable<RingMember> members, IEnumerable<NodeId> leavers)
-    {
-        _founding = founding;
-        _members = members.ToImmutableSortedDictionary(static m => m.Node, static m => m);
-        _leavers = [.. leavers];
-    }
-
-    /// <summary>The linked remote cluster, or null.</summary>
-    public ClusterLink? Link { get; set; }
-
-    /// <summary>Applies changes in order, and returns those that had no effect.</summary>
-    public ImmutableArray<IgnoredChange> Apply(ImmutableArray<MembershipChange> changes)
-    {
-        var ignored = ImmutableArray.CreateBuilder<IgnoredChange>();
-        foreach (var change in changes)
-            if (Apply(change) is { Length: > 0 } reason) ignored.Add(new IgnoredChange(change, reason));
-        return ignored.ToImmutable();
-    }
-
-    /// <summary>Applies a change and returns "", or changes nothing and returns the reason.</summary>
-    public string Apply(MembershipChange change)
-    {
-        switch (change)
-        {
-            case MembershipChange.Join { Member: var member }:
-                if (_members.ContainsKey(member.Node)) return $"{member.Node} is already a member.";
-                if (_members.Count >= _founding.PartitionCount)
-                    return $"{member.Node} cannot join: {_founding.PartitionCount} partitions are too few for another member.";
-                _members = _members.Add(member.Node, member);
-                _leavers.Remove(member.Node);
-                _sharesChanged = true;
-                return "";
-            case MembershipChange.Leave { Node: var node }:
-                if (Drop(node, "leave") is { Length: > 0 } error) return error;
-                _leavers.Add(node);
-                return "";
-            case MembershipChange.Remove { Node: var node }:
-                // Removing a leaving node keeps the ring, but no node waits for its handover any longer.
-                return _leavers.Remove(node) ? "" : Drop(node, "be removed");
-            case MembershipChange.Replace replace:
-                return Replace(replace);
-            case MembershipChange.Weigh { Node: var node, Weight: var weight }:
-                if (!_members.TryGetValue(node, out var current))
-                    return $"{node} is not a member, so its weight cannot be changed.";
-                if (current.Weight == weight) return $"{node} already has weight {weight}.";
-                _members = _members.SetItem(node, current with { Weight = weight });
-                _sharesChanged = true;
-                return "";
-            case MembershipChange.Link { With: var with }:
-                if (with.ClusterId == _founding.ClusterId)
-                    return $"{with.Name} has the same bootstrap configuration as this cluster, so the two cannot "
-                        + "be told apart: create one of them with a different name.";
-                if (Link is { } linked && linked.Id != with.Id)
-                    return $"{with.Name} cannot be linked: this cluster is already linked with {linked.Name}, "
-                        + "and can have only one link.";
-                if (with.Equals(Link)) return $"{with.Name} is already linked with this cluster.";
-                Link = with;
-                return "";
-            case MembershipChange.Unlink { Name: var name }:
-                if (Link?.Name != name) return $"{name} is not linked with this cluster.";
-                Link = null;
-                return "";
-            default:
-                throw new UnreachableException();
-        }
-    }
-
-    /// <summary>Returns the inputs for the next ring, which cover the changes since the last call.</summary>
-    public RingDefinition NextDefinition()
-    {
-        var recipe = new RingDefinition(_founding, _members, _replaced, _sharesChanged) { Link = Link };
-        (_replaced, _sharesChanged) = ([], false);
-        return recipe;
-    }
-
-    private string Drop(NodeId node, string verb)
-    {
-        if (!_members.ContainsKey(node)) return $"{node} is not a member, so it cannot {verb}.";
-        if (_members.Count == 1) return $"{node} is the last member, so it cannot {verb}.";
-        _members = _members.Remove(node);
-        _sharesChanged = true;
-        return "";
-    }
-
-    private string Replace(MembershipChange.Replace change)
-    {
-        var (old, replacement) = (change.Old, change.New);
-        if (!_members.TryGetValue(old, out var member)) return $"{old} is not a member, so it cannot be replaced.";
-        if (_members.ContainsKey(replacement)) return $"{replacement} is already a member, so it cannot replace {old}.";
-        _members = _members.Remove(old).Add(replacement, member with { Node = replacement });
-        _replaced = _replaced.Add((old, replacement));
-        _leavers.Remove(replacement);
-        if (change.HandsOver) _leavers.Add(old);
-        return "";
+        return MembershipCommit.Create(lamport, author, BasedOn, Changes, out commit);
     }
 }
 
@@ -326,7 +222,7 @@ internal static class PlanTable
         if (zones > 1 && members.Count(static m => m.Zone.Length == 0) is > 0 and var without)
             warnings.Add($"No zone is set for {Count(without, "node")} of {members.Length}; "
                 + "these nodes count as a single zone.");
-        if (zones > 1 && UnevenZonesWarning(nodes) is { Length: > 0 } uneven) warnings.Add(uneven);
+        if (zones > 1 && UnevenZonesWarning(nodes) is { } uneven) warnings.Add(uneven);
         if (nodes.Count(static row => row.WeightAfter > 0 && row.After == 0) is > 0 and var idle)
             warnings.Add($"{Count(idle, "node")} will own no partition.");
         foreach (var remove in changes.OfType<MembershipChange.Remove>())
@@ -337,17 +233,19 @@ internal static class PlanTable
         return warnings.ToImmutable();
     }
 
-    // Each zone holds the same number of replicas, so nodes in a small zone own more partitions.
-    private static string UnevenZonesWarning(ImmutableArray<PlannedNode> nodes)
+    // Each zone holds the same number of replicas, so nodes in a small zone own more partitions. The warning is
+    // given if one node owns at least 1.5 times as many partitions per unit of weight as another.
+    private static string? UnevenZonesWarning(ImmutableArray<PlannedNode> nodes)
     {
         var remaining = nodes.Where(static row => row.WeightAfter > 0)
             .OrderBy(static row => (double)row.After / row.WeightAfter).ToList();
         var (least, most) = (remaining[0], remaining[^1]);
         if (least.Zone == most.Zone
-            || (long)most.After * least.WeightAfter * 2 < (long)least.After * most.WeightAfter * 3) return "";
+            || (long)most.After * least.WeightAfter * 2 < (long)least.After * most.WeightAfter * 3) return null;
         var (few, many) = (InZone(most), InZone(least));
-        return few >= many ? "" : $"Zone {most.Zone} has {Count(few, "node")} and zone {least.Zone} has {many}: {most.Node} will own {Count(most.After, "partition")}, "
-            + $"and {least.Node} {least.After}. With equal zones each node owns its share.";
+        return few >= many ? null : $"Zone {most.Zone} has {Count(few, "node")} and zone {least.Zone} has {many}: "
+            + $"{most.Node} will own {Count(most.After, "partition")}, and {least.Node} {least.After}. "
+            + "With equal zones each node owns its share.";
 
         int InZone(PlannedNode node) => remaining.Count(row => row.Zone == node.Zone);
     }

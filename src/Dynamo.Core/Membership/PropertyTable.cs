@@ -121,41 +121,6 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
     }
 }
 
-/// <summary>Checks a change of bucket properties against the protocol level and the cluster's state.</summary>
-internal static class PropertyChange
-{
-    private const string RemoveLinkFirst = "Remove the link first.";
-
-    // The protocol level that introduced the rw property.
-    private const int LevelOfRw = 1;
-
-    /// <summary>Returns why the properties (null for a reset) cannot be set, or null if they can.</summary>
-    public static string? Reject(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
-        Expiry.Reject(properties, rings) ?? CheckReplicate(bucket, properties, rings, known)
-            ?? ClusterSettings.Reject(bucket, rings)
-            ?? CheckRw(properties, rings) ?? BucketTypes.Reject(bucket, properties, rings, known.Entries);
-
-    /// <summary>Returns whether a rejection is permanent, so that a retry cannot succeed.</summary>
-    public static bool IsFinal(string error) => error.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
-
-    // The remote cluster may hold values that were deleted here while the bucket was not replicated.
-    private static string? CheckReplicate(
-        string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
-    {
-        if (properties is { Replicate: false } && rings.FormatLevel < ClusterLink.Level)
-            return $"replicate cannot be set until every member runs a version that supports it{rings.PendingUpgradeSuffix}";
-        if (rings.AnyLink is not { } link || TypedBucket.IsActivation(bucket) || known.PropertiesOf(bucket).Replicate)
-            return null;
-        var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.InheritedBy(bucket));
-        return after.Replicate
-            ? $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. {RemoveLinkFirst}" : null;
-    }
-
-    private static string? CheckRw(BucketProperties? properties, RingState rings) =>
-        properties is null or { RW.IsDefault: true } || rings.FormatLevel >= LevelOfRw ? null
-            : $"rw cannot be set until every member runs a version that supports it{rings.PendingUpgradeSuffix}";
-}
-
 /// <summary>The property map split into 256 parts by bucket hash, so that only changed parts are exchanged.</summary>
 /// <remarks>A digest is the XOR of its entries' digests, so it can be updated incrementally.</remarks>
 internal sealed class PropertyParts

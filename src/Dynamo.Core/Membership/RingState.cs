@@ -84,6 +84,15 @@ public sealed record RingState(
     /// <summary>The ending of an error message about the protocol level, which lists <see cref="Unsaid"/>.</summary>
     internal string PendingUpgradeSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}.";
 
+    /// <summary>Returns the error for a feature whose protocol level is not active yet, or null if it is.</summary>
+    /// <param name="level">The protocol level that introduced the feature.</param>
+    /// <param name="message">The start of the message, to which the blocking nodes are appended.</param>
+    internal DynamoError? RequireLevel(int level, string message) =>
+        FormatLevel >= level ? null : new(ErrorCode.UpgradeRequired, message + PendingUpgradeSuffix);
+
+    /// <summary><see cref="Absence"/> as an error, or null if this node serves requests.</summary>
+    internal DynamoError? NotServingError => Absence.Length == 0 ? null : new(ErrorCode.Unavailable, Absence);
+
     /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
 

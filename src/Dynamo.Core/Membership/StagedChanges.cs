@@ -32,35 +32,21 @@ public sealed class StagedChanges
     public bool TryStage(
         MembershipChange change, MembershipHistory history, bool isReachable, bool force, out string error)
     {
-        error = change.Check();
-        if (error.Length == 0) error = CheckNames(change);
-        if (error.Length == 0 && Changes.Length >= MembershipCommit.MaxChanges)
-            error = $"{Changes.Length} changes are staged, the maximum for one commit; commit them first.";
-        if (error.Length == 0)
-        {
-            var fold = history.Fold();
-            var roster = new MembershipRoster(history.Founding, fold.Members, fold.Leavers) { Link = fold.Current.Link };
-            roster.Apply(Changes);
-            error = roster.Apply(change);
-        }
+        var rejection = Stage(change, history, isReachable, force);
+        error = rejection?.Message ?? "";
+        return rejection is null;
+    }
 
-        // These errors suggest force, so they come last: force cannot fix an invalid change.
-        if (error.Length == 0 && change is MembershipChange.Remove { Node: var node } && isReachable && !force)
-            error = history.Fold().Leavers.Contains(node)
-                ? $"{node} is reachable and is handing over its data: let it finish, or force its removal."
-                : $"{node} is reachable: let it leave, so that it hands over its data, or force its removal.";
-        if (error.Length == 0 && change is MembershipChange.Replace { HandsOver: false, Old: var old } && isReachable
-            && !force)
-            error = $"{old} is reachable, but cannot hand over its data until every node runs this version: "
-                + $"upgrade them first, or force the replacement and lose the data stored only on {old}.";
-        if (error.Length == 0 && change is MembershipChange.Link { With: var with } && !force
-            && ClusterLink.WasLinked(history, with))
-            error = $"The cluster was linked with {with.Name} before. Keys deleted on one side since then will reappear, "
-                + "unless one cluster has been emptied. Force the link if one has, or if you accept that.";
-        if (error.Length > 0) return false;
+    /// <summary>Like <see cref="TryStage"/>, but returns a typed error.</summary>
+    internal DynamoError? Stage(MembershipChange change, MembershipHistory history, bool isReachable, bool force)
+    {
+        // The errors that suggest force come last, because force cannot fix an invalid change.
+        var error = change.Validate() ?? CheckAgainstStaged(change, history)
+            ?? (force ? null : CheckNeedsForce(change, history, isReachable));
+        if (error is not null) return error;
         Changes = Changes.Add(change);
         if (force) _forced.UnionWith(change.Names);
-        return true;
+        return null;
     }
 
     /// <summary>Discards all staged changes.</summary>
@@ -70,11 +56,33 @@ public sealed class StagedChanges
         _forced.Clear();
     }
 
-    private string CheckNames(MembershipChange change)
+    private DynamoError? CheckAgainstStaged(MembershipChange change, MembershipHistory history)
     {
         foreach (var name in change.Names)
             if (Changes.FirstOrDefault(staged => staged.Names.Contains(name)) is { } other)
-                return $"A change for {name} is already staged: {other}.";
-        return "";
+                return new(ErrorCode.AlreadyExists, $"A change for {name} is already staged: {other}.");
+        if (Changes.Length >= MembershipCommit.MaxChanges)
+            return new(ErrorCode.LimitExceeded,
+                $"{Changes.Length} changes are staged, the maximum for one commit; commit them first.");
+        var fold = history.Fold();
+        var roster = new MembershipRoster(history.Founding, fold.Members, fold.Leavers) { Link = fold.Current.Link };
+        roster.Apply(Changes);
+        return roster.Apply(change);
     }
+
+    private static DynamoError? CheckNeedsForce(
+        MembershipChange change, MembershipHistory history, bool isReachable) => change switch
+        {
+            MembershipChange.Remove { Node: var node } when isReachable => DynamoError.Precondition(
+                history.Fold().Leavers.Contains(node)
+                    ? $"{node} is reachable and is handing over its data: let it finish, or force its removal."
+                    : $"{node} is reachable: let it leave, so that it hands over its data, or force its removal."),
+            MembershipChange.Replace { HandsOver: false, Old: var old } when isReachable => DynamoError.Precondition(
+                $"{old} is reachable, but cannot hand over its data until every node runs this version: "
+                + $"upgrade them first, or force the replacement and lose the data stored only on {old}."),
+            MembershipChange.Link { With: var with } when ClusterLink.WasLinked(history, with) => DynamoError.Precondition(
+                $"The cluster was linked with {with.Name} before. Keys deleted on one side since then will reappear, "
+                + "unless one cluster has been emptied. Force the link if one has, or if you accept that."),
+            _ => null,
+        };
 }

@@ -11,7 +11,7 @@ namespace Dynamo.Core;
 /// and ("a","bc") differ. It is computed once, on creation. Frequently used keys are cached (<see cref="RecentKeys"/>).
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.2.
 /// </remarks>
-public sealed class Key : IEquatable<Key>, IComparable<Key>
+public sealed partial class Key : IEquatable<Key>, IComparable<Key>
 {
     /// <summary>The longest bucket, in UTF-8 bytes.</summary>
     public const int MaxBucketBytes = 255;
@@ -70,12 +70,8 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
             : throw new ArgumentException(error);
 
     /// <summary>Attempts to create a key in a typed bucket; <paramref name="error"/> explains a failure.</summary>
-    public static bool TryCreate(string type, string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
-    {
-        key = null!;
-        error = TypedBucket.TryName(type, bucket, out var typedBucket);
-        return error.Length == 0 && TryCreate(TypedBucket.Utf8(typedBucket), typedBucket, name, out key, out error);
-    }
+    public static bool TryCreate(string type, string bucket, ReadOnlySpan<byte> name, out Key key, out string error) =>
+        Succeeded(Create(type, bucket, name, out key), out error);
 
     /// <summary>Attempts to decode a key from its stored bytes; returns false if they are corrupt.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out Key key)
@@ -86,7 +82,7 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
         // A name that ends with the marker denotes a bucket type, which has no keys.
         if (bucket[^1] == TypedBucket.MarkByte || InternedName.OfBucket(bucket) is not { } known || !IsValidName(bucket, name))
             return false;
-        if (bucket[0] != DataBucket.MarkByte) return TryCreate(known.Utf8, known.Text, name, out key, out _);
+        if (bucket[0] != DataBucket.MarkByte) return CreateInValidBucket(known.Utf8, known.Text, name, out key) is null;
         key = OfRow(known, name);
         return name.Length <= MaxNameBytes;
     }
@@ -97,21 +93,38 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
             : TryCreate(bucket, name, out key, out _);
 
     /// <summary>Attempts to create a key; <paramref name="error"/> explains a failure.</summary>
-    public static bool TryCreate(string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
+    public static bool TryCreate(string bucket, ReadOnlySpan<byte> name, out Key key, out string error) =>
+        Succeeded(Create(bucket, name, out key), out error);
+
+    /// <summary>Creates a key; returns an error if the bucket or the name is invalid.</summary>
+    internal static DynamoError? Create(string bucket, ReadOnlySpan<byte> name, out Key key)
     {
         key = null!;
-        error = CheckBucket(bucket, out var utf8);
-        return error.Length == 0 && TryCreate(utf8, bucket, name, out key, out error);
+        return ValidateBucket(bucket, out var utf8) ?? CreateInValidBucket(utf8, bucket, name, out key);
     }
 
-    // The bucket has already been validated.
-    private static bool TryCreate(byte[] utf8, string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
+    /// <summary>Creates a key in a typed bucket; returns an error if an argument is invalid.</summary>
+    internal static DynamoError? Create(string type, string bucket, ReadOnlySpan<byte> name, out Key key)
     {
-        (key, error) = (null!, "");
-        if (name.Length == 0) error = "The key is empty; a key has 1 to 4096 bytes.";
-        else if (name.Length > MaxNameBytes) error = $"The key has {name.Length} bytes; at most {MaxNameBytes} are allowed.";
-        else key = Recent.Find(utf8, name, out var hash) ?? Recent.Add(new Key(bucket, utf8, name.ToArray()), hash);
-        return error.Length == 0;
+        key = null!;
+        return TypedBucket.Encode(type, bucket, out var typedBucket)
+            ?? CreateInValidBucket(TypedBucket.Utf8(typedBucket), typedBucket, name, out key);
+    }
+
+    private static DynamoError? CreateInValidBucket(byte[] utf8, string bucket, ReadOnlySpan<byte> name, out Key key)
+    {
+        key = null!;
+        if (name.Length == 0) return DynamoError.Invalid("The key is empty; a key has 1 to 4096 bytes.");
+        if (name.Length > MaxNameBytes)
+            return new(ErrorCode.LimitExceeded, $"The key has {name.Length} bytes; at most {MaxNameBytes} are allowed.");
+        key = Recent.Find(utf8, name, out var hash) ?? Recent.Add(new Key(bucket, utf8, name.ToArray()), hash);
+        return null;
+    }
+
+    private static bool Succeeded(DynamoError? error, out string message)
+    {
+        message = error?.Message ?? "";
+        return error is null;
     }
 
     /// <summary>Creates an unvalidated key for use as a scan bound. It must never be stored.</summary>
@@ -127,8 +140,8 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     internal static Key WithPosition(InternedName bucket, ReadOnlySpan<byte> name, Token position) =>
         new(bucket.Text, bucket.Utf8, name.ToArray(), position);
 
-    /// <summary>Validates a bucket name; returns an error message, or "" if it is valid.</summary>
-    public static string CheckBucket(string? bucket) => CheckBucket(bucket, out _);
+    /// <summary>Validates the name of a bucket, without its type.</summary>
+    internal static DynamoError? ValidateBucket(string? bucket) => ValidateBucket(bucket, out _);
 
     /// <inheritdoc/>
     public bool Equals(Key? other) =>
@@ -153,22 +166,23 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
     /// <inheritdoc/>
     public override string ToString() => IsData ? Describe() : $"{TypedBucket.Show(Bucket)}/{NameText}";
 
-    private static string CheckBucket(string? bucket, out byte[] utf8)
+    private static DynamoError? ValidateBucket(string? bucket, out byte[] utf8)
     {
         utf8 = [];
-        if (string.IsNullOrEmpty(bucket)) return "The bucket is empty; a bucket has 1 to 255 bytes.";
+        if (string.IsNullOrEmpty(bucket))
+            return DynamoError.Invalid("The bucket is empty; a bucket has 1 to 255 bytes.");
         try
         {
             utf8 = StrictUtf8.GetBytes(bucket);
         }
         catch (EncoderFallbackException)
         {
-            return "The bucket is not valid UTF-8 text.";
+            return DynamoError.Invalid("The bucket is not valid UTF-8 text.");
         }
 
         return utf8.Length > MaxBucketBytes
-            ? $"The bucket has {utf8.Length} bytes; at most {MaxBucketBytes} are allowed."
-            : "";
+            ? new(ErrorCode.LimitExceeded, $"The bucket has {utf8.Length} bytes; at most {MaxBucketBytes} are allowed.")
+            : null;
     }
 
 #pragma warning disable CA5351 // MD5 only spreads keys over the ring, as in the paper; it is not used for security.
@@ -232,15 +246,22 @@ public sealed class Key : IEquatable<Key>, IComparable<Key>
             ? key : throw new ArgumentException(error);
 
     /// <summary>Attempts to create the key of a data type; <paramref name="error"/> explains a failure.</summary>
-    public static bool TryCreateData(string type, string bucket, ReadOnlySpan<byte> name, out Key key, out string error)
+    public static bool TryCreateData(
+        string type, string bucket, ReadOnlySpan<byte> name, out Key key, out string error) =>
+        Succeeded(CreateData(type, bucket, name, out key), out error);
+
+    /// <summary>Creates the key of a data type; returns an error if an argument is invalid.</summary>
+    internal static DynamoError? CreateData(string type, string bucket, ReadOnlySpan<byte> name, out Key key)
     {
-        if (!TryCreate(type, bucket, name, out key, out error)) return false;
+        if (Create(type, bucket, name, out key) is { } error) return error;
         if (key._bucketUtf8.Length == MaxBucketBytes)
-            error = $"The bucket has {MaxBucketBytes} bytes; with data types at most {MaxBucketBytes - 1} are allowed.";
-        else if (name.Length > MaxDataNameBytes)
-            error = $"The key has {name.Length} bytes; with data types at most {MaxDataNameBytes} are allowed.";
-        if (error.Length == 0) key = key.ToData();
-        return error.Length == 0;
+            return new(ErrorCode.LimitExceeded,
+                $"The bucket has {MaxBucketBytes} bytes; with data types at most {MaxBucketBytes - 1} are allowed.");
+        if (name.Length > MaxDataNameBytes)
+            return new(ErrorCode.LimitExceeded,
+                $"The key has {name.Length} bytes; with data types at most {MaxDataNameBytes} are allowed.");
+        key = key.ToData();
+        return null;
     }
 
     /// <summary>Returns the key for a path within this data type.</summary>

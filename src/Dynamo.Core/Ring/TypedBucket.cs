@@ -15,7 +15,7 @@ namespace Dynamo.Core;
 /// Valid UTF-8 has no byte FF and valid UTF-16 no unpaired surrogate, so bucket validation rejects such names in user
 /// input. Typed names sort after all untyped ones. See docs/design/bucket-types.md.
 /// </remarks>
-public static class TypedBucket
+public static partial class TypedBucket
 {
     /// <summary>The type of buckets for which no type is specified.</summary>
     public const string Default = "default";
@@ -26,36 +26,35 @@ public static class TypedBucket
     internal const byte MarkByte = 0xFF;
     private const char Mark = '\uDFFF';
 
-    /// <summary>Validates a type name; returns an error message, or "" if it is valid.</summary>
-    public static string CheckType(string? type)
+    /// <summary>Validates the name of a bucket type.</summary>
+    internal static DynamoError? ValidateType(string? type)
     {
-        if (string.IsNullOrEmpty(type)) return $"The type is empty; a bucket type has 1 to {MaxTypeBytes} bytes.";
+        if (string.IsNullOrEmpty(type))
+            return DynamoError.Invalid($"The type is empty; a bucket type has 1 to {MaxTypeBytes} bytes.");
         var utf8 = Encoding.UTF8.GetBytes(type);
-        if (Encoding.UTF8.GetString(utf8) != type) return "The type is not valid UTF-8 text.";
-        return utf8.Length > MaxTypeBytes ? $"The type has {utf8.Length} bytes; at most {MaxTypeBytes} are allowed."
-            : "";
+        if (Encoding.UTF8.GetString(utf8) != type) return DynamoError.Invalid("The type is not valid UTF-8 text.");
+        return utf8.Length <= MaxTypeBytes ? null
+            : new(ErrorCode.LimitExceeded, $"The type has {utf8.Length} bytes; at most {MaxTypeBytes} are allowed.");
     }
 
-    /// <summary>Attempts to encode a type and a bucket; returns an error message, or "" on success.</summary>
-    /// <param name="type">The type; <see cref="Default"/> leaves the bucket's name unchanged.</param>
-    /// <param name="bucket">The bucket; at most <see cref="Key.MaxBucketBytes"/> - 2 bytes including the type.</param>
-    /// <param name="name">The encoded name.</param>
-    public static string TryName(string type, string bucket, out string name)
+    /// <summary>Encodes a type and a bucket as one name; returns an error if either is invalid.</summary>
+    /// <remarks>The type <see cref="Default"/> leaves the bucket's name unchanged.</remarks>
+    internal static DynamoError? Encode(string type, string bucket, out string name)
     {
+        const int maxBytes = Key.MaxBucketBytes - 2; // Two marker bytes enclose the type.
         name = bucket;
-        var error = CheckType(type);
-        if (error.Length == 0) error = Key.CheckBucket(bucket);
-        if (error.Length > 0 || type == Default) return error;
+        var error = ValidateType(type) ?? Key.ValidateBucket(bucket);
+        if (error is not null || type == Default) return error;
         name = OfType(type) + bucket;
         var bytes = Encoding.UTF8.GetByteCount(type) + Encoding.UTF8.GetByteCount(bucket);
-        return bytes + 2 <= Key.MaxBucketBytes ? ""
-            : $"The bucket and its type have {bytes} bytes; at most {Key.MaxBucketBytes - 2} are allowed.";
+        return bytes <= maxBytes ? null
+            : new(ErrorCode.LimitExceeded, $"The bucket and its type have {bytes} bytes; at most {maxBytes} are allowed.");
     }
 
     /// <summary>Encodes a type and a bucket as one name, throwing if either is invalid.</summary>
     /// <exception cref="ArgumentException">The type or the bucket is empty, too long or not valid text.</exception>
     public static string Name(string type, string bucket) =>
-        TryName(type, bucket, out var name) is { Length: > 0 } error ? throw new ArgumentException(error) : name;
+        Encode(type, bucket, out var name) is { } error ? throw new ArgumentException(error.Message) : name;
 
     /// <summary>Returns the encoded name of a type itself, used for its properties and to list its buckets.</summary>
     public static string OfType(string type) => $"{Mark}{type}{Mark}";
