@@ -45,7 +45,11 @@ public sealed class StoreImageTests : IDisposable
     [InlineData(false)]
     public void An_image_is_consistent_whether_or_not_the_log_was_fully_checkpointed(bool isCheckpointed)
     {
-        using var engine = SqliteEngine.Open(_data.Options);
+        // The engine's checkpointer waits until the image is open. Otherwise it could complete the checkpoint that one
+        // case must not have, or hold the checkpoint lock, for which SQLite does not wait, in the other.
+        using var mayCheckpoint = new ManualResetEventSlim();
+        using var engine =
+            SqliteEngine.Open(_data.Options with { BeforeCheckpoint = _ => mayCheckpoint.Wait(WaitTimeout) });
         var written = 0;
         for (var i = 0; i < 3; i++) Write(engine, ref written);
         if (isCheckpointed)
@@ -56,7 +60,9 @@ public sealed class StoreImageTests : IDisposable
 
         var hasLog = Read(() =>
         {
-            for (var i = 0; i < 3; i++) Write(engine, ref written);
+            Write(engine, ref written);
+            mayCheckpoint.Set();
+            for (var i = 0; i < 2; i++) Write(engine, ref written);
         });
         Assert.Equal(!isCheckpointed, hasLog);
         Assert.Equal(3, Check());
