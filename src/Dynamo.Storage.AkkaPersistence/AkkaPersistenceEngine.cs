@@ -60,7 +60,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
 
     // An empty result from a closed store would be taken for the truth.
     private MemoryEngine Memory =>
-        Volatile.Read(ref _disposed) == 0 ? _memory : throw new StoreFailedException(WriteQueue.Closed);
+        Volatile.Read(ref _disposed) == 0 ? _memory : throw new StoreFailedException(WriteFailures.StoreClosed);
 
     /// <inheritdoc/>
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf = null)

@@ -62,7 +62,7 @@ internal sealed class JournalWriter(WriteQueue queue, Journal journal, Snapshots
         if (failure is null) queue.Commit(_batch);
         else queue.RollBack(_batch, failure);
         foreach (var write in _batch) _results.Add(write.Done, new WriteResult(write.Rejection ?? failure));
-        _results.Dispatch(hasTime: false);
+        _results.Dispatch(isIdle: false);
         _batch.Clear();
     }
 

@@ -29,20 +29,17 @@ internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<W
 /// </remarks>
 internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
 {
-    /// <summary>The error of operations on a closed store.</summary>
-    public const string Closed = "The store is closed.";
-
     // A larger event would noticeably delay the small writes behind it.
     private const long MaxEventBytes = 4 << 20;
 
     private readonly Lock _lock = new();
     private readonly Queue<PendingWrite> _waiting = new();
     private readonly Dictionary<(PartitionId, Key), int> _pendingRecords = [];
+    private readonly WriteFailures _failures = new(limits.BarrierFailureWindow);
     private (long Records, long Tombstones) _durable = memory.Tally;
     private TaskCompletionSource? _wakeUp;
-    private long _waitingBytes, _failures, _failedAt;
+    private long _waitingBytes;
     private int _backlog;
-    private string? _lastFailure;
     private volatile bool _isClosed;
 
     /// <summary>The number of accepted writes that wait for the next event.</summary>
@@ -52,7 +49,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
     public long BacklogBytes => Volatile.Read(ref _waitingBytes);
 
     /// <inheritdoc cref="INodeStore.FailedTransactions"/>
-    public long Failures => Volatile.Read(ref _failures);
+    public long Failures => _failures.Count;
 
     /// <summary>True once <see cref="Close"/> has been called.</summary>
     public bool IsClosed => _isClosed;
@@ -90,7 +87,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
         () => new PendingWrite([], done)
         {
             ForcesEvent = forcesEvent,
-            Rejection = asOf == _failures ? null : _lastFailure,
+            Rejection = asOf == _failures.Count ? null : _failures.LastError,
         });
 
     /// <summary>Completes when every write queued so far is durable.</summary>
@@ -147,9 +144,8 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
             while (_waiting.Count > 0) batch.Add(Dequeue());
             memory.Revert([.. batch.SelectMany(static write => write.Undo)]);
             _pendingRecords.Clear();
-            (_lastFailure, _failedAt) = (failure, Environment.TickCount64);
-            // Last, so that a reader who sees the new count sees none of the failed writes.
-            Volatile.Write(ref _failures, _failures + 1);
+            // Last, so that a reader that sees the new count sees none of the failed writes.
+            _failures.Record(failure);
         }
     }
 
@@ -181,7 +177,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
         }
 
         wakeUp?.TrySetResult();
-        if (!isOpen) done(new WriteResult(Closed));
+        if (!isOpen) done(new WriteResult(WriteFailures.StoreClosed));
     }
 
     private PendingWrite Dequeue()
@@ -204,14 +200,10 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
 
     private string? Rejection(bool isBarrier, long bytes, long? asOf)
     {
-        if (asOf is { } seen && seen != _failures) return $"A write that this one depends on failed: {_lastFailure}";
+        if (_failures.CheckNoneSince(asOf) is { } error) return error;
         if (_backlog >= limits.MaxQueued || (_waitingBytes > 0 && _waitingBytes + bytes > limits.MaxQueuedBytes))
             return $"The store is overloaded: {_backlog} writes of {_waitingBytes} bytes are waiting.";
-        // The caller may have read a change that has been rolled back since.
-        return isBarrier && _failures > 0
-            && Environment.TickCount64 - _failedAt < limits.BarrierFailureWindow.TotalMilliseconds
-            ? $"A write failed a moment ago: {_lastFailure}"
-            : null;
+        return isBarrier ? _failures.CheckBarrier() : null;
     }
 
     private void CountPending(StoreChange change, int delta)

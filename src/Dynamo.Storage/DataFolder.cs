@@ -105,6 +105,3 @@ public static class DiskSpace
         }
     }
 }
-
-/// <summary>Thrown when a store cannot be opened. The message gives the path and the reason.</summary>
-public sealed class StorageOpenException(string sentence, Exception? cause = null) : Exception(sentence, cause);

@@ -66,7 +66,7 @@ internal sealed record ExistingCluster(Founding Founding, IReadOnlyList<string> 
             for (var left = reader.Count(PartitionId.MaxCount); left > 0 && !reader.Failed; left--) seen.Add(Standing.Read(ref reader).Node);
             return reader.Failed ? null : new StoredMembership(history, ownStatus.Node, ownStatus.Departed != 0, seen);
         }
-        catch (StorageOpenException fault) when (fault.Message.EndsWith("in use by another node process.", StringComparison.Ordinal))
+        catch (StorageOpenException fault) when (fault.IsDirectoryInUse)
         {
             throw new CommandFailure(ExitCode.Failure, $"{fault.Message} Stop it, or choose another directory with --data.");
         }

@@ -42,7 +42,8 @@ internal sealed class FormatMigrator : IDisposable
     }
 
     /// <summary>The approximate number of keys still to scan; 0 when the migration is complete.</summary>
-    public long KeysLeft => _isComplete ? 0 : Math.Max(1, _writer.Counts.Records - Volatile.Read(ref _scanned));
+    public long KeysLeft =>
+        _isComplete ? 0 : Math.Max(1, _writer.Transactions.Counts.Records - Volatile.Read(ref _scanned));
 
     /// <summary>Returns the number of keys scanned so far, or null if no migration is pending.</summary>
     public static long? ReadProgress(Connection connection) =>

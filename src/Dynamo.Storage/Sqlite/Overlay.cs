@@ -6,7 +6,7 @@ namespace Dynamo.Storage;
 
 /// <summary>The queued changes that are not yet committed, kept so that reads can see them.</summary>
 /// <remarks>
-/// Mutating methods are called under the writer's lock, in queue order. Readers check the overlay first and the
+/// Mutating methods are called under the commit queue's lock, in queue order. Readers check the overlay first and the
 /// database second, so a change that commits in between is found in the database.
 /// </remarks>
 internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDatabase)
@@ -132,7 +132,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
 
     private void PushHint(HintRow row, long write, StoreChange change)
     {
-        // Under the writer's lock, the database is current for any row that has no pending changes.
+        // Under the queue's lock, the database is current for any row that has no pending changes.
         var below = Hints.Newest(row) is { } top ? top.StampAfterChange : stampInDatabase(row);
         var pushed = Hints.Push(row, write, change);
         pushed.StampBeforeChange = below;
@@ -184,7 +184,7 @@ internal sealed class Pending(long write, StoreChange change, Pending? older)
     public ulong? StampAfterChange { get; set; }
 }
 
-/// <summary>The pending changes of one table, by row. Changed under the writer's lock; read without it.</summary>
+/// <summary>The pending changes of one table, by row. Changed under the queue's lock; read without it.</summary>
 /// <remarks>
 /// Scans visit every bucket of the dictionary, which a burst of writes enlarges, so it is rebuilt when mostly empty.
 /// </remarks>
@@ -233,35 +233,6 @@ internal readonly record struct RecordRow(PartitionId Partition, Key Key);
 
 /// <summary>The primary key of a hint.</summary>
 internal readonly record struct HintRow(NodeId Owner, Key Key);
-
-/// <summary>A queued write. A barrier or rejected write has no changes and the previous write's number.</summary>
-/// <param name="Number">The sequence number.</param>
-/// <param name="Changes">What it changes.</param>
-/// <param name="Bytes">Bytes of the values in it.</param>
-/// <param name="Done">The completion callback.</param>
-/// <param name="Rejection">The reason why it is rejected, or null.</param>
-/// <param name="Failures">The number of failed transactions when it was queued.</param>
-internal readonly record struct QueuedWrite(
-    long Number, IReadOnlyList<StoreChange> Changes, long Bytes, Action<WriteResult> Done, string? Rejection, long Failures)
-{
-    /// <summary>Bytes of the values in the changes of a write.</summary>
-    public static long SizeOf(IReadOnlyList<StoreChange> changes)
-    {
-        var bytes = 0L;
-        foreach (var change in changes)
-        {
-            bytes += change switch
-            {
-                StoreChange.PutRecord put => put.Stored.Record.BodyBytes,
-                StoreChange.PutHint put => put.Hint.Stored.Record.BodyBytes,
-                StoreChange.PutCell put => put.Bytes.Length,
-                _ => 0,
-            };
-        }
-
-        return bytes;
-    }
-}
 
 /// <summary>Combines a key's stored row and pending change into a scan result; false omits the key.</summary>
 internal delegate bool Choose<TItem, TShown>(

@@ -6,7 +6,7 @@ namespace Dynamo.Storage;
 public sealed partial class SqliteEngine
 {
     /// <inheritdoc/>
-    public long KeysToIndex => _mover.KeysLeft;
+    public long KeysToIndex => _migrator.KeysLeft;
 
     /// <inheritdoc/>
     /// <remarks>

@@ -30,7 +30,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     private readonly PartitionSizes _sizes;
     private readonly RowCache _cache;
     private readonly Writer _writer;
-    private readonly FormatMigrator _mover;
+    private readonly FormatMigrator _migrator;
     private readonly bool _isBuffered;
     private readonly string _path;
     private ulong _lastHintStamp;
@@ -58,8 +58,9 @@ public sealed partial class SqliteEngine : IStorageEngine
         _readers = new ReaderPool(_path, options);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
         _cache = new RowCache(options.RowCacheBytes);
-        _writer = new Writer(_path, options, _overlay, _sizes, _cache, () => ++_lastLargeId);
-        _mover = new FormatMigrator(_path, options, _writer, scanned);
+        var transactions = new TransactionRunner(_path, options, _sizes, _cache, () => ++_lastLargeId);
+        _writer = new Writer(options, _overlay, transactions);
+        _migrator = new FormatMigrator(_path, options, _writer, scanned);
     }
 
     /// <summary>The data directory.</summary>
@@ -69,10 +70,10 @@ public sealed partial class SqliteEngine : IStorageEngine
     public string Name => _isBuffered ? "buffered" : "sqlite";
 
     /// <inheritdoc/>
-    public int Backlog => _writer.Backlog;
+    public int Backlog => _writer.Queue.Backlog;
 
     /// <inheritdoc/>
-    public StoreBuffer Buffer => _writer.Buffer;
+    public StoreBuffer Buffer => _writer.Queue.Buffer;
 
     /// <inheritdoc/>
     /// <remarks>Corruption found by a read is reported until the store is reopened.</remarks>
@@ -121,14 +122,14 @@ public sealed partial class SqliteEngine : IStorageEngine
     }
 
     /// <inheritdoc/>
-    public long FailedTransactions => _writer.FailedTransactions;
+    public long FailedTransactions => _writer.Queue.Failures.Count;
 
     /// <inheritdoc/>
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf = null)
     {
         ArgumentNullException.ThrowIfNull(changes);
         ArgumentNullException.ThrowIfNull(done);
-        _writer.Enqueue(changes, done, asOf);
+        _writer.Queue.Enqueue(changes, done, asOf);
     }
 
     /// <inheritdoc/>
@@ -224,29 +225,32 @@ public sealed partial class SqliteEngine : IStorageEngine
     /// <remarks>Records and tombstones are as of the last commit.</remarks>
     public StoreCounts Counts()
     {
-        var (records, tombstones) = _writer.Counts;
+        var (records, tombstones) = _writer.Transactions.Counts;
         return new StoreCounts(records, tombstones, CountPartitions());
     }
 
     /// <inheritdoc/>
     public StoreMeasures Measures()
     {
-        var (used, free) = (DiskSpace.UsedBy(_path), DiskSpace.Free(_path));
-        return _writer.Measures(used, free) with { KeysToMigrate = _mover.KeysLeft };
+        var (hits, misses, cached) = _cache.Measures;
+        return _writer.Queue.Measures(_writer.Metrics, DiskSpace.UsedBy(_path), DiskSpace.Free(_path)) with
+        {
+            RowCacheHits = hits, RowCacheMisses = misses, RowCacheBytes = cached, KeysToMigrate = _migrator.KeysLeft,
+        };
     }
 
     /// <inheritdoc/>
-    public void Watch(Action<TimeSpan, int> committed) => _writer.Watch(committed);
+    public void Watch(Action<TimeSpan, int> committed) => _writer.Metrics.Watcher = committed;
 
     /// <inheritdoc/>
-    public void AnswerThrough(Action<Action> lend) => _writer.AnswerThrough(lend);
+    public void AnswerThrough(Action<Action> lend) => _writer.Callbacks.SetDispatcher(lend);
 
     /// <inheritdoc/>
     /// <remarks>Completes all queued writes first, so it must not be called from a write's callback.</remarks>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
-        _mover.Dispose();
+        _migrator.Dispose();
         _writer.Finish();
         // Close the writer last: only the last connection checkpoints the log into store.db, and a reader cannot.
         _readers.Dispose();
@@ -270,7 +274,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
         catch (ObjectDisposedException)
         {
-            return new StoreRead(StoreReadStatus.Failed, Error: "The store is closed.");
+            return new StoreRead(StoreReadStatus.Failed, Error: WriteFailures.StoreClosed);
         }
     }
 
@@ -303,7 +307,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
         catch (ObjectDisposedException e)
         {
-            throw new StoreFailedException("The store is closed.", e);
+            throw new StoreFailedException(WriteFailures.StoreClosed, e);
         }
     }
 
