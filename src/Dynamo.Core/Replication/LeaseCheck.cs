@@ -16,9 +16,10 @@ internal sealed class LeaseCheck
 {
     private readonly SortedSet<NodeId> _pendingOwners = [];
     private RequestId _id;
+    private string? _failure;
 
-    /// <summary>The reason to end the generation, "" if it may continue, or null while undecided.</summary>
-    public string? Verdict { get; private set; }
+    /// <summary>Whether the check has passed, has failed or was skipped.</summary>
+    public bool IsDecided { get; private set; }
 
     public bool HasBegun => _id != default;
 
@@ -26,7 +27,15 @@ internal sealed class LeaseCheck
     public Instant Deadline { get; private set; } = Instant.Never;
 
     /// <summary>Skips the check, because the store holds no sealed lease.</summary>
-    public void Skip() => Verdict = "";
+    public void Skip() => IsDecided = true;
+
+    /// <summary>Returns, once, the reason why the generation must end. Returns null unless the check failed.</summary>
+    public string? TakeFailure()
+    {
+        var failure = _failure;
+        _failure = null;
+        return failure;
+    }
 
     /// <summary>Queries all other owners. <paramref name="view"/> is null if the cluster is not known yet.</summary>
     public void Begin(
@@ -43,17 +52,17 @@ internal sealed class LeaseCheck
             }
 
         if (_pendingOwners.Count == 0) Decide("no other owner can confirm the lease");
-        if (Verdict is not null) return;
+        if (IsDecided) return;
         foreach (var owner in _pendingOwners) effects.Send(owner, new LeaseAsk(id, partition, lease.Generation));
     }
 
     /// <summary>Handles an owner's response, ignoring late and duplicate ones.</summary>
     public void OnReply(NodeId from, LeaseReply reply, ulong leasedUpTo)
     {
-        if (reply.Id != _id || Verdict is not null || !_pendingOwners.Remove(from)) return;
+        if (reply.Id != _id || IsDecided || !_pendingOwners.Remove(from)) return;
         if (reply.Highest > leasedUpTo) Decide($"{from} has seen a dot above the store's lease: the store is out of date");
         else if (!reply.HasLooked) Decide($"{from} has not scanned its rows yet");
-        else if (_pendingOwners.Count == 0) Decide("");
+        else if (_pendingOwners.Count == 0) Decide(failure: null);
     }
 
     public void OnTime(Instant now)
@@ -61,9 +70,10 @@ internal sealed class LeaseCheck
         if (now >= Deadline) Decide("not every owner responded in time");
     }
 
-    private void Decide(string verdict)
+    private void Decide(string? failure)
     {
-        Verdict ??= verdict;
+        if (!IsDecided) _failure = failure;
+        IsDecided = true;
         Deadline = Instant.Never;
     }
 }

@@ -65,36 +65,3 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
 
     private static Instant Later(Instant a, Instant b) => a > b ? a : b;
 }
-
-/// <summary>A cache of the digests of large CRDTs. An entry is evicted when any row of its CRDT changes.</summary>
-/// <remarks>Small CRDTs are not cached, because reading them is just as fast.</remarks>
-internal sealed class CrdtDigestCache
-{
-    private const int Capacity = 16, MinRows = 100;
-    private readonly List<(Key Whole, ulong Digest, long Failures)> _entries = [];
-
-    /// <summary>Returns a CRDT's cached digest, or null if there is none.</summary>
-    /// <remarks>A change in the store's failure count invalidates an entry, since rows may have been lost.</remarks>
-    public ulong? Find(Key whole, long failures)
-    {
-        foreach (var (key, digest, failuresWhenCached) in _entries)
-            if (failuresWhenCached == failures && key.Equals(whole)) return digest;
-        return null;
-    }
-
-    /// <summary>Caches the digest of a CRDT that has been read in full.</summary>
-    public void Add(Key whole, int rows, ulong digest, long failures)
-    {
-        if (rows < MinRows) return;
-        _entries.RemoveAll(known => known.Whole.Equals(whole));
-        if (_entries.Count == Capacity) _entries.RemoveAt(0);
-        _entries.Add((whole, digest, failures));
-    }
-
-    public void OnChange(Key row)
-    {
-        if (_entries.Count > 0) _entries.RemoveAll(known => row.IsRowOf(known.Whole));
-    }
-
-    public void Clear() => _entries.Clear();
-}

@@ -54,14 +54,14 @@ internal readonly record struct RowWrite(
     /// <summary>Returns the limit violation, or null. A write that does not grow the record always passes.</summary>
     /// <param name="settings">The limits.</param>
     /// <param name="extraBytes">The size of the value in bytes, if the version does not contain it yet.</param>
-    public (WriteRefusal Kind, string Message)? CheckLimits(NodeSettings settings, int extraBytes = 0)
+    public WriteRejection? CheckLimits(NodeSettings settings, int extraBytes = 0)
     {
         // Counters are exempt: they have one sibling per generation and hint row, and clients cannot resolve them.
         if (!IsIncrement && Record.Siblings.Length > settings.SiblingsMax && Record.Siblings.Length > Previous.Siblings.Length)
-            return (WriteRefusal.TooManySiblings,
+            return new WriteRejection(WriteRefusal.TooManySiblings,
                 $"The key has {Previous.Siblings.Length} siblings; resolve them first: put with the context of a get.");
         return Record.BodyBytes + extraBytes > settings.MaxRecordBytes && Record.BodyBytes + extraBytes > Previous.BodyBytes
-            ? (WriteRefusal.TooLarge, $"All siblings together would have more than {settings.MaxRecordBytes} bytes.")
+            ? new WriteRejection(WriteRefusal.TooLarge, $"All siblings together would have more than {settings.MaxRecordBytes} bytes.")
             : null;
     }
 

@@ -112,7 +112,7 @@ public class ExpiryTests
         foreach (var invalid in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromSeconds(-1), TimeSpan.MaxValue])
         {
             Assert.Contains("1 millisecond", Reason(cluster.Put(First, Key, "v", options: new PutOptions { Ttl = invalid })), StringComparison.Ordinal);
-            Assert.Contains("1 millisecond", new BucketProperties { Ttl = invalid }.Check(), StringComparison.Ordinal);
+            Assert.Equal(ErrorCode.InvalidArgument, new BucketProperties { Ttl = invalid }.Validate()?.Code);
         }
 
         static string Reason(Outcome outcome) => Assert.IsType<BadRequest>(outcome).Reason;

@@ -5,16 +5,15 @@ public class ValueTests
     [Fact]
     public void Limits()
     {
-        Assert.Equal("", new Value().Check());
-        Assert.Equal("", OfType(new string('t', 255), new string('e', 255)).Check());
-        Assert.Equal("The content type must have 1 to 255 characters.", OfType("").Check());
-        Assert.Equal("The content type must have 1 to 255 characters.", OfType(new string('t', 256)).Check());
-        Assert.Equal("The content encoding has more than 255 characters.", OfType("t", new string('e', 256)).Check());
-        Assert.Equal("", WithMetadata(64, "v").Check());
-        Assert.Equal("There are 65 metadata entries; at most 64 are allowed.", WithMetadata(65, "v").Check());
-        Assert.Equal("", WithMetadata(1, new string('é', 4094)).Check()); // Name 3 bytes, text 8188.
-        Assert.Equal(
-            "The metadata has 8193 bytes; at most 8192 are allowed.", WithMetadata(1, new string('é', 4095)).Check());
+        Assert.Null(new Value().Validate());
+        Assert.Null(OfType(new string('t', 255), new string('e', 255)).Validate());
+        Assert.Equal(ErrorCode.InvalidArgument, OfType("").Validate()?.Code);
+        Assert.Equal(ErrorCode.InvalidArgument, OfType(new string('t', 256)).Validate()?.Code);
+        Assert.Equal(ErrorCode.InvalidArgument, OfType("t", new string('e', 256)).Validate()?.Code);
+        Assert.Null(WithMetadata(64, "v").Validate());
+        Assert.Equal(ErrorCode.LimitExceeded, WithMetadata(65, "v").Validate()?.Code);
+        Assert.Null(WithMetadata(1, new string('é', 4094)).Validate()); // Name 3 bytes, text 8188.
+        Assert.Equal(ErrorCode.LimitExceeded, WithMetadata(1, new string('é', 4095)).Validate()?.Code);
     }
 
     [Fact]
@@ -38,7 +37,7 @@ public class ValueTests
         ];
         foreach (var value in largest)
         {
-            Assert.Equal("", value.Check());
+            Assert.Null(value.Validate());
             var writer = new WireWriter();
             RecordCodec.Write(writer, value);
             var reader = new WireReader(writer.Written);

@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The node, partition, store and cluster view that the parts of a <see cref="Replica"/> share.</summary>
+internal sealed class ReplicaContext(NodeId self, PartitionId partition, INodeStore store, NodeSettings settings)
+{
+    public NodeId Self => self;
+
+    public PartitionId Partition => partition;
+
+    public INodeStore Store => store;
+
+    public NodeSettings Settings => settings;
+
+    /// <summary>The latest cluster view, or null if the cluster is not known yet.</summary>
+    public ClusterView? View { get; set; }
+
+    /// <summary>Whether the store is refilling after data loss, so other owners may have rows that it lacks.</summary>
+    public bool IsRefilling => View?.Rings is { IsUnfilled: true };
+
+    /// <summary>Returns whether this node owns a key. During a ring change, the owners in both rings count.</summary>
+    public bool Owns(Key key)
+    {
+        if (View?.Rings is null or { Settled.Number: 0, Next: null }) return true;
+        return IsIn(View) || (View.Other is { } other && IsIn(other));
+
+        bool IsIn(ClusterView view)
+        {
+            if (view.SelfIndex < 0) return false;
+            Span<int> owners = stackalloc int[View.PropertiesOf(key.Bucket).NVal];
+            return owners[..view.Ring.PreferenceList(partition, owners)].Contains(view.SelfIndex);
+        }
+    }
+
+    public ImmutableArray<NodeId> OwnersOf(Key key) =>
+        View!.Ring.PreferenceList(partition, View.PropertiesOf(key.Bucket).NVal);
+
+    /// <summary>Returns true, and counts a rejection, if the key would exceed the hint limit for an owner.</summary>
+    public bool RejectsHint(NodeId owner, Key key, Effects effects)
+    {
+        if (store.HintCount(owner) < settings.MaxHintsPerOwner || store.ReadHint(owner, key) is not null) return false;
+        effects.Observe(new Observation.HintRefused(owner));
+        return true;
+    }
+
+    /// <summary>Returns true, and counts a shed write, if the store's backlog has reached a limit.</summary>
+    public bool ShedsWrite(int maxBacklog, Effects effects)
+    {
+        if (store.Backlog < maxBacklog) return false;
+        effects.Observe(new Observation.Shed(ShedPlace.Store));
+        return true;
+    }
+}

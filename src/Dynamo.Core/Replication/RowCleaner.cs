@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>A replica's garbage collection: it expires values, and executes the <see cref="Reaper"/>'s requests.</summary>
+internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generation, ReplicaRows rows, PendingWrites writes)
+{
+    // Expiry learns of rows from the tree scan, which anti-entropy triggers soon after startup. Where there are no
+    // exchanges, as on a single node, EnsureScanned triggers it after this delay.
+    private static readonly TimeSpan ScanDelay = TimeSpan.FromMinutes(10);
+    private Instant _scanAt = Instant.Never;
+
+    // The ring's digest, or 0 during a change. A reaper in a linked cluster checks it to be sure it knows every node.
+    private ulong SettledRingDigest => node.View?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
+
+    /// <summary>Replaces a page of expired values with tombstones, if any are due.</summary>
+    public void ExpireValues(Instant now, Effects effects)
+    {
+        if (now < rows.Expiry.Deadline) return;
+        if (node.View is { Clock.IsTrusted: false })
+        {
+            rows.Expiry.Postpone(now);
+            return;
+        }
+
+        var changes = new List<StoreChange>();
+        var slowestClock = new Instant(now.Microseconds - (long)node.Settings.MaxClockSkew.TotalMicroseconds);
+        try
+        {
+            foreach (var key in rows.Expiry.TakeExpired(now))
+            {
+                if (node.Store.Read(node.Partition, key).Stored is not { } row) continue;
+                var remaining = row.Record.LetGo(slowestClock);
+                rows.Replace(key, row.Record, row with { Record = remaining }, !ReferenceEquals(remaining, row.Record), changes, now);
+            }
+        }
+        catch (StoreFailedException fault)
+        {
+            // The next tree scan finds the remaining keys again.
+            rows.OnWriteFailed(fault.Message, effects);
+        }
+
+        if (changes.Count > 0) writes.EnqueueWithoutResponse(changes, effects);
+        if (rows.Expiry.MustRescan()) rows.Trees.Renew(now);
+    }
+
+    /// <summary>Handles a message from a reaper or a restoring node, and ignores all others.</summary>
+    public void OnReaperMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        switch (message)
+        {
+            case ReapCandidates candidates when from == node.Self:
+                EnsureScanned(now);
+                effects.Send(from, rows.Reaping.Candidates(candidates, node.View, now));
+                if (rows.Reaping.MustRescan()) rows.Trees.Renew(now);
+                break;
+            case ReapRemove remove:
+                Reap(from, remove, now, effects);
+                break;
+            case ReapedAsk ask:
+                // A new term cancels the removals that were agreed before the restoring node's query.
+                var mark = ReadMark();
+                var promise = (mark with { Term = mark.Term + 1 }).Keep(node.Partition);
+                writes.Enqueue([promise], new PendingWrite(from, new ReapedReply(ask.Id, mark.Reaped)), effects);
+                break;
+            case ReapedIs reaped:
+                var held = ReadMark();
+                if (held.After(reaped.Number) != held)
+                    writes.EnqueueWithoutResponse([held.After(reaped.Number).Keep(node.Partition)], effects);
+                break;
+            case ReapAsk ask:
+                var response = rows.Reaping.Respond(ask, now);
+                effects.Send(from, ask.Stage == ReapStage.Guard ? response with { Number = (long)SettledRingDigest } : response);
+                break;
+        }
+    }
+
+    private ReapMark ReadMark() => ReapMark.Of(node.Store, node.Partition);
+
+    private void EnsureScanned(Instant now)
+    {
+        if (rows.Trees.HasScanned || node.View is null or { FormatLevel: < Expiry.Level }) return;
+        if (_scanAt == Instant.Never) _scanAt = now + ScanDelay;
+        if (now < _scanAt || rows.Trees.IsBuilding) return;
+        _scanAt = now + ScanDelay;
+        rows.Trees.Renew(now);
+    }
+
+    // Executes a reaper's Remove stage: removes tombstones and prunes clocks.
+    private void Reap(NodeId from, ReapRemove ask, Instant now, Effects effects)
+    {
+        var mark = ReadMark();
+        if (mark.Term != ask.Term)
+        {
+            // The removal was already executed, or this node has since promised a restoring node not to execute it.
+            ImmutableArray<int> vetoed =
+                [.. Enumerable.Range(0, ask.Items.Length).Where(i => rows.Reaping.MatchingRecord(ask.Items[i]) is not null)];
+            effects.Send(from, new ReapReply(ask.Id, 0, 0, vetoed));
+            return;
+        }
+
+        var changes = new List<StoreChange>();
+        GenerationLease? lease = null;
+        foreach (var item in ask.Items)
+        {
+            if (rows.Reaping.MatchingRecord(item) is not { } held) continue;
+            if (held.IsDeleted)
+            {
+                rows.Remove(item.Key, held, changes, now);
+                continue;
+            }
+
+            // The pruned clock no longer shows which dots were issued for the key, so raise the floor above them all.
+            var pruned = new StoredRecord(held.Shorten(), generation.Dots.Replica.Generation, generation.Dots.Issued);
+            rows.Replace(item.Key, held, pruned, isChanged: true, changes, now);
+            lease ??= generation.Dots.UnrecordedLease;
+        }
+
+        // The mark is written atomically with the rows, so that a backup shows which removals it includes.
+        if (changes.Count > 0) changes.Add(mark.After(ask.Number).Keep(node.Partition));
+        writes.Enqueue(changes, new PendingWrite(from, new ReapReply(ask.Id, 0, 0, []), lease), effects);
+    }
+}

@@ -1,0 +1,53 @@
+namespace Dynamo.Core;
+
+/// <summary>Removes the rows that a node no longer owns after a ring change, including corrupt ones.</summary>
+internal sealed class RowDropper(ReplicaContext node, ReplicaRows rows, PendingWrites writes)
+{
+    private const int PageSize = 100;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private readonly SortedSet<ulong> _pendingWriteIds = [];
+    private Instant _lastAttempt;
+    private Key? _cursor;
+
+    /// <summary>The time at which to call <see cref="DropPage"/>.</summary>
+    public Instant Deadline { get; private set; } = Instant.Never;
+
+    /// <summary>Schedules a scan from the partition's first row.</summary>
+    public void Start(Instant at) => (Deadline, _cursor) = (at, null);
+
+    public void DropPage(Instant now, Effects effects)
+    {
+        // A paged read could not see a dropped row's old record, so wait for it to complete.
+        (Deadline, _lastAttempt) = (rows.PagedRead is null ? Instant.Never : now + RetryDelay, now);
+        if (rows.PagedRead is not null) return;
+        // While two rings are in use, only a leaving node drops rows.
+        if (node.View is not { } view || (view.Other is not null && view.Rings?.Leaving.Contains(node.Self) != true)) return;
+        IReadOnlyList<(Key Key, bool IsDeleted)> page;
+        try
+        {
+            page = node.Store.ScanKeys(node.Partition, null, _cursor, PageSize);
+        }
+        catch (StoreFailedException fault)
+        {
+            effects.Observe(new Observation.StoreFailed(fault.Message));
+            Deadline = now + RetryDelay;
+            return;
+        }
+
+        var changes = new List<StoreChange>();
+        foreach (var (key, _) in page)
+        {
+            _cursor = key;
+            if (!node.OwnersOf(key).Contains(node.Self)) rows.Drop(key, changes, now);
+        }
+
+        if (changes.Count > 0) _pendingWriteIds.Add(writes.EnqueueWithoutResponse(changes, effects).Value);
+        if (page.Count > 0) Deadline = now;
+    }
+
+    /// <summary>Schedules a new scan if the removal of a page has failed.</summary>
+    public void OnWritten(WriteId id, WriteResult result)
+    {
+        if (_pendingWriteIds.Remove(id.Value) && !result.Ok) Start(_lastAttempt + RetryDelay);
+    }
+}
