@@ -15,9 +15,11 @@ namespace Dynamo.Core;
 /// them. A corrupt key is excluded from trees and leaf listings until it is rewritten, so an exchange repairs it.
 /// Each n_val has its own tree because it has its own set of owners. Keys that are not replicated across clusters are
 /// in a separate local-only tree: a linked cluster sees the tree without them, and local owners see the sum of both.
+/// The callback <paramref name="seen"/> receives each row that a build scans.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
-public sealed class ReplicaTrees
+public sealed class ReplicaTrees(
+    PartitionId partition, INodeStore store, NodeSettings settings, Action<Key, Record, Instant> seen)
 {
     /// <summary>The maximum number of entries in a response to <see cref="LeafGet"/>.</summary>
     public const int MaxPage = 1_000;
@@ -39,10 +41,10 @@ public sealed class ReplicaTrees
     // One failed scan may be transient. After two in a row, exchanges are told to give up instead of to wait.
     private const int MaxFailedScans = 2;
     private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(10);
-    private readonly PartitionId _partition;
-    private readonly INodeStore _store;
-    private readonly NodeSettings _settings;
-    private readonly Action<Key, Record, Instant> _onRowScanned;
+    private readonly PartitionId _partition = partition;
+    private readonly INodeStore _store = store;
+    private readonly NodeSettings _settings = settings;
+    private readonly Action<Key, Record, Instant> _onRowScanned = seen;
     private readonly Dictionary<int, MerkleTree> _trees = [];
     private readonly Queue<Listing> _listings = new();
     private readonly SortedSet<Key> _corrupt = [];
@@ -61,16 +63,6 @@ public sealed class ReplicaTrees
 
     // Set by the first request after a failed scan, so that the failure is reported however late that request comes.
     private Instant _retryAt = Instant.Never;
-
-    /// <summary>Creates unbuilt trees. <paramref name="seen"/> is called for each row that a build scans.</summary>
-    public ReplicaTrees(
-        PartitionId partition, INodeStore store, NodeSettings settings, Action<Key, Record, Instant> seen)
-    {
-        _onRowScanned = seen;
-        _partition = partition;
-        _store = store;
-        _settings = settings;
-    }
 
     private enum State
     {
@@ -208,7 +200,8 @@ public sealed class ReplicaTrees
         if (_state == State.Building) return new TreeGetReply(get.Id, TreeStatus.Building, []);
         var hashes = ImmutableArray.CreateBuilder<ulong>(get.Nodes.Length * MerkleTree.FanOut);
         var n = get.NVal % LinkedOffset;
-        var (tree, localOnly) = (_trees.GetValueOrDefault(n), get.NVal < LinkedOffset ? _trees.GetValueOrDefault(n + LocalOnlyOffset) : null);
+        var tree = _trees.GetValueOrDefault(n);
+        var localOnly = get.NVal < LinkedOffset ? _trees.GetValueOrDefault(n + LocalOnlyOffset) : null;
         var nodes = get.Level < MerkleTree.Levels ? MerkleTree.NodesAt(get.Level) : 0;
         foreach (var node in get.Nodes)
         {

@@ -6,10 +6,10 @@ namespace Dynamo.Core;
 /// requested repair makes all pairs urgent. Pairs with a node that has recovered become urgent after a delay, which
 /// lets hinted handoff finish first. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
-public sealed class SyncSchedule
+public sealed class SyncSchedule(NodeSettings settings, Prng random)
 {
-    private readonly NodeSettings _settings;
-    private readonly Prng _random;
+    private readonly NodeSettings _settings = settings;
+    private readonly Prng _random = random;
     private readonly SortedSet<(Instant Due, SyncPair Pair)> _urgent = [];
     private readonly Dictionary<SyncPair, Instant> _dueOf = [];
     private List<SyncPair> _pairs = [];
@@ -17,13 +17,6 @@ public sealed class SyncSchedule
     private NValSet _nVals;
     private Instant _nextRegularAt = Instant.Never;
     private int _next;
-
-    /// <summary>Creates an empty schedule.</summary>
-    public SyncSchedule(NodeSettings settings, Prng random)
-    {
-        _settings = settings;
-        _random = random;
-    }
 
     /// <summary>The number of pairs in a round.</summary>
     public int Pairs => _pairs.Count;

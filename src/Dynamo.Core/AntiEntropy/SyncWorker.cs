@@ -18,7 +18,7 @@ public sealed class SyncWorker : INodeMachine
     private readonly SyncSchedule _schedule;
     private readonly Restoration? _restoration;
     private readonly SortedSet<SyncPair> _suspectPairs = [];
-    private readonly SortedDictionary<SyncPair, ImmutableArray<Key>> _keys = [];
+    private readonly SortedDictionary<SyncPair, ImmutableArray<Key>> _knownDifferences = [];
     private readonly TransferList _transfers = new();
     private readonly RefillList _refills = new();
     private readonly LinkWorker _link;
@@ -26,7 +26,7 @@ public sealed class SyncWorker : INodeMachine
     private ClusterView? _view;
     private SyncExchange? _exchange;
     private Instant _timeoutAt = Instant.Never;
-    private Instant _tokensAt;
+    private Instant _tokensUpdatedAt;
     private double _tokens;
     private long _recordBytes;
     private Instant _resumeAt = Instant.Never;
@@ -76,7 +76,7 @@ public sealed class SyncWorker : INodeMachine
     private bool IsRestoring => _restoration is { IsOver: false };
 
     private Instant NextStep => _exchange is not null ? Instant.Min(_timeoutAt, _resumeAt)
-        : _keys.Count > 0 ? _schedule.NotBefore
+        : _knownDifferences.Count > 0 ? _schedule.NotBefore
         : Instant.Min(_schedule.Next, Instant.Min(_transfers.RetryAt, _refills.RetryAt));
 
     /// <summary>The totals since startup, and the remaining work of a requested repair.</summary>
@@ -149,7 +149,7 @@ public sealed class SyncWorker : INodeMachine
                 effects.Send(from, ask.Refuse(key => IsRepairing(key) || IsRestoring));
                 return;
             case SyncKeys keys:
-                _keys[keys.Pair] = keys.Keys;
+                _knownDifferences[keys.Pair] = keys.Keys;
                 return;
         }
 
@@ -196,10 +196,10 @@ public sealed class SyncWorker : INodeMachine
     // Keys that are known to differ go first. Repairing them does not count as the pair's scheduled exchange.
     private SyncPair? Next(ClusterView view, Instant now, out ImmutableArray<Key> keys)
     {
-        while (_keys.Count > 0)
+        while (_knownDifferences.Count > 0)
         {
-            (var pair, keys) = _keys.First();
-            _keys.Remove(pair);
+            (var pair, keys) = _knownDifferences.First();
+            _knownDifferences.Remove(pair);
             if (view.IsReachable(pair.Peer)) return pair;
         }
 
@@ -212,7 +212,7 @@ public sealed class SyncWorker : INodeMachine
         if (_exchange is null) return;
         _resumeAt = Instant.Never;
         var window = _settings.SyncWindow;
-        if (_exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity((window / 2) + 1) && IsAllowed(_exchange.Waiting, now))
+        if (_exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity((window / 2) + 1) && HasTokens(_exchange.Waiting, now))
             for (; _exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity(window) && _tokens >= 1; _tokens--)
                 _exchange.RepairNext(effects);
         if (_exchange.End is { } end) OnExchangeEnded(_exchange, end, now, effects);
@@ -220,12 +220,12 @@ public sealed class SyncWorker : INodeMachine
 
     // A token bucket that holds one window of keys. Keys are released at least half a window at a time if that many are
     // waiting, so that they share frames and disk syncs.
-    private bool IsAllowed(int waiting, Instant now)
+    private bool HasTokens(int waiting, Instant now)
     {
         var rate = Math.Max(1, _settings.SyncKeysPerSecond * _share());
-        var elapsed = now > _tokensAt ? (now - _tokensAt).TotalSeconds : 0;
+        var elapsed = now > _tokensUpdatedAt ? (now - _tokensUpdatedAt).TotalSeconds : 0;
         _tokens = Math.Min(_settings.SyncWindow, _tokens + (elapsed * rate));
-        _tokensAt = now;
+        _tokensUpdatedAt = now;
         var batchSize = Math.Clamp(waiting, 1, Math.Max(1, _settings.SyncWindow / 2));
         if (_tokens >= batchSize) return true;
         _resumeAt = now + TimeSpan.FromSeconds(Math.Max(0.001, (batchSize - _tokens) / rate));
@@ -261,7 +261,8 @@ public sealed class SyncWorker : INodeMachine
     // Reports a change in the number of remaining transfers, and the end of a requested repair.
     private void ReportProgress(Effects effects)
     {
-        if (_transfers.Left is var left && left != _reportedTransfersLeft) effects.Observe(new Observation.TransfersLeft(_reportedTransfersLeft = left));
+        if (_transfers.Left is var left && left != _reportedTransfersLeft)
+            effects.Observe(new Observation.TransfersLeft(_reportedTransfersLeft = left));
         if (_totalAtRepairStart is not { } began || _exchange is not null || _schedule.Urgent > 0) return;
         _totalAtRepairStart = null;
         effects.Observe(new Observation.RepairEnded(_repairPairs, _total.KeysRepaired - began.KeysRepaired, _total.Failed - began.Failed));

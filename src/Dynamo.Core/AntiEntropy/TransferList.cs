@@ -8,8 +8,8 @@ namespace Dynamo.Core;
 ///   gained (partition, n_val)   a clean exchange with each previous owner   -> GainsHeld
 ///   lost (partition, n_val)     a clean exchange with each current owner    -> DropRows
 /// </code>
-/// A transfer is an ordinary rate-limited exchange, and is complete when one leaves nothing to repair. After a crash
-/// of either side, it resumes by comparing the trees again.
+/// A transfer is an ordinary rate-limited exchange, repeated until one is clean: it leaves nothing to repair. After a
+/// crash of either side, it resumes by comparing the trees again.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.7, 4.8.2 and 4.9.
 /// Differs: the paper transfers a partition's files; here nothing is copied that the receiver has.
 /// </remarks>
@@ -139,68 +139,5 @@ internal sealed class TransferList
         if (_targetRing is null || _hasReportedGains || _gains.Count > 0) return;
         _hasReportedGains = true;
         effects.Send(view.Self, new GainsHeld(_targetRing.Digest, _nVals));
-    }
-}
-
-/// <summary>The exchanges that refill a store that started empty: each replica with each other owner.</summary>
-/// <remarks>
-/// An unreachable owner is skipped if the replica has been compared with an owner that was not refilling itself.
-/// If all owners are refilling, as in a new cluster, every one of them must be compared.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
-/// </remarks>
-internal sealed class RefillList
-{
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
-    private readonly SortedSet<SyncPair> _pending = [];
-
-    // Replicas that have been compared with an owner that was not refilling.
-    private readonly SortedSet<(PartitionId Partition, int NVal)> _filled = [];
-    private Ring? _ring;
-    private NValSet _nVals;
-
-    /// <summary>The time at which <see cref="OnTime"/> must be called.</summary>
-    public Instant RetryAt { get; private set; } = Instant.Never;
-
-    /// <summary>Applies a new cluster view. Refilling waits for a restore, so its rows reach other owners.</summary>
-    public void OnView(ClusterView view, bool isRestoring, Instant now)
-    {
-        if (isRestoring || view is not { SelfIndex: >= 0, Rings: { IsUnfilled: true, IsAsking: false } })
-        {
-            (_ring, RetryAt) = (null, Instant.Never);
-            return;
-        }
-
-        // A peer may have become reachable.
-        RetryAt = now;
-        var nVals = view.Buckets.NVals;
-        if (ReferenceEquals(_ring, view.Ring) && _nVals == nVals) return;
-        (_ring, _nVals) = (view.Ring, nVals);
-        _filled.Clear();
-        _pending.Clear();
-        _pending.UnionWith(SyncPair.Of(view));
-    }
-
-    /// <summary>Records an exchange that left nothing to repair.</summary>
-    public void OnCompared(SyncPair pair, bool isPeerUnfilled, Instant now)
-    {
-        if (_ring is null || !_pending.Remove(pair)) return;
-        if (!isPeerUnfilled) _filled.Add((pair.Partition, pair.NVal));
-        if (_pending.Count == 0) RetryAt = now;
-    }
-
-    /// <summary>Reschedules the remaining pairs, or reports that the store has been refilled.</summary>
-    public void OnTime(ClusterView view, SyncSchedule schedule, Instant now, Effects effects)
-    {
-        if (now < RetryAt) return;
-        RetryAt = now + RetryInterval;
-        var isComplete = true;
-        foreach (var pair in _pending)
-        {
-            var isReachable = view.IsReachable(pair.Peer);
-            if (isReachable) schedule.Hurry(pair, now);
-            isComplete &= !isReachable && _filled.Contains((pair.Partition, pair.NVal));
-        }
-
-        if (isComplete) effects.Send(view.Self, new StoreFilled());
     }
 }

@@ -19,6 +19,8 @@ public sealed class Coordinator : INodeMachine
     private ContextCodec _localCodec;
     private ContextCodec? _remoteCodec;
     private ulong _nextId;
+
+    // The latest ring state, the latest one whose earlier requests have all ended, and how many are still in flight.
     private ulong _awaitedStamp;
     private ulong _drainedStamp;
     private int _earlierRequests;

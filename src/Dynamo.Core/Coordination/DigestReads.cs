@@ -25,15 +25,15 @@ internal sealed class DigestReads(
     {
         // Request R records, so that no second round trip is needed. A CRDT may have thousands of rows, so an owner
         // reads only its own until a digest differs.
-        var records = _isOwner ? IsDataType ? 0 : r - 1 : IsDataType ? r : int.MaxValue;
-        ReplicaGet? unlessLarge = null;
+        var recordsToRequest = IsDataType ? (_isOwner ? 0 : r) : (_isOwner ? r - 1 : int.MaxValue);
+        ReplicaGet? recordUnlessLarge = null;
         ReplicaDigest? digest = null;
         foreach (var target in targets.Targets)
         {
             Message query = !target.IsPrimary || target.Node == self ? get
-                : records-- <= 0 ? digest ??= new ReplicaDigest(get.Id, get.Partition, get.Key)
+                : recordsToRequest-- <= 0 ? digest ??= new ReplicaDigest(get.Id, get.Partition, get.Key)
                 : IsDataType || target.Node == Source ? get
-                : unlessLarge ??= get with { MayBeDigest = true };
+                : recordUnlessLarge ??= get with { MayBeDigest = true };
             responses.Query(target, query, effects);
         }
     }

@@ -65,6 +65,8 @@ internal sealed class IndexCoordinator
         }
     }
 
+    private bool HasRoom => _candidates.Count < _request.Limit && _bytes < MaxPageBytes;
+
     // An upper bound for all key names.
     private static ReadOnlyMemory<byte> MaxKeyName { get; } = Enumerable.Repeat(byte.MaxValue, Key.MaxNameBytes).ToArray();
 
@@ -183,7 +185,7 @@ internal sealed class IndexCoordinator
         if (Outcome is not null || _pending.Count > 0 || _nextSurvey != Instant.Never || (!_isPlanned && !Plan(now))) return;
         while (Outcome is null)
         {
-            if (!_isExhausted && _candidates.Count < _request.Limit && _bytes < MaxPageBytes)
+            if (!_isExhausted && HasRoom)
             {
                 Merge(now);
                 if (RequestRows(now, effects)) return;
@@ -199,7 +201,7 @@ internal sealed class IndexCoordinator
                 _bytes += _candidates[i].Bytes;
             }
 
-            if (!_isExhausted && _candidates.Count < _request.Limit && _bytes < MaxPageBytes) continue;
+            if (!_isExhausted && HasRoom) continue;
             foreach (var (node, keys) in _suspectedMismatches) effects.Send(node, new IndexDoubt([.. keys]));
             Outcome = new Matches([.. _candidates.Select(static candidate => candidate.Place)], Last: _isExhausted);
         }
@@ -232,8 +234,7 @@ internal sealed class IndexCoordinator
     // A k-way merge: it pauses as soon as an unfinished source runs out of rows, since its next may be the lowest.
     private void Merge(Instant now)
     {
-        while (_candidates.Count < _request.Limit && _bytes < MaxPageBytes
-            && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
+        while (HasRoom && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
         {
             IndexRow? lowest = null;
             foreach (var source in _sources)
@@ -245,28 +246,28 @@ internal sealed class IndexCoordinator
             }
 
             var reportedBy = new List<NodeId>();
-            var (isAgreed, isListed) = (first.Versions != 0, false);
+            var (isAgreed, isLiveCrdt) = (first.Versions != 0, false);
             foreach (var source in _sources)
             {
                 if (source.IsEmpty || !source.Head.Place.Equals(first.Place)) continue;
                 isAgreed &= source.Head.Versions == first.Versions;
-                isListed |= source.Head.Versions == IndexRow.LiveWithoutDigest;
+                isLiveCrdt |= source.Head.Versions == IndexRow.LiveWithoutDigest;
                 reportedBy.Add(source.Node);
                 source.Skip();
             }
 
             var owners = _owners[first.Partition.Index];
             isAgreed &= reportedBy.Count == owners.Length;
-            if (isAgreed && !isListed && first.Ends <= now.Microseconds) continue;
+            if (isAgreed && !isLiveCrdt && first.Ends <= now.Microseconds) continue;
             if (!Key.TryIn(_range.Bucket, first.Place.Name.Span, out var key)) continue;
-            _candidates.Add(new Candidate(first.Place, new PartitionedKey(first.Partition, key), reportedBy, IsUnverified: !isAgreed && !isListed));
+            _candidates.Add(new Candidate(first.Place, new PartitionedKey(first.Partition, key), reportedBy, IsUnverified: !isAgreed && !isLiveCrdt));
             _bytes += _candidates[^1].Bytes;
         }
     }
 
     private bool RequestRows(Instant now, Effects effects)
     {
-        if (_isExhausted || _candidates.Count >= _request.Limit || _bytes >= MaxPageBytes) return false;
+        if (_isExhausted || !HasRoom) return false;
         var left = _request.Limit - _candidates.Count;
         foreach (var source in _sources.Where(static source => source.IsEmpty && !source.IsDone))
         {
@@ -312,7 +313,7 @@ internal sealed class IndexCoordinator
         foreach (var (owner, record) in candidate.OwnerRecords)
         {
             merged = merged.Merge(record);
-            if (IndexField.IsOfAll(_range.Field) || HasTerm(record.Siblings, candidate.Place.Term.Span)
+            if (IndexField.IsBuiltIn(_range.Field) || HasTerm(record.Siblings, candidate.Place.Term.Span)
                 == candidate.ReportedBy.Contains(owner)) continue;
             // The owner's index contradicts its record. That may be a concurrent write, so the owner rechecks it.
             if (!_suspectedMismatches.TryGetValue(owner, out var keys)) _suspectedMismatches.Add(owner, keys = []);
@@ -320,7 +321,7 @@ internal sealed class IndexCoordinator
         }
 
         var visible = merged.Visible(_view.PropertiesOf(_range.Bucket).IsLastWriteWins, now);
-        return IndexField.IsOfAll(_range.Field) ? visible.Length > 0 : HasTerm(visible, candidate.Place.Term.Span);
+        return IndexField.IsBuiltIn(_range.Field) ? visible.Length > 0 : HasTerm(visible, candidate.Place.Term.Span);
     }
 
     private bool HasTerm(ImmutableArray<Sibling> siblings, ReadOnlySpan<byte> term)

@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 /// The listing either has every key that a get would find, or ends with an error. It holds one page per queried owner
 /// in memory. It scans every partition of the ring, so it is meant for administration, not for application queries.
 /// </remarks>
-public sealed class ListCoordinator
+public sealed partial class ListCoordinator
 {
     /// <summary>The reader timeout: the listing fails if a page stays unread for this long.</summary>
     public static readonly TimeSpan ReaderPatience = TimeSpan.FromMinutes(10);
@@ -94,14 +94,14 @@ public sealed class ListCoordinator
         }
 
         _pending.Remove(from);
-        if (reply.IsUnfilled && _plan.Refilling.Add(from) && query.Share is not null)
+        if (reply.IsUnfilled && _plan.Refilling.Add(from) && query.Group is not null)
         {
             Outcome = new NotReady(
                 $"{from} restarted with an empty store, so the listing would be incomplete. Retry the listing.");
             return;
         }
 
-        if (query.Share is { } partitionGroup) partitionGroup.Add(from, reply, _view.Ring.PartitionOf);
+        if (query.Group is { } group) group.Add(from, reply, _view.Ring.PartitionOf);
         else if (!_isPlanned) _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.WithPendingHints);
         // An explicit timeout covers the whole listing. The default one restarts whenever there is progress.
         if (_request.Timeout is null) _deadline = now + DefaultTimeout;
@@ -158,10 +158,10 @@ public sealed class ListCoordinator
         return taken;
     }
 
-    private void Ask(NodeId node, ListPartitionGroup? partitionGroup, ListPage page, Instant now, Effects effects)
+    private void Ask(NodeId node, ListPartitionGroup? group, ListPage page, Instant now, Effects effects)
     {
         page = page with { Id = SubqueryIdOf(_id, ++_queryCount) };
-        _pending.Add(node, new PendingQuery(partitionGroup, page, now + _pageTimeout));
+        _pending.Add(node, new PendingQuery(group, page, now + _pageTimeout));
         effects.Send(node, page);
     }
 
@@ -185,16 +185,16 @@ public sealed class ListCoordinator
         }
 
         var others = new List<ListPartitionGroup>();
-        var abandoned = _groups.Where(partitionGroup => partitionGroup.Queries(node)).ToList();
-        foreach (var partitionGroup in abandoned)
+        var abandoned = _groups.Where(group => group.Queries(node)).ToList();
+        foreach (var group in abandoned)
         {
-            var left = partitionGroup.RemainingPartitions(_view.Ring.PartitionOf, out var after);
+            var left = group.RemainingPartitions(_view.Ring.PartitionOf, out var after);
             others.AddRange(_plan.GroupByOwners(left, after, out var rejection));
             if (rejection is not null) return false;
         }
 
-        foreach (var partitionGroup in abandoned) partitionGroup.Abandon();
-        foreach (var (other, _) in _pending.Where(static a => a.Value.Share is { IsFinished: true }).ToList()) _pending.Remove(other);
+        foreach (var group in abandoned) group.Abandon();
+        foreach (var (other, _) in _pending.Where(static a => a.Value.Group is { IsFinished: true }).ToList()) _pending.Remove(other);
         _groups.AddRange(others);
         return true;
     }
@@ -202,17 +202,17 @@ public sealed class ListCoordinator
     private void Advance(Instant now, Effects effects)
     {
         if (!_isPlanned && !Plan(now)) return;
-        while (_hasDemand && _groups.Find(static partitionGroup => partitionGroup.HasKeys) is { } ready) EmitPage(ready.Take());
-        _groups.RemoveAll(static partitionGroup => partitionGroup.IsFinished && !partitionGroup.HasKeys);
+        while (_hasDemand && _groups.Find(static group => group.HasKeys) is { } ready) EmitPage(ready.Take());
+        _groups.RemoveAll(static group => group.IsFinished && !group.HasKeys);
         if (_groups.Count == 0)
         {
             Outcome = new Listing(_request.Bucket, [], Last: true);
             return;
         }
 
-        foreach (var partitionGroup in _groups.Take(MaxActiveGroups).Where(static partitionGroup => !partitionGroup.HasKeys))
-        foreach (var node in partitionGroup.NodesToQuery.Where(node => !_pending.ContainsKey(node)))
-            Ask(node, partitionGroup, partitionGroup.PageOf(node, _id, _request.Bucket), now, effects);
+        foreach (var group in _groups.Take(MaxActiveGroups).Where(static group => !group.HasKeys))
+        foreach (var node in group.NodesToQuery.Where(node => !_pending.ContainsKey(node)))
+            Ask(node, group, group.PageOf(node, _id, _request.Bucket), now, effects);
         if (!_hasDemand && _pending.Count == 0 && _unreadSince == Instant.Never) _unreadSince = now;
     }
 
@@ -242,131 +242,6 @@ public sealed class ListCoordinator
         _hasDemand = !_request.WaitsForReader;
     }
 
-    // A query awaiting its response. Share is null for the hint survey.
-    private readonly record struct PendingQuery(ListPartitionGroup? Share, ListPage Page, Instant ExpiresAt);
-
-    // The overloads below serve callers that track only the final deadline, so they never replace unresponsive nodes.
-    private static readonly TimeSpan NoTimeout = TimeSpan.FromDays(36_500);
-
-    /// <summary>Creates a listing that waits for unresponsive nodes until its deadline.</summary>
-    /// <param name="id">The request's id at this coordinator.</param>
-    /// <param name="bucket">The bucket whose keys to list, or null to list buckets.</param>
-    /// <param name="view">The cluster view to use for the whole listing.</param>
-    /// <param name="deadline">The time at which the listing times out.</param>
-    public ListCoordinator(RequestId id, string? bucket, ClusterView view, Instant deadline)
-        : this(id, new ListRequest(bucket, NoTimeout), view, NoTimeout / 4, default) => _deadline = deadline;
-
-    /// <summary>Starts the listing.</summary>
-    public void Start(Effects effects) => Start(default, effects);
-
-    /// <summary>Handles a node's response.</summary>
-    public void OnReply(NodeId from, ListPageReply reply, Effects effects) => OnReply(from, reply, default, effects);
-
-    /// <summary>Ends the listing if its deadline has passed.</summary>
-    public void OnTime(Instant now)
-    {
-        if (now >= _deadline) OnTime(now, new Effects());
-    }
-}
-
-/// <summary>A group of partitions with the same queried owners, whose pages are merged in key order.</summary>
-/// <param name="owners">The nodes that are queried for all of these partitions.</param>
-/// <param name="partitions">The partitions, in order.</param>
-/// <param name="after">The key after which the first partition resumes, or null to start at its beginning.</param>
-internal sealed class ListPartitionGroup(ImmutableArray<NodeId> owners, ImmutableArray<PartitionId> partitions, Key? after)
-{
-    private readonly Source[] _sources = [.. owners.Select(owner => new Source(owner, partitions, after))];
-    private ImmutableArray<Key>.Builder _merged = ImmutableArray.CreateBuilder<Key>();
-    private Key? _last = after;
-
-    public bool HasKeys => _merged.Count > 0;
-
-    /// <summary>Whether no more keys will be merged. <see cref="Take"/> may still return some.</summary>
-    public bool IsFinished { get; private set; }
-
-    public bool Queries(NodeId node) => !IsFinished && owners.Contains(node);
-
-    /// <summary>The nodes whose next page is needed before the merge can continue.</summary>
-    public IEnumerable<NodeId> NodesToQuery => _sources.Where(static s => s.IsEmpty && !s.IsDone).Select(static s => s.Node);
-
-    /// <summary>Returns the request for a node's next page.</summary>
-    public ListPage PageOf(NodeId node, RequestId id, string? bucket)
-    {
-        var source = SourceOf(node);
-        return new ListPage(id, source.Rest, bucket, source.After);
-    }
-
-    /// <summary>Merges a node's page.</summary>
-    public void Add(NodeId node, ListPageReply reply, Func<Key, PartitionId> partitionOf)
-    {
-        SourceOf(node).Take(reply);
-        if (_sources.Length == 1) _merged.AddRange(_sources[0].TakeAll());
-        else Merge(partitionOf);
-        IsFinished = Array.TrueForAll(_sources, static s => s.IsEmpty && s.IsDone);
-        if (_merged.Count > 0) _last = _merged[^1];
-    }
-
-    /// <summary>Returns the keys merged since the last call.</summary>
-    public ImmutableArray<Key> Take()
-    {
-        var taken = _merged;
-        _merged = ImmutableArray.CreateBuilder<Key>();
-        return taken.DrainToImmutable();
-    }
-
-    /// <summary>Returns the unfinished partitions, and the key after which the first of them resumes.</summary>
-    public ImmutableArray<PartitionId> RemainingPartitions(Func<Key, PartitionId> partitionOf, out Key? resumeAfter)
-    {
-        resumeAfter = _last;
-        return _last is null ? partitions : partitions[Math.Max(0, partitions.IndexOf(partitionOf(_last)))..];
-    }
-
-    /// <summary>Stops merging. Keys that are already merged can still be taken.</summary>
-    public void Abandon() => IsFinished = true;
-
-    // A k-way merge: it pauses as soon as an unfinished source runs out of keys, since its next may be the lowest.
-    private void Merge(Func<Key, PartitionId> partitionOf)
-    {
-        while (Array.TrueForAll(_sources, static s => !s.IsEmpty || s.IsDone))
-        {
-            Key? first = null;
-            foreach (var source in _sources)
-                if (!source.IsEmpty && (first is null || Compare(source.Head, first) < 0)) first = source.Head;
-            if (first is null) return;
-            foreach (var source in _sources)
-                if (!source.IsEmpty && source.Head.Equals(first)) source.Skip();
-            _merged.Add(first);
-        }
-
-        int Compare(Key x, Key y)
-        {
-            var byPartition = partitionOf(x).Index.CompareTo(partitionOf(y).Index);
-            return byPartition != 0 ? byPartition : x.CompareTo(y);
-        }
-    }
-
-    private Source SourceOf(NodeId node) => Array.Find(_sources, s => s.Node == node)!;
-
-    private sealed class Source(NodeId node, ImmutableArray<PartitionId> rest, Key? after)
-    {
-        private ImmutableArray<Key> _keys = [];
-        private int _next;
-
-        public NodeId Node { get; } = node;
-        public ImmutableArray<PartitionId> Rest { get; private set; } = rest;
-        public Key? After { get; private set; } = after;
-        public bool IsDone => Rest.IsEmpty;
-        public bool IsEmpty => _next == _keys.Length;
-        public Key Head => _keys[_next];
-
-        public void Skip() => _next++;
-
-        public void Take(ListPageReply page) => (_keys, _next, Rest, After) = (page.Keys, 0, page.Rest, page.After);
-
-        public ImmutableArray<Key> TakeAll()
-        {
-            _next = _keys.Length;
-            return _keys;
-        }
-    }
+    // A query awaiting its response. Group is null for the hint survey.
+    private readonly record struct PendingQuery(ListPartitionGroup? Group, ListPage Page, Instant ExpiresAt);
 }

@@ -60,7 +60,7 @@ internal sealed class ListPlan
     public IReadOnlyList<ListPartitionGroup> GroupByOwners(IEnumerable<PartitionId> partitions, Key? after, out Outcome? rejection)
     {
         rejection = null;
-        var shares = new List<(ImmutableArray<NodeId> Owners, ImmutableArray<PartitionId>.Builder Partitions, Key? After)>();
+        var groups = new List<(ImmutableArray<NodeId> Owners, ImmutableArray<PartitionId>.Builder Partitions, Key? After)>();
         var known = new Dictionary<string, int>(StringComparer.Ordinal);
         foreach (var partition in partitions)
         {
@@ -68,15 +68,15 @@ internal sealed class ListPlan
             var name = string.Join('\n', owners);
             if (!known.TryGetValue(name, out var i))
             {
-                known.Add(name, i = shares.Count);
-                shares.Add((owners, ImmutableArray.CreateBuilder<PartitionId>(), after));
+                known.Add(name, i = groups.Count);
+                groups.Add((owners, ImmutableArray.CreateBuilder<PartitionId>(), after));
             }
 
             after = null;
-            shares[i].Partitions.Add(partition);
+            groups[i].Partitions.Add(partition);
         }
 
-        return [.. shares.Select(static s => new ListPartitionGroup(s.Owners, s.Partitions.ToImmutable(), s.After))];
+        return [.. groups.Select(static s => new ListPartitionGroup(s.Owners, s.Partitions.ToImmutable(), s.After))];
     }
 
     private ImmutableArray<NodeId>? OwnersOf(PartitionId partition, out Outcome? rejection)

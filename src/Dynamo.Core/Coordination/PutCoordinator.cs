@@ -33,6 +33,7 @@ internal enum PutState
 /// </remarks>
 public sealed class PutCoordinator
 {
+    // A write that a node rejects for its outdated fence token (see FenceGate) is sent again, up to this many times.
     private const int MaxFencedRetries = 2;
     private readonly RequestId _id;
     private readonly PutRequest _request;
@@ -80,7 +81,7 @@ public sealed class PutCoordinator
         _lastWriteWins = lastWriteWins;
         _targets = targets;
         _self = self;
-        _localOwner = StandsInFor(targets, self);
+        _localOwner = OwnerRepresentedBy(targets, self);
         _deadline = now + timeout;
         _replicaTimeout = replicaTimeout;
         _increment = increment;
@@ -230,7 +231,7 @@ public sealed class PutCoordinator
             Outcome is not Stored || _acks.Unmet(QuorumState.Pending) is null, "An acknowledged put has met its quorum.");
     }
 
-    private static NodeId StandsInFor(ReplicaTargets targets, NodeId self)
+    private static NodeId OwnerRepresentedBy(ReplicaTargets targets, NodeId self)
     {
         foreach (var target in targets.Targets)
             if (target.Node == self) return target.Owner;

@@ -9,43 +9,30 @@ namespace Dynamo.Core;
 /// ends as a timeout that may take effect.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.5 and 6.4.
 /// </remarks>
-public sealed class PutForwarder
+/// <param name="id">The request's id at this node.</param>
+/// <param name="request">The request.</param>
+/// <param name="needed">W, which is reported if the request times out.</param>
+/// <param name="candidates">The other nodes that may coordinate, in order of preference.</param>
+/// <param name="now">The current time.</param>
+/// <param name="timeout">The timeout of the request.</param>
+/// <param name="acceptTimeout">The time that a candidate has to accept the write.</param>
+/// <param name="increment">The amount to add to a counter, or null for an ordinary put.</param>
+public sealed class PutForwarder(
+    RequestId id, PutRequest request, int needed, IEnumerable<NodeId> candidates,
+    Instant now, TimeSpan timeout, TimeSpan acceptTimeout, long? increment = null)
 {
-    private readonly RequestId _id;
-    private readonly PutRequest _request;
-    private readonly int _needed;
-    private readonly Queue<NodeId> _candidates;
-    private readonly Instant _deadline;
-    private readonly TimeSpan _acceptTimeout;
-    private readonly long? _increment;
-    private Instant _acceptDeadline;
+    private readonly RequestId _id = id;
+    private readonly PutRequest _request = request;
+    private readonly int _needed = needed;
+    private readonly Queue<NodeId> _candidates = new(candidates);
+    private readonly Instant _deadline = now + timeout;
+    private readonly TimeSpan _acceptTimeout = acceptTimeout;
+    private readonly long? _increment = increment;
+    private Instant _acceptDeadline = Instant.Never;
     private NodeId _current;
     private ForwardState _state = ForwardState.Offered;
     private Overloaded? _overload;
     private int _declined;
-
-    /// <summary>Creates a forwarder that has not sent anything yet.</summary>
-    /// <param name="id">The request's id at this node.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="needed">W, which is reported if the request times out.</param>
-    /// <param name="candidates">The other nodes that may coordinate, in order of preference.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="timeout">The timeout of the request.</param>
-    /// <param name="acceptTimeout">The time that a candidate has to accept the write.</param>
-    /// <param name="increment">The amount to add to a counter, or null for an ordinary put.</param>
-    public PutForwarder(
-        RequestId id, PutRequest request, int needed, IEnumerable<NodeId> candidates,
-        Instant now, TimeSpan timeout, TimeSpan acceptTimeout, long? increment = null)
-    {
-        _id = id;
-        _request = request;
-        _needed = needed;
-        _candidates = new Queue<NodeId>(candidates);
-        _deadline = now + timeout;
-        _acceptTimeout = acceptTimeout;
-        _increment = increment;
-        _acceptDeadline = Instant.Never;
-    }
 
     private enum ForwardState
     {

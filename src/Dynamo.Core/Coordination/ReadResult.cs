@@ -24,7 +24,8 @@ public sealed record ReadResult(Outcome? Failure, Record Merged, bool LastWriteW
     private Outcome ToSuccess(Key key, ContextCodec contexts, Instant now)
     {
         if (Merged.IsEmpty) return NotFound.Nothing;
-        if (Merged.Rows is { } rows) return DataView.Of(rows) is { IsEmpty: false } siblings ? new Found(siblings, contexts.Encode(key, rows)) : NotFound.Nothing;
+        if (Merged.Rows is { } rows)
+            return DataView.Of(rows) is { IsEmpty: false } siblings ? new Found(siblings, contexts.Encode(key, rows)) : NotFound.Nothing;
         var context = contexts.Encode(key, new CausalContext(Merged.Clock, Fastest, Merged.LatestTimestamp));
         var visible = Merged.Visible(LastWriteWins, now);
         return visible.IsEmpty ? new NotFound(context, Merged.Latest()?.Timestamp) : new Found(visible, context);

@@ -5,33 +5,24 @@ namespace Dynamo.Core;
 /// Nothing is written meanwhile, so the put cannot be written twice: the first dot is used and later ones are ignored.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper forwards the whole put to an owner.
 /// </remarks>
-public sealed class VersionAsking
+/// <param name="ask">The message to send.</param>
+/// <param name="needed">W, which is reported if the request times out.</param>
+/// <param name="candidates">The other nodes that may issue the dot, in order of preference.</param>
+/// <param name="deadline">The time at which the request times out.</param>
+/// <param name="patience">The timeout for each candidate, after which the next is tried.</param>
+public sealed class VersionAsking(
+    VersionAsk ask, int needed, IEnumerable<NodeId> candidates, Instant deadline, TimeSpan patience)
 {
-    private readonly VersionAsk _request;
-    private readonly int _needed;
-    private readonly Queue<NodeId> _candidates;
-    private readonly Instant _deadline;
-    private readonly TimeSpan _candidateTimeout;
+    private readonly VersionAsk _request = ask;
+    private readonly int _needed = needed;
+    private readonly Queue<NodeId> _candidates = new(candidates);
+    private readonly Instant _deadline = deadline;
+    private readonly TimeSpan _candidateTimeout = patience;
     private Instant _candidateDeadline = Instant.Never;
     private NodeId _current;
     private Overloaded? _overload;
     private int _declined;
     private DotRequestState _state = DotRequestState.Requesting;
-
-    /// <summary>Creates a dot request that has not been sent yet.</summary>
-    /// <param name="ask">The message to send.</param>
-    /// <param name="needed">W, which is reported if the request times out.</param>
-    /// <param name="candidates">The other nodes that may issue the dot, in order of preference.</param>
-    /// <param name="deadline">The time at which the request times out.</param>
-    /// <param name="patience">The timeout for each candidate, after which the next is tried.</param>
-    public VersionAsking(VersionAsk ask, int needed, IEnumerable<NodeId> candidates, Instant deadline, TimeSpan patience)
-    {
-        _request = ask;
-        _needed = needed;
-        _candidates = new Queue<NodeId>(candidates);
-        _deadline = deadline;
-        _candidateTimeout = patience;
-    }
 
     private enum DotRequestState
     {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Computes what a copy must send for a key, given what earlier runs have sent.</summary>
+/// <summary>Computes what a migration between stores must send for a key, given what earlier runs have sent.</summary>
 /// <remarks>
 /// Copied versions are remembered by their dots. A version that was already copied is not sent again, so overwrites
 /// and deletes in the target stay in effect. Its successor is sent with the old dot in its clock, even if the source

@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 /// <summary>Assigns dots to data from a store that exposes none: Riak, over HTTP.</summary>
 /// <remarks>
 /// <code>
-///   value        (copy~hash of its vtag, 1)          the same in every run and through every node
+///   value        (copy~hash of its vtag, 1)          a vtag is Riak's id of a sibling, the same in every run
 ///   counter      (copy~hash of the source, stamp)    covers the source's earlier entries, even without a checkpoint
 ///   set or map   one dot per row, kept as long as the row's content is unchanged
 /// </code>
@@ -29,7 +29,7 @@ internal sealed class ForeignVersions(string source, ulong stamp)
         var siblings = values.Select(static value => new Sibling(
                 new Dot(Writer(StableHash.Of(Encoding.UTF8.GetBytes(value.Tag))), 1), value.Timestamp, value.Value))
             .DistinctBy(static sibling => sibling.Dot).OrderBy(static sibling => sibling.Dot).ToImmutableArray();
-        return Of(VersionVector.Of([.. siblings.Select(static sibling => DotRange.Of(sibling.Dot))]), siblings);
+        return CopiedVersions.Of(VersionVector.Of([.. siblings.Select(static sibling => DotRange.Of(sibling.Dot))]), siblings);
     }
 
     /// <summary>Returns the record of a counter.</summary>
@@ -40,12 +40,12 @@ internal sealed class ForeignVersions(string source, ulong stamp)
         Row(entry.ToValue(), _source, before, timestamp);
 
     /// <summary>Returns the record of a set or a map.</summary>
-    /// <param name="whole">An update that creates its content.</param>
+    /// <param name="content">An update that creates the whole set or map.</param>
     /// <param name="before">The earlier run's checkpoint; see <see cref="CopiedVersions.ToCheckpoint"/>.</param>
     /// <param name="timestamp">The time of the last modification.</param>
-    public Record Of(DataUpdate whole, Record before, long timestamp)
+    public Record Of(DataUpdate content, Record before, long timestamp)
     {
-        var rows = whole.Changes
+        var rows = content.Changes
             .Select(change => new DataRow(change.Path.Bytes.ToArray(), Row(change, before, timestamp))).ToArray();
         Array.Sort(rows);
         return Record.Of(DataRows.Of([.. rows]));
@@ -72,7 +72,7 @@ internal sealed class ForeignVersions(string source, ulong stamp)
             siblings.Add(sibling with { Dot = new Dot(writer, counter) });
         }
 
-        return Of(clock, siblings.MoveToImmutable());
+        return CopiedVersions.Of(clock, siblings.MoveToImmutable());
     }
 
     /// <summary>Makes a change replace counter entries that were copied under another identity of the source.</summary>
@@ -97,7 +97,7 @@ internal sealed class ForeignVersions(string source, ulong stamp)
                 clock = clock.With(new DotRange(dot.Replica, 1, dot.Counter));
             }
 
-            return Of(clock, sent.Siblings);
+            return CopiedVersions.Of(clock, sent.Siblings);
         }
     }
 
@@ -125,15 +125,9 @@ internal sealed class ForeignVersions(string source, ulong stamp)
         var known = before.Siblings.FirstOrDefault(sibling =>
             sibling.Dot.Replica == writer && (sibling.Value is null || sibling.Value.Equals(value)));
         var dot = known?.Dot ?? new Dot(writer, stamp);
-        return Of(VersionVector.Of(new DotRange(writer, 1, dot.Counter)), [new Sibling(dot, timestamp, value)]);
+        return CopiedVersions.Of(VersionVector.Of(new DotRange(writer, 1, dot.Counter)), [new Sibling(dot, timestamp, value)]);
     }
 
     // Generation 0 is reserved.
     private static ReplicaId Writer(ulong hash) => new(Node, Math.Max(1, hash));
-
-    private static Record Of(VersionVector clock, ImmutableArray<Sibling> siblings)
-    {
-        Invariant.Holds(Record.TryCreate(clock, siblings, out var record), "A foreign version's dot is in its clock.");
-        return record;
-    }
 }

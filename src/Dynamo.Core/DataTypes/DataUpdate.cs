@@ -145,7 +145,7 @@ public sealed class DataUpdate
         var root = Path(ref from);
         // Removing a container expands to one change per row, so the total may exceed MaxChanges.
         var count = from.Count(MaxRows);
-        var remaining = MaxChanges;
+        var changesAllowed = MaxChanges;
         var update = new DataUpdate(root.Kind);
         if (!from.Failed && update.Root != root) from.Fail("Its root path is not the root of a data type.");
         for (var i = 0; i < count && !from.Failed; i++)
@@ -156,7 +156,7 @@ public sealed class DataUpdate
             if (from.Failed) break;
             if (!IsValid(change) || !change.Path.Bytes.StartsWith(root.Bytes))
                 from.Fail("A change is not valid for its path.");
-            if (change.Seen is null && --remaining < 0) from.Fail($"It has more than {MaxChanges} changes.");
+            if (change.Seen is null && --changesAllowed < 0) from.Fail($"It has more than {MaxChanges} changes.");
             update.With(change);
         }
 

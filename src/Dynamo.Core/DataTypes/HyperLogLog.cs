@@ -85,6 +85,7 @@ internal static class HyperLogLog
             ranks[block[0]] = Math.Max(ranks[block[0]], Math.Min(block[1], (byte)MaxRank));
     }
 
+    // Sigma and Tau are Ertl's correction series for empty and for saturated registers.
     private static double Sigma(double x)
     {
         if (x == 1) return double.PositiveInfinity;

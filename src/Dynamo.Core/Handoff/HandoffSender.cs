@@ -11,19 +11,25 @@ namespace Dynamo.Core;
 /// backoff up to 30 s.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.6.
 /// </remarks>
-public sealed class HandoffSender : INodeMachine
+/// <param name="owner">The owner.</param>
+/// <param name="store">The local store.</param>
+/// <param name="settings">The window size and rate limit.</param>
+/// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
+/// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
+public sealed class HandoffSender(
+    NodeId owner, INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null) : INodeMachine
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
     // The longest time for which the removal of a delivered hint is delayed for batching.
     private static readonly TimeSpan MaxRemovalDelay = TimeSpan.FromMilliseconds(200);
-    private readonly INodeStore _store;
-    private readonly NodeSettings _settings;
+    private readonly INodeStore _store = store;
+    private readonly NodeSettings _settings = settings;
     private readonly Dictionary<ulong, Sent> _inFlight = [];
     private readonly List<ulong> _delivered = [];
     private readonly Dictionary<WriteId, ImmutableArray<ulong>> _removing = [];
-    private readonly HandoffPace _pace;
+    private readonly HandoffPace _pace = new HandoffPace(settings.HandoffPerSecond, share);
 
     // Hints read but not sent yet. One that is updated meanwhile gets a new stamp, so it is kept and sent again.
     private readonly Queue<Hint> _page = [];
@@ -31,30 +37,15 @@ public sealed class HandoffSender : INodeMachine
     private bool _pageIsDurable;
     private Instant _barrierAt;
     private long _bytesInFlight, _bytesDelivered;
-    private ulong _nextId;
+    private ulong _nextId = (entropy >> 16) | RequestId.HandoffBit;
     private bool _reachable;
     private Key? _cursor;
     private TimeSpan _backoff = MinBackoff;
     private Instant _notBefore;
     private Instant _removeAt = Instant.Never;
 
-    /// <summary>Creates a sender for one owner.</summary>
-    /// <param name="owner">The owner.</param>
-    /// <param name="store">The local store.</param>
-    /// <param name="settings">The window size and rate limit.</param>
-    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
-    /// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
-    public HandoffSender(NodeId owner, INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null)
-    {
-        Owner = owner;
-        _store = store;
-        _settings = settings;
-        _pace = new HandoffPace(settings.HandoffPerSecond, share);
-        _nextId = (entropy >> 16) | RequestId.HandoffBit;
-    }
-
     /// <summary>The node the hints are intended for.</summary>
-    public NodeId Owner { get; }
+    public NodeId Owner { get; } = owner;
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
@@ -242,94 +233,4 @@ public sealed class HandoffSender : INodeMachine
     }
 
     private sealed record Sent(Key Key, ulong Stamp, long Bytes, Instant SentAt, bool IsRemoving = false);
-}
-
-/// <summary>The rate control of handoff to one owner, which sends small batches and adapts to its latency.</summary>
-/// <remarks>
-/// <code>
-///   all at once   ||||||||||||||||||||                    ||||||||||||||||||||    delays the owner's clients
-///   one by one    | | | | | | | | | | | | | | | | | | | | | | | | | | | | | |     one frame and sync per hint
-///   in batches    ||||    ||||    ||||    ||||    ||||    ||||    ||||    ||||    same rate, fewer syncs
-///                 0                                        1 s
-/// </code>
-/// Delivery starts at a minimum rate, at which the acknowledgement latency is taken as the baseline. The rate rises
-/// while latency stays within 20% of the baseline, and falls otherwise. At the minimum rate the baseline is measured
-/// again, so an owner that has become slow for another reason does not throttle handoff forever.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.5, in which background tasks yield to foreground operations.
-/// Differs: the paper's controller monitors the local disk, whereas hints put load on another node.
-/// </remarks>
-internal sealed class HandoffPace
-{
-    // Acknowledgements per adjustment. Those of one sync arrive together, so many are needed to average out noise.
-    private const int SampleSize = 64;
-
-    // Larger batches would delay client requests.
-    private const int MaxBatchSize = 8;
-
-    // Hints per second that are harmless to any owner.
-    private const int SafeRate = 100;
-
-    // The hints due within this interval form one batch, so that they share a sync. It must not exceed MaxCatchUp.
-    private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(20);
-
-    // Timers can fire 10 ms late or more, and the configured rate must still be reached.
-    private static readonly TimeSpan MaxCatchUp = TimeSpan.FromMilliseconds(20);
-    private readonly int _maxRate, _minRate;
-    private readonly Func<double> _share;
-    private Instant _due;
-    private TimeSpan _baselineLatency;
-    private TimeSpan _latencySum;
-    private int _samples;
-
-    /// <summary>Starts at the minimum rate.</summary>
-    /// <param name="perSecond">The rate limit, 1..1,000,000.</param>
-    /// <param name="share">The fraction of the limit that the local request load allows; 1 if null.</param>
-    public HandoffPace(int perSecond, Func<double>? share = null)
-    {
-        _share = share ?? (static () => 1);
-        _maxRate = perSecond;
-        _minRate = Math.Min(perSecond, Math.Max(SafeRate, perSecond / 8));
-        PerSecond = _minRate;
-    }
-
-    /// <summary>The current rate, based only on the owner's latency.</summary>
-    public int PerSecond { get; private set; }
-
-    private int Rate => Math.Max(1, Math.Min(PerSecond, (int)(_maxRate * _share())));
-
-    /// <summary>The time at which the next batch may be sent.</summary>
-    public Instant Next => _due + DurationOf(BatchSize - 1);
-
-    private int BatchSize => (int)Math.Clamp(Rate * BatchInterval.Ticks / TimeSpan.TicksPerSecond, 1, MaxBatchSize);
-
-    /// <summary>Returns the number of hints that may be sent now.</summary>
-    public int Allowed(Instant now) => now < Next ? 0
-        : 1 + (int)((now - Earliest(now)).Ticks * Rate / TimeSpan.TicksPerSecond);
-
-    /// <summary>Returns to the minimum rate, after the owner was unreachable, timed out or rejected a hint.</summary>
-    public void Restart()
-    {
-        PerSecond = _minRate;
-        _latencySum = default;
-        _samples = 0;
-    }
-
-    public void OnSent(int count, Instant now) => _due = Earliest(now) + DurationOf(count);
-
-    /// <summary>Records the latency of an acknowledgement and periodically adjusts the rate.</summary>
-    public void OnAcknowledged(TimeSpan latency)
-    {
-        _latencySum += latency;
-        if (++_samples < SampleSize) return;
-        var mean = _latencySum / _samples;
-        _latencySum = default;
-        _samples = 0;
-        if (PerSecond == _minRate) _baselineLatency = mean;
-        if (mean > _baselineLatency * 1.2) PerSecond = Math.Max(_minRate, PerSecond * 3 / 4);
-        else PerSecond = Math.Min(_maxRate, PerSecond + _minRate);
-    }
-
-    private Instant Earliest(Instant now) => now - _due > MaxCatchUp ? now + -MaxCatchUp : _due;
-
-    private TimeSpan DurationOf(int hints) => TimeSpan.FromTicks(hints * TimeSpan.TicksPerSecond / Rate);
 }

@@ -12,36 +12,28 @@ namespace Dynamo.Core;
 /// its new destinations have stored it durably.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.6 and 4.8.
 /// </remarks>
-public sealed class HintRehoming : INodeMachine
+/// <param name="store">The local store.</param>
+/// <param name="settings">The handoff window size and rate limit.</param>
+/// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
+/// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
+public sealed class HintRehoming(
+    INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null) : INodeMachine
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     // The hints due within this interval are moved as one batch.
     private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(25);
-    private readonly NodeSettings _settings;
-    private readonly Func<double> _share;
-    private readonly INodeStore _store;
+    private readonly NodeSettings _settings = settings;
+    private readonly Func<double> _share = share ?? (static () => 1);
+    private readonly INodeStore _store = store;
     private readonly SortedDictionary<ulong, PendingMove> _moving = [];
     private readonly SortedDictionary<ulong, PendingMove> _removing = [];
     private ImmutableArray<Hint> _page = [];
     private ulong _barrierId;
     private ClusterView? _view;
-    private ulong _nextId;
+    private ulong _nextId = (entropy >> 16) | RequestId.HandoffBit;
     private Instant _batchTimeoutAt, _pageAt;
     private bool _wasRejected;
-
-    /// <summary>Creates the state machine for a node's hints.</summary>
-    /// <param name="store">The local store.</param>
-    /// <param name="settings">The handoff window size and rate limit.</param>
-    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
-    /// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
-    public HintRehoming(INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null)
-    {
-        _settings = settings;
-        _share = share ?? (static () => 1);
-        _store = store;
-        _nextId = (entropy >> 16) | RequestId.HandoffBit;
-    }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
@@ -93,7 +85,8 @@ public sealed class HintRehoming : INodeMachine
     {
         var isRejected = reply.Refusal != WriteRefusal.None;
         if (!(reply.Durable || isRejected) || !_moving.Remove(reply.Id.Value, out var moving)) return;
-        _wasRejected |= moving.IsRejected |= isRejected;
+        moving.IsRejected |= isRejected;
+        _wasRejected |= moving.IsRejected;
         if (--moving.PendingCount == 0 && !moving.IsRejected)
         {
             var write = new WriteId(++_nextId);

@@ -31,7 +31,7 @@ public static partial class IndexField
     /// <summary>The maximum length of an integer term. Each digit takes a byte of the value's metadata.</summary>
     internal const int MaxDigits = 1000;
 
-    private const int LengthPrefixBytes = 2, Zero = 0x8000;
+    private const int LengthPrefixBytes = 2, SignBias = 0x8000;
 
     /// <summary>Returns whether a field holds integers.</summary>
     public static bool IsInteger(string field) => field.EndsWith(IntegerSuffix, StringComparison.Ordinal);
@@ -81,7 +81,7 @@ public static partial class IndexField
     {
         var length = BigInteger.Abs(number).GetByteCount(isUnsigned: true);
         var term = new byte[LengthPrefixBytes + length];
-        BinaryPrimitives.WriteUInt16BigEndian(term, (ushort)(number.Sign < 0 ? Zero - 1 - length : Zero + length));
+        BinaryPrimitives.WriteUInt16BigEndian(term, (ushort)(number.Sign < 0 ? SignBias - 1 - length : SignBias + length));
         BigInteger.Abs(number).TryWriteBytes(term.AsSpan(LengthPrefixBytes), out _, isUnsigned: true, isBigEndian: true);
         if (number.Sign < 0) Invert(term.AsSpan(LengthPrefixBytes));
         return term;
@@ -92,7 +92,7 @@ public static partial class IndexField
     {
         if (term.Length <= LengthPrefixBytes) return BigInteger.Zero;
         var magnitude = term[LengthPrefixBytes..].ToArray();
-        var isNegative = BinaryPrimitives.ReadUInt16BigEndian(term) < Zero;
+        var isNegative = BinaryPrimitives.ReadUInt16BigEndian(term) < SignBias;
         if (isNegative) Invert(magnitude);
         var number = new BigInteger(magnitude, isUnsigned: true, isBigEndian: true);
         return isNegative ? -number : number;

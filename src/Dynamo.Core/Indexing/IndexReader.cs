@@ -14,11 +14,10 @@ internal static class IndexReader
     {
         try
         {
-            var isUnfilled = Membership.IsUnfilled(store);
+            var isRefilling = Membership.IsUnfilled(store);
             var unindexedKeys = IndexField.IsBuiltIn(page.Range.Field) ? 0 : store.KeysToIndex;
-            return (unindexedKeys > 0 ? new IndexPageReply(page.Id, [], null, unindexedKeys, Failed: false) : Read(store, page))
-                with
-            { IsUnfilled = isUnfilled };
+            var reply = unindexedKeys > 0 ? new IndexPageReply(page.Id, [], null, unindexedKeys, Failed: false) : Read(store, page);
+            return reply with { IsUnfilled = isRefilling };
         }
         catch (StoreFailedException)
         {

@@ -18,27 +18,27 @@ internal static class KeyIndex
         var heads = new PriorityQueue<IEnumerator<IndexRow>, IndexPlace>();
         foreach (var partition in page.Partitions)
         {
-            Next(PlainKeyRows(store, partition, page.Range, batchSize).GetEnumerator());
+            Enqueue(PlainKeyRows(store, partition, page.Range, batchSize).GetEnumerator());
             foreach (var length in LengthsOfDataNames(store, partition, DataBucket.Of(page.Range.Bucket)))
-                Next(DataTypeRows(store, partition, page.Range, length).GetEnumerator());
+                Enqueue(DataTypeRows(store, partition, page.Range, length).GetEnumerator());
         }
 
         while (heads.TryDequeue(out var run, out var place))
         {
             var row = run.Current;
-            Next(run);
+            Enqueue(run);
             // A value and a set may have the same name.
             if (heads.TryPeek(out var other, out var next) && next.Equals(place))
             {
                 row = row with { Versions = IndexRow.LiveWithoutDigest, Ends = long.MaxValue };
                 heads.Dequeue();
-                Next(other);
+                Enqueue(other);
             }
 
             yield return row;
         }
 
-        void Next(IEnumerator<IndexRow> run)
+        void Enqueue(IEnumerator<IndexRow> run)
         {
             if (run.MoveNext()) heads.Enqueue(run, run.Current.Place);
         }

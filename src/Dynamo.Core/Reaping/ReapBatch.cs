@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>One batch of keys going through the reaping stages. A key that any node vetoes is dropped.</summary>
-internal sealed class ReapBatch
+/// <remarks><see cref="Reaper"/> describes the stages, <see cref="Fence"/> fences and <see cref="ReapMark"/> terms.</remarks>
+internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
 {
     private const int MaxAttempts = 10;
     private const int MaxFencePolls = 30;
@@ -15,24 +16,18 @@ internal sealed class ReapBatch
     ];
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
-    private readonly ClusterView _view;
-    private readonly Func<RequestId> _nextId;
+    private readonly ClusterView _view = view;
+    private readonly Func<RequestId> _nextId = nextId;
     private readonly SortedDictionary<int, List<ReapItem>> _items = [];
     private readonly SortedDictionary<int, ImmutableArray<ReapItem>> _guarded = [];
     private readonly SortedDictionary<ulong, PendingRequest> _pending = [];
     private readonly SortedSet<(int Partition, Key Key)> _vetoed = [];
-    private readonly SortedDictionary<(NodeId Node, int Partition), ulong> _runs = [];
+    private readonly SortedDictionary<(NodeId Node, int Partition), ulong> _guardRunIds = [];
     private readonly SortedDictionary<NodeId, Fence> _fences = [];
     private readonly SortedDictionary<(int Partition, NodeId Node), ulong> _terms = [];
     private int _stage;
     private int _attempts;
-    private readonly SortedSet<int> _removing = [];
-
-    public ReapBatch(ClusterView view, Func<RequestId> nextId)
-    {
-        _view = view;
-        _nextId = nextId;
-    }
+    private readonly SortedSet<int> _partitionsRemoved = [];
 
     /// <summary>Whether the batch has completed or been aborted.</summary>
     public bool IsFinished { get; private set; }
@@ -66,7 +61,7 @@ internal sealed class ReapBatch
             if (Stage == ReapStage.Guard) _guarded[partition.Index] = items;
             foreach (var node in Participants)
             {
-                ImmutableArray<ReapItem> relevant = IsForOwners || RemoteCluster.IsRemoteNode(node) ? [.. items.Where(item => Concerns(node, partition, item))] : items;
+                ImmutableArray<ReapItem> relevant = IsOwnersOnlyStage || RemoteCluster.IsRemoteNode(node) ? [.. items.Where(item => Concerns(node, partition, item))] : items;
                 if (!relevant.IsEmpty) AddRequest(node, partition, relevant);
             }
         }
@@ -78,7 +73,7 @@ internal sealed class ReapBatch
     public void OnReply(NodeId from, ReapReply reply, Instant now, Effects effects)
     {
         if (!_pending.TryGetValue(reply.Id.Value, out var request) || request.Node != from) return;
-        if (!CheckContinuity(request, reply))
+        if (!IsUninterrupted(request, reply))
         {
             Abort(now, effects);
             return;
@@ -112,14 +107,14 @@ internal sealed class ReapBatch
         else Send(now, effects);
     }
 
-    private bool IsForOwners => Stage is ReapStage.Agree or ReapStage.Remove;
+    private bool IsOwnersOnlyStage => Stage is ReapStage.Agree or ReapStage.Remove;
 
     // Includes the nodes of a linked cluster.
     private IEnumerable<NodeId> Participants => _view.RemoteCluster is { } remote
         ? [.. _view.Ring.Nodes, .. remote.Ring.Nodes] : _view.Ring.Nodes.ToArray();
 
     private bool Concerns(NodeId node, PartitionId partition, ReapItem item) =>
-        (!RemoteCluster.IsRemoteNode(node) || _view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsForOwners || IsOwner(node, partition, item));
+        (!RemoteCluster.IsRemoteNode(node) || _view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsOwnersOnlyStage || IsOwner(node, partition, item));
 
     private bool IsOwner(NodeId node, PartitionId partition, ReapItem item) =>
         (RemoteCluster.IsRemoteNode(node) ? _view.RemoteCluster!.Ring : _view.Ring).PreferenceList(partition, item.NVal).Contains(node);
@@ -143,7 +138,7 @@ internal sealed class ReapBatch
         foreach (var (id, request) in _pending)
             effects.Send(request.Node, CreateRequest(new RequestId(id), request));
         if (Stage != ReapStage.Release) return;
-        foreach (var partition in _removing)
+        foreach (var partition in _partitionsRemoved)
             foreach (var node in Participants)
                 effects.Send(node, new ReapedIs(new PartitionId(partition), RemovalNumber(partition)));
     }
@@ -152,7 +147,7 @@ internal sealed class ReapBatch
     {
         if (Stage != ReapStage.Remove) return new ReapAsk(id, Stage, request.Partition, request.Items);
         var partition = request.Partition.Index;
-        _removing.Add(partition);
+        _partitionsRemoved.Add(partition);
         return new ReapRemove(id, request.Partition, request.Items, _terms[(partition, request.Node)], RemovalNumber(partition));
     }
 
@@ -161,17 +156,17 @@ internal sealed class ReapBatch
         1 + _terms.Where(term => term.Key.Partition == partition).Max(static term => term.Value);
 
     // A replica that has lost its guards may have accepted an old value, and a restart resets a node's fence.
-    private bool CheckContinuity(PendingRequest request, ReapReply reply)
+    private bool IsUninterrupted(PendingRequest request, ReapReply reply)
     {
         var replica = (request.Node, request.Partition.Index);
         switch (Stage)
         {
             case ReapStage.Guard:
-                _runs[replica] = reply.Run;
+                _guardRunIds[replica] = reply.Run;
                 return !RemoteCluster.IsRemoteNode(request.Node) || (ulong)reply.Number == _view.RemoteCluster!.RingDigest;
             case ReapStage.Verify:
                 _terms[(request.Partition.Index, request.Node)] = (ulong)reply.Number;
-                return _runs.GetValueOrDefault(replica) == reply.Run;
+                return _guardRunIds.GetValueOrDefault(replica) == reply.Run;
             case ReapStage.Fence:
                 return !_fences.TryGetValue(request.Node, out var first) || first.Run == reply.Run;
             default:

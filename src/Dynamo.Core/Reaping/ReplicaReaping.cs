@@ -3,26 +3,24 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>A replica's part in the <see cref="Reaper"/> protocol: its candidate rows and its guards.</summary>
+/// <remarks>A guard makes the replica reject, for one minute, the old versions of a key that is being reaped.</remarks>
 internal sealed class ReplicaReaping
 {
     private const int MaxCandidates = 10_000;
     private static readonly TimeSpan GuardLifetime = TimeSpan.FromMinutes(1);
-    private readonly PartitionId _partition;
-    private readonly INodeStore _store;
-    private readonly NodeSettings _settings;
+    private readonly ReplicaContext _node;
     private readonly SortedDictionary<Key, Instant> _candidates = [];
     private readonly SortedDictionary<Key, Guard> _guards = [];
     private readonly Prng _random;
+
+    // Changes whenever a guard is lost, so that the reaper can tell whether all were held without interruption.
     private ulong _runId;
     private Key? _cursor;
     private bool _hasOverflowed;
 
-    public ReplicaReaping(PartitionId partition, INodeStore store, NodeSettings settings, ulong entropy)
+    public ReplicaReaping(ReplicaContext node, ulong entropy)
     {
-        _partition = partition;
-        _store = store;
-        _settings = settings;
-        _random = new Prng(entropy);
+        (_node, _random) = (node, new Prng(entropy));
         _runId = _random.Next();
     }
 
@@ -60,15 +58,15 @@ internal sealed class ReplicaReaping
         _cursor = null;
         foreach (var (key, since) in _candidates.ToList())
         {
-            if (view is null || now < since + _settings.ReapAfter || (from is not null && key.CompareTo(from) <= 0)) continue;
-            if (items.Count == _settings.ReapBatch) break;
+            if (view is null || now < since + _node.Settings.ReapAfter || (from is not null && key.CompareTo(from) <= 0)) continue;
+            if (items.Count == _node.Settings.ReapBatch) break;
             _cursor = key;
-            var read = _store.Read(_partition, key);
+            var read = _node.Store.Read(_node.Partition, key);
             if (read.Stored is not { Record: var record } || !IsCandidate(record)) _candidates.Remove(key);
             else if (!read.Queued) items.Add(Item(key, view.PropertiesOf(key.Bucket).NVal, record));
         }
 
-        if (items.Count < _settings.ReapBatch) _cursor = null;
+        if (items.Count < _node.Settings.ReapBatch) _cursor = null;
         return new ReapCandidatesReply(request.Id, request.Partition, items.DrainToImmutable());
     }
 
@@ -79,13 +77,13 @@ internal sealed class ReplicaReaping
         var vetoed = ImmutableArray.CreateBuilder<int>();
         for (var i = 0; i < ask.Items.Length; i++)
             if (!Agrees(ask.Stage, ask.Items[i], now)) vetoed.Add(i);
-        var term = ask.Stage == ReapStage.Verify ? ReapMark.Of(_store, _partition).Term : 0;
+        var term = ask.Stage == ReapStage.Verify ? ReapMark.Of(_node.Store, _node.Partition).Term : 0;
         return new ReapReply(ask.Id, _runId, (long)term, vetoed.DrainToImmutable());
     }
 
     /// <summary>Returns the stored record if it still matches an item, otherwise null.</summary>
     public Record? MatchingRecord(ReapItem item) =>
-        _store.Read(_partition, item.Key).Stored is { Record: var record } && VersionsHash.Of(record) == item.Versions
+        _node.Store.Read(_node.Partition, item.Key).Stored is { Record: var record } && VersionsHash.Of(record) == item.Versions
             // The hash does not show whether an expired value has been replaced by a tombstone here yet.
             && record.IsDeleted == item.Live.IsEmpty
             ? record
@@ -112,11 +110,11 @@ internal sealed class ReplicaReaping
         }
     }
 
-    private bool Holds(ReapItem item) => MatchingRecord(item) is not null && !_store.Read(_partition, item.Key).Queued;
+    private bool Holds(ReapItem item) => MatchingRecord(item) is not null && !_node.Store.Read(_node.Partition, item.Key).Queued;
 
     // A hint could resurrect an old value, and so could a row left over on a former owner.
-    private bool HoldsNothingElse(ReapItem item) => _store.HintsFor(item.Key).Count == 0
-        && (_store.Read(_partition, item.Key).Status == StoreReadStatus.Missing || MatchingRecord(item) is not null);
+    private bool HoldsNothingElse(ReapItem item) => _node.Store.HintsFor(item.Key).Count == 0
+        && (_node.Store.Read(_node.Partition, item.Key).Status == StoreReadStatus.Missing || MatchingRecord(item) is not null);
 
     private void ExpireGuards(Instant now)
     {
@@ -130,7 +128,7 @@ internal sealed class ReplicaReaping
     private void ChangeRunId() => _runId = _random.Next();
 
     private bool IsCandidate(Record record) =>
-        record.IsDeleted || record.Clock.Ranges.Length > Math.Max(_settings.PruneAbove, record.Siblings.Length);
+        record.IsDeleted || record.Clock.Ranges.Length > Math.Max(_node.Settings.PruneAbove, record.Siblings.Length);
 
     private static ReapItem Item(Key key, int n, Record record) => new(
         key, n, VersionsHash.Of(record), record.Clock, record.IsDeleted ? VersionVector.Empty : record.Shorten().Clock);

@@ -140,7 +140,8 @@ public interface INodeStore
 /// <param name="record">The record as encoded by <see cref="RecordCodec.ToBytes"/>, or empty if it is corrupt.</param>
 public delegate void TakeRow(ReadOnlySpan<byte> name, ReadOnlySpan<byte> record);
 
-/// <summary>The state of a store's write buffer, which allows acknowledgement before a sync [section 6.1].</summary>
+/// <summary>The state of a store's write buffer, which allows acknowledgement before a sync.</summary>
+/// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), section 6.1.</remarks>
 public enum StoreBuffer
 {
     /// <summary>There is no buffer. Writes are neither acknowledged nor exposed until they are durable.</summary>

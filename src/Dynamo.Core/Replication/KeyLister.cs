@@ -48,12 +48,13 @@ public static class KeyLister
     private static bool Visit(INodeStore store, PartitionId partition, string? requested, ref Key? after, PageBuilder builder)
     {
         var listsBuckets = requested is null || TypedBucket.IsType(requested);
-        var parts = PartsOf(requested);
-        for (var i = after is { IsData: var isData } && isData == DataBucket.Is(parts[^1]) ? parts.Length - 1 : 0; i < parts.Length; i++)
+        var ranges = BucketRangesOf(requested);
+        var resumesInLastRange = after is not null && after.IsData == DataBucket.Is(ranges[^1]);
+        for (var i = resumesInLastRange ? ranges.Length - 1 : 0; i < ranges.Length; i++)
         {
-            var isFinished = listsBuckets ? Buckets(store, partition, parts[i], ref after, builder)
-                : DataBucket.Is(parts[i]) ? DataKeys(store, partition, parts[i], ref after, builder)
-                : Keys(store, partition, parts[i], ref after, builder);
+            var isFinished = listsBuckets ? Buckets(store, partition, ranges[i], ref after, builder)
+                : DataBucket.Is(ranges[i]) ? DataKeys(store, partition, ranges[i], ref after, builder)
+                : Keys(store, partition, ranges[i], ref after, builder);
             if (!isFinished) return false;
             after = null;
         }
@@ -62,7 +63,7 @@ public static class KeyLister
     }
 
     // CRDTs have separate buckets, which sort between plain and typed buckets. "" means all buckets without a type.
-    private static string[] PartsOf(string? requested) =>
+    private static string[] BucketRangesOf(string? requested) =>
         requested is null ? ["", DataBucket.Of("")]
         : TypedBucket.IsTyped(requested) ? [DataBucket.Of(requested), requested]
         : [requested, DataBucket.Of(requested)];
@@ -106,17 +107,17 @@ public static class KeyLister
     }
 
     // Lists one live key per bucket, then skips the rest of that bucket.
-    private static bool Buckets(INodeStore store, PartitionId partition, string part, ref Key? after, PageBuilder builder)
+    private static bool Buckets(INodeStore store, PartitionId partition, string range, ref Key? after, PageBuilder builder)
     {
-        if (part.Length > 0) after ??= Key.Bound(part, [0]);
+        if (range.Length > 0) after ??= Key.Bound(range, [0]);
         for (var scanRows = Math.Min(InitialScanRows, builder.Limit); ;)
         {
             string? live = null;
             var rows = store.ScanKeys(partition, null, after, scanRows);
             foreach (var (key, isDeleted) in rows)
             {
-                // The buckets of a part are contiguous.
-                if (!IsIn(key.Bucket, part)) return true;
+                // The buckets of a range are contiguous.
+                if (!IsIn(key.Bucket, range)) return true;
                 after = key;
                 if (key.Bucket == live) continue;
                 builder.Visit(key, isDeleted);
@@ -129,8 +130,12 @@ public static class KeyLister
             scanRows = live is null ? Math.Min(scanRows * 4, builder.Limit) : Math.Min(InitialScanRows, builder.Limit);
         }
 
-        static bool IsIn(string bucket, string part) => DataBucket.Is(bucket) == DataBucket.Is(part)
-            && (DataBucket.WithoutMarker(part) is { Length: > 0 } type ? TypedBucket.IsOf(DataBucket.WithoutMarker(bucket), type) : !TypedBucket.IsTyped(DataBucket.WithoutMarker(bucket)));
+        static bool IsIn(string bucket, string range)
+        {
+            if (DataBucket.Is(bucket) != DataBucket.Is(range)) return false;
+            var (name, type) = (DataBucket.WithoutMarker(bucket), DataBucket.WithoutMarker(range));
+            return type.Length > 0 ? TypedBucket.IsOf(name, type) : !TypedBucket.IsTyped(name);
+        }
     }
 
     private sealed class PageBuilder(int limit)

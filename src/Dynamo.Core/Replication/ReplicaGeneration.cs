@@ -1,6 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>The generation in which a replica issues dots, and the checks that decide whether it may continue.</summary>
+/// <remarks>See <see cref="ReplicaId"/> for generations and <see cref="DotIssuer"/> for leases.</remarks>
 internal sealed class ReplicaGeneration(ReplicaContext node, Prng random)
 {
     private readonly LeaseCheck _leaseCheck = new();

@@ -7,6 +7,7 @@ namespace Dynamo.Core;
 /// A key has up to one own row, and one hint per owner. An <c>owner</c> parameter selects that owner's hint, or the own
 /// row if it is <c>default</c>. Every change to a row is created here, except the removal of a delivered hint, which is
 /// conditional on the hint's stamp. A method appends to a list of changes, which the caller writes as one transaction.
+/// <see cref="StoredRecord.Floor"/> explains floors, and <see cref="DelegatedDots"/> delegated dots.
 /// </remarks>
 internal sealed class ReplicaRows
 {
@@ -18,7 +19,7 @@ internal sealed class ReplicaRows
     public ReplicaRows(ReplicaContext node, ReplicaGeneration generation, PendingWrites writes, ulong entropy)
     {
         (_node, _generation, _writes) = (node, generation, writes);
-        Reaping = new ReplicaReaping(node.Partition, node.Store, node.Settings, entropy);
+        Reaping = new ReplicaReaping(node, entropy);
         Trees = new ReplicaTrees(node.Partition, node.Store, node.Settings, OnRowScanned);
         Expiry = new ReplicaExpiry(node.Settings);
     }

@@ -31,20 +31,20 @@ internal readonly record struct RowWrite(
     public static RowWrite Of(StoredRecord? row, CoordinateWrite write, Dot dot, ulong lastDelegated, Instant now, NodeSettings settings)
     {
         var held = row?.Record ?? Record.Empty;
-        CounterWrite? count = write.Increment is { } delta ? CounterWrite.Of(row, dot.Replica, delta, write.Context) : null;
-        var replaced = count?.Context ?? (write.LastWriteWins ? write.Context.Merge(held.Clock) : write.Context);
+        CounterWrite? counter = write.Increment is { } delta ? CounterWrite.Of(row, dot.Replica, delta, write.Context) : null;
+        var replaced = counter?.Context ?? (write.LastWriteWins ? write.Context.Merge(held.Clock) : write.Context);
         var claim = new DotRange(dot.Replica, LastIssued(row, dot, lastDelegated) + 1, dot.Counter);
-        var sibling = new Sibling(dot, Timestamp(held, write.After, now), count is null ? write.Value : count.Value.Value)
+        var sibling = new Sibling(dot, Timestamp(held, write.After, now), counter is null ? write.Value : counter.Value.Value)
         {
             ExpiresAt = write.Ttl is { } ttl ? (now + ttl).Microseconds : 0,
         };
         var record = held.Put(replaced, sibling, claim);
         if (settings.TruncateAsPaper) record = record.Truncate(settings.PruneAbove);
         // A new row, or one in which a new counter entry starts, gets a floor just below the new dot.
-        var after = row is not null && count is not { IsNewEntry: true }
+        var after = row is not null && counter is not { IsNewEntry: true }
             ? row with { Record = record }
             : new StoredRecord(record, dot.Replica.Generation, dot.Counter - 1);
-        return new RowWrite(held, after, dot, write.Context.With(claim), count is not null, replaced)
+        return new RowWrite(held, after, dot, write.Context.With(claim), counter is not null, replaced)
         {
             Claim = claim,
             Version = sibling,

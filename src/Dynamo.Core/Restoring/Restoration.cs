@@ -26,6 +26,7 @@ public sealed class Restoration
     private readonly Func<RequestId> _nextId;
     private readonly BackupMark? _mark;
     private readonly RestorePages _pages;
+    private readonly int _partitionCount;
     private readonly SortedDictionary<int, bool> _isRestorable = [];
     private readonly SortedDictionary<ulong, ReplicaPut> _pendingPuts = [];
     private readonly SortedDictionary<ulong, NodeId> _pendingChecks = [];
@@ -43,6 +44,7 @@ public sealed class Restoration
         _nextId = nextId;
         _mark = BackupMark.In(backup);
         _pages = new RestorePages(backup);
+        _partitionCount = _pages.PartitionsLeft;
     }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
@@ -53,7 +55,8 @@ public sealed class Restoration
 
     /// <summary>The current progress.</summary>
     public RestoreProgress Progress => new(
-        IsOver, _pages.Partitions, IsOver ? 0 : _pages.PartitionsLeft, _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount,
+        IsOver, _partitionCount, IsOver ? 0 : _pages.PartitionsLeft,
+        _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount,
         IsOver ? "" : string.Join(", ", _pendingChecks.Values.Distinct()));
 
     /// <summary>Applies a new cluster view.</summary>
@@ -108,7 +111,8 @@ public sealed class Restoration
                     IsOver = true;
                     Deadline = Instant.Never;
                 }
-                else if (_page.FirstOrDefault(row => !_isRestorable.ContainsKey(row.Partition.Index)) is { } undecided) CheckPartition(undecided.Partition, effects);
+                else if (_page.FirstOrDefault(row => !_isRestorable.ContainsKey(row.Partition.Index)) is { } undecided)
+                    CheckPartition(undecided.Partition, effects);
                 else RestorePage(effects);
             }
         }
@@ -175,22 +179,11 @@ public sealed class Restoration
 internal sealed record RestoreRow(PartitionId Partition, Key Key, Record Record, NodeId HintFor);
 
 /// <summary>A cursor over all rows of a backup: first the records, then the hints.</summary>
-internal sealed class RestorePages
+internal sealed class RestorePages(INodeStore backup)
 {
-    private readonly INodeStore _backup;
-    private readonly Queue<PartitionId> _partitions;
-    private readonly Queue<NodeId> _owners;
+    private readonly Queue<PartitionId> _partitions = new(backup.Partitions());
+    private readonly Queue<NodeId> _owners = new(backup.HintOwners());
     private Key? _cursor;
-
-    public RestorePages(INodeStore backup)
-    {
-        _backup = backup;
-        _partitions = new Queue<PartitionId>(backup.Partitions());
-        _owners = new Queue<NodeId>(backup.HintOwners());
-        Partitions = _partitions.Count;
-    }
-
-    public int Partitions { get; }
 
     public int PartitionsLeft => _partitions.Count;
 
@@ -199,7 +192,7 @@ internal sealed class RestorePages
     {
         while (_partitions.TryPeek(out var partition))
         {
-            var page = _backup.Scan(partition, _cursor, limit);
+            var page = backup.Scan(partition, _cursor, limit);
             if (page.Count > 0)
             {
                 _cursor = page[^1].Key;
@@ -212,7 +205,7 @@ internal sealed class RestorePages
 
         while (_owners.TryPeek(out var owner))
         {
-            var page = _backup.ScanHints(owner, _cursor, limit);
+            var page = backup.ScanHints(owner, _cursor, limit);
             if (page.Count > 0)
             {
                 _cursor = page[^1].Key;

@@ -144,9 +144,10 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
         }
 
         var targets = view.TargetsOf(view.Ring.PartitionOf(key), quorum.N);
+        var remaining = within < RequestDeadline - now ? within.Value : RequestDeadline - now;
+        var replicaTimeout = key.IsData ? node.Settings.ReplicaTimeout * RowsTimeoutFactor : node.Settings.ReplicaTimeout;
         var get = new GetCoordinator(
-            origin.Id, key, quorum, bucket.IsLastWriteWins, targets, node.Self, now,
-            within < RequestDeadline - now ? within.Value : RequestDeadline - now, (key.IsData ? node.Settings.ReplicaTimeout * RowsTimeoutFactor : node.Settings.ReplicaTimeout) + targets.MorePatience)
+            origin.Id, key, quorum, bucket.IsLastWriteWins, targets, node.Self, now, remaining, replicaTimeout + targets.MorePatience)
         {
             HearsNobody = view.HearsNobody,
         };
