@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Event;
 using Dynamo.Core;
@@ -18,6 +19,7 @@ internal sealed partial class ClientActor : UntypedActor
     private const int MaxTransferBytes = 64 << 20;
     private const long MaxReassemblyBytes = 256L << 20;
     private const int MaxWarnings = 16;
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
     private readonly ILoggingAdapter _log = Logging.GetLogger(Context.System, LogSource);
@@ -63,7 +65,13 @@ internal sealed partial class ClientActor : UntypedActor
         _asyncRequests = asyncRequests;
         _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
         _privateSystem = new PrivateActorSystem(Context.System.Settings.Config, tls, handshake, self);
-        _connections = new NodeConnections(Context.System, self, options, handshake, _privateSystem);
+        var dialler = new Dialler(
+            handshake is null ? null : (socket, _, cancel) => handshake.Encrypt(new NetworkStream(socket, ownsSocket: true), cancel),
+            ConnectTimeout);
+        _connections = new NodeConnections(Context.System, self, dialler, options.NodeTimeout, options.Timeout)
+        {
+            OpenAkkaChannel = _privateSystem.ChannelTo,
+        };
         if (options.FallbackContacts.Count == 0) return;
         var fallbackOptions = options with { Contacts = options.FallbackContacts, FallbackContacts = [] };
         _fallback = Context.ActorOf(

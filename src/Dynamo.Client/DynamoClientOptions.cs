@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -121,79 +120,6 @@ public sealed record DynamoClientOptions
         }
     }
 }
-
-/// <summary>The options for connecting to nodes over TLS.</summary>
-public sealed record DynamoClientTls
-{
-    private const string Section = "dynamo-client.tls";
-
-    /// <summary>The path of a PKCS #12 file with the client certificate and its private key; empty for none.</summary>
-    /// <remarks>Nodes that are configured with <c>verify-callers</c> require one.</remarks>
-    public string Certificate { get; init; } = "";
-
-    /// <summary>The password of the <see cref="Certificate"/> file; empty for none.</summary>
-    public string Password { get; init; } = "";
-
-    /// <summary>
-    /// Whether a node's certificate must be trusted and carry <see cref="ServerName"/>; true by default. Without
-    /// verification, TLS prevents eavesdropping but not impersonation of a node.
-    /// </summary>
-    public bool VerifyNodes { get; init; } = true;
-
-    /// <summary>
-    /// The path of a PEM or DER file with the trusted CA certificates, such as the <c>ca.crt</c> from
-    /// <c>dynamo certificates create</c>. If it is empty, the operating system's trust store is used.
-    /// </summary>
-    public string Authority { get; init; } = "";
-
-    /// <summary>
-    /// The DNS name that all node certificates share. If it is empty, the first DNS name of <see cref="Certificate"/>
-    /// is used, or <c>dynamo-node</c> without a client certificate.
-    /// </summary>
-    public string ServerName { get; init; } = "";
-
-    /// <summary>Returns a summary that omits the password, so that options can be logged.</summary>
-    public override string ToString() =>
-        $"TLS with {(Certificate.Length > 0 ? Certificate : "no certificate")}, nodes {(VerifyNodes ? "" : "not ")}verified";
-
-    /// <summary>Whether the private actor system requires a certificate from nodes that connect back to it.</summary>
-    internal bool VerifyCallers { get; init; }
-
-    /// <summary>Reads the section that <see cref="ToConfig"/> produces; null if it is absent.</summary>
-    internal static DynamoClientTls? Of(Config settings) => !settings.HasPath(Section) ? null : new DynamoClientTls
-    {
-        Certificate = settings.GetString($"{Section}.certificate", ""),
-        Password = settings.GetString($"{Section}.password", ""),
-        VerifyNodes = settings.GetBoolean($"{Section}.verify-dialled"),
-        VerifyCallers = settings.GetBoolean($"{Section}.verify-callers"),
-    };
-
-    /// <summary>Returns the options as a HOCON section that is independent of Akka.Remote's settings.</summary>
-    internal Config ToConfig() => ConfigurationFactory.ParseString($$"""
-        {{Section}} {
-          certificate = {{Quoted(Certificate)}}
-          password = {{Quoted(Password)}}
-          verify-dialled = {{(VerifyNodes ? "on" : "off")}}
-          verify-callers = {{(VerifyCallers ? "on" : "off")}}
-        }
-        """);
-
-    /// <summary>Returns a quoted and escaped HOCON string.</summary>
-    internal static string Quoted(string text) =>
-        $"\"{text.Replace("\\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
-}
-
-/// <summary>An application's function that merges the siblings of a key into one value.</summary>
-/// <remarks>
-/// It must be commutative and idempotent, because other clients may merge the same siblings concurrently: neither the
-/// order of the siblings nor merging the result with one of them again may change the result. It runs on a thread pool
-/// thread, and its exceptions propagate to the caller that awaits the read.
-/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
-/// </remarks>
-/// <param name="key">The key.</param>
-/// <param name="siblings">Two or more live versions, ordered by their dots.</param>
-/// <returns>The merged value.</returns>
-public delegate Value Resolver(Key key, ImmutableArray<Sibling> siblings);
 
 /// <summary>The writes that a client resends to another node when the first is unresponsive.</summary>
 /// <remarks>

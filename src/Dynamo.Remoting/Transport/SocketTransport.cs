@@ -19,7 +19,7 @@ namespace Dynamo.Client;
 /// (<see cref="InboundStream"/>). If <c>akka.remote.use-dispatcher</c> names a dispatcher of
 /// <see cref="RequestThreads"/>, as <see cref="ClientProtocol.Hocon"/> does, that thread also runs the recipients.
 /// <code>
-/// akka.remote.dot-netty.tcp.transport-class = "Dynamo.Client.SocketTransport, Dynamo.Client"
+/// akka.remote.dot-netty.tcp.transport-class = "Dynamo.Client.SocketTransport, Dynamo.Remoting"
 /// </code>
 /// It reads these settings of that section: hostname, port, public-hostname, public-port, dns-use-ipv6,
 /// connection-timeout, maximum-frame-size, send-buffer-size, receive-buffer-size, write-buffer-high-water-mark,

@@ -12,12 +12,6 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
     // Some of a host name's addresses may be unreachable, so attempts overlap. Source: RFC 8305, section 5.
     private static readonly TimeSpan NextAddressAfter = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Creates a dialler that uses a client's TLS settings, or plain text if they are null.</summary>
-    public Dialler(ClientTlsHandshake? tls, TimeSpan timeout)
-        : this(tls is null ? null : (socket, _, cancel) => tls.Encrypt(new NetworkStream(socket, ownsSocket: true), cancel), timeout)
-    {
-    }
-
     /// <summary>Connects to the first of a contact's addresses that completes the handshake.</summary>
     /// <exception cref="DialException">No address did.</exception>
     public async Task<DialledNode> Dial(Contact contact)

@@ -1,10 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 
 namespace Dynamo.Client;
 
 /// <summary>An extension kept for compatibility. It sends every message through Akka.Remote.</summary>
-[Obsolete(Replacement)]
+[Obsolete(Replacement), EditorBrowsable(EditorBrowsableState.Never)]
 [SuppressMessage("Performance", "CA1822", Justification = "The released members are instance members.")]
 public sealed class Lanes : IExtension
 {
@@ -39,7 +40,7 @@ public sealed class Lanes : IExtension
 }
 
 /// <summary>The provider of the <see cref="Lanes"/> extension.</summary>
-[Obsolete(Lanes.Replacement)]
+[Obsolete(Lanes.Replacement), EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LanesProvider : ExtensionIdProvider<Lanes>
 {
     /// <inheritdoc/>
@@ -47,5 +48,5 @@ public sealed class LanesProvider : ExtensionIdProvider<Lanes>
 }
 
 /// <summary>A marker for the messages that <see cref="Lanes"/> accepts. It has no effect on delivery.</summary>
-[Obsolete(Lanes.Replacement)]
+[Obsolete(Lanes.Replacement), EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILaneMessage;

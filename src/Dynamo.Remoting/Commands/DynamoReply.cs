@@ -30,7 +30,7 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
 
     /// <summary>The merge function that <see cref="Value"/> applies to siblings.</summary>
     /// <remarks>
-    /// <see cref="DynamoClient.Actor"/> sets it from the client's options. For a reply from a node, use
+    /// <c>DynamoClient.Actor</c> sets it from the client's options. For a reply from a node, use
     /// <c>reply with { Resolver = merge }</c>. It runs whenever <see cref="Value"/> or <see cref="Text"/> is read, on
     /// the calling thread, so a slow or failing merge function cannot affect the client's other requests.
     /// </remarks>
@@ -78,3 +78,15 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
     private InvalidOperationException Failure() =>
         new($"{Command.GetType().Name} of {Command.Key} failed. {Outcome.Sentence}");
 }
+
+/// <summary>An application's function that merges the siblings of a key into one value.</summary>
+/// <remarks>
+/// It must be commutative and idempotent, because other clients may merge the same siblings concurrently: neither the
+/// order of the siblings nor merging the result with one of them again may change the result. It runs on a thread pool
+/// thread, and its exceptions propagate to the caller that awaits the read.
+/// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
+/// </remarks>
+/// <param name="key">The key.</param>
+/// <param name="siblings">Two or more live versions, ordered by their dots.</param>
+/// <returns>The merged value.</returns>
+public delegate Value Resolver(Key key, ImmutableArray<Sibling> siblings);

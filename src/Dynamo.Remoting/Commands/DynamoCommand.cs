@@ -6,7 +6,7 @@ using Dynamo.Core;
 namespace Dynamo.Client;
 
 /// <summary>
-/// A message for <see cref="DynamoClient.Actor"/> or for a node's <see cref="DynamoRemote.Path"/>. The sender receives
+/// A message for <c>DynamoClient.Actor</c> or for a node's <see cref="DynamoRemote.Path"/>. The sender receives
 /// one <see cref="DynamoReply"/>.
 /// </summary>
 /// <remarks>Commands that one actor sends to one node or client run in order for each key.</remarks>
@@ -68,7 +68,7 @@ public sealed record Get(Key Key) : DynamoCommand(Key)
     public GetOptions Options { get; init; } = GetOptions.None;
 
     /// <summary>
-    /// Whether the client coordinates the read itself; <see cref="DynamoClientOptions.CoordinateGets"/> when null.
+    /// Whether the client coordinates the read itself; <c>DynamoClientOptions.CoordinateGets</c> when null.
     /// Nodes ignore it.
     /// </summary>
     public bool? Coordinate { get; init; }

@@ -16,10 +16,10 @@ internal sealed class CommandSerializer : SerializerWithStringManifest
     /// <summary>The configuration that registers this serializer.</summary>
     public const string Hocon = """
         akka.actor {
-          serializers.dynamo-commands = "Dynamo.Client.CommandSerializer, Dynamo.Client"
+          serializers.dynamo-commands = "Dynamo.Client.CommandSerializer, Dynamo.Remoting"
           serialization-bindings {
-            "Dynamo.Client.DynamoCommand, Dynamo.Client" = dynamo-commands
-            "Dynamo.Client.DynamoReply, Dynamo.Client" = dynamo-commands
+            "Dynamo.Client.DynamoCommand, Dynamo.Remoting" = dynamo-commands
+            "Dynamo.Client.DynamoReply, Dynamo.Remoting" = dynamo-commands
           }
         }
         """;

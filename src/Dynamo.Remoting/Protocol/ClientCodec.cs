@@ -1,0 +1,123 @@
+using Dynamo.Core;
+
+namespace Dynamo.Client;
+
+/// <summary>The wire format of the batches that clients and gateways exchange.</summary>
+/// <remarks>
+/// <code>
+///   1 byte   format version (1)
+///   number   in responses only: the version of the node's ring
+///   count    entries, 0..65536
+///   entry*   correlation (number), then the request or the outcome as WireCodec writes it
+/// </code>
+/// The correlation is the client's ID for a request. The node echoes it without interpreting it.
+/// </remarks>
+public static class ClientCodec
+{
+    /// <summary>The maximum number of entries in a batch.</summary>
+    public const int MaxEntries = 65_536;
+
+    private const byte Version = 1;
+
+    /// <summary>Writes the header of a batch of requests, which precedes its entries.</summary>
+    /// <param name="to">The destination.</param>
+    /// <param name="count">The number of entries, at most <see cref="MaxEntries"/>.</param>
+    public static void WriteHead(WireWriter to, int count)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MaxEntries);
+        to.Byte(Version);
+        to.Count(count);
+    }
+
+    /// <summary>Writes the header of a batch of outcomes, which precedes its entries.</summary>
+    /// <param name="to">The destination.</param>
+    /// <param name="ringVersion">The node's ring version. A client with an older ring refreshes it at once.</param>
+    /// <param name="count">The number of entries, at most <see cref="MaxEntries"/>.</param>
+    public static void WriteReplyHead(WireWriter to, ulong ringVersion, int count)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MaxEntries);
+        to.Byte(Version);
+        to.Number(ringVersion);
+        to.Count(count);
+    }
+
+    /// <summary>Appends a request to the entries of a batch.</summary>
+    public static void Write(WireWriter to, ulong correlation, ClientRequest request)
+    {
+        to.Number(correlation);
+        WireCodec.WriteRequest(to, request);
+    }
+
+    /// <summary>Appends an outcome to the entries of a batch.</summary>
+    public static void Write(WireWriter to, ulong correlation, Outcome outcome)
+    {
+        to.Number(correlation);
+        WireCodec.WriteOutcome(to, outcome);
+    }
+
+    /// <summary>Attempts to read a batch of requests. A malformed batch yields an error and no requests.</summary>
+    public static bool TryRead(
+        ReadOnlySpan<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
+    {
+        var reader = new WireReader(bytes);
+        return TryRead(ref reader, out requests, out error);
+    }
+
+    /// <summary>Attempts to read a batch of requests without copying a value that makes up most of it.</summary>
+    /// <remarks>That value references <paramref name="bytes"/>, which must not be modified afterwards.</remarks>
+    public static bool TryReadOwn(
+        ReadOnlyMemory<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
+    {
+        var reader = WireReader.Of(bytes);
+        return TryRead(ref reader, out requests, out error);
+    }
+
+    private static bool TryRead(
+        ref WireReader reader, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
+    {
+        requests = [];
+        ReadVersion(ref reader);
+        var count = reader.Count(MaxEntries);
+        for (var i = 0; i < count && !reader.Failed; i++)
+        {
+            var correlation = reader.Number();
+            if (WireCodec.ReadRequest(ref reader) is { } request) requests.Add((correlation, request));
+        }
+
+        return FinishReading(ref reader, requests, out error);
+    }
+
+    /// <summary>Attempts to read a batch of outcomes. A malformed batch yields an error and no outcomes.</summary>
+    public static bool TryRead(
+        ReadOnlySpan<byte> bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
+        out string error)
+    {
+        outcomes = [];
+        var reader = new WireReader(bytes);
+        ReadVersion(ref reader);
+        ringVersion = reader.Number();
+        var count = reader.Count(MaxEntries);
+        for (var i = 0; i < count && !reader.Failed; i++)
+        {
+            var correlation = reader.Number();
+            if (WireCodec.ReadOutcome(ref reader) is { } outcome) outcomes.Add((correlation, outcome));
+        }
+
+        return FinishReading(ref reader, outcomes, out error);
+    }
+
+    private static void ReadVersion(ref WireReader reader)
+    {
+        var version = reader.Byte();
+        if (!reader.Failed && version != Version)
+            reader.Fail($"The batch has format version {version}; this side reads version {Version}.");
+    }
+
+    private static bool FinishReading<T>(ref WireReader reader, List<T> read, out string error)
+    {
+        reader.End();
+        error = reader.Error ?? "";
+        if (error.Length > 0) read.Clear();
+        return error.Length == 0;
+    }
+}

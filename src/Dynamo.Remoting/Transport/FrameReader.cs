@@ -1,0 +1,62 @@
+using System.Buffers.Binary;
+
+namespace Dynamo.Client;
+
+/// <summary>Splits a byte stream into length-prefixed frames. Not thread-safe.</summary>
+/// <remarks>
+/// <code>
+///   | length, 4 bytes, little-endian | payload | length | payload ...
+/// </code>
+/// </remarks>
+/// <param name="maxBytes">The maximum payload size.</param>
+internal sealed class FrameReader(int maxBytes)
+{
+    /// <summary>The size of the length prefix.</summary>
+    public const int PrefixBytes = 4;
+
+    private const int MinFreeBytes = 16 * 1024;
+    private byte[] _buffer = new byte[64 * 1024];
+    private int _from;
+    private int _to;
+
+    /// <summary>The bytes that have been received but not consumed.</summary>
+    public ReadOnlySpan<byte> Unread => _buffer.AsSpan(_from, _to - _from);
+
+    /// <summary>Returns the buffer for the next read. Call it before each read.</summary>
+    public Memory<byte> GetMemory()
+    {
+        if (_from == _to) _from = _to = 0;
+        if (_buffer.Length - _to >= MinFreeBytes) return _buffer.AsMemory(_to);
+        // Move the partial frame to the front, into a larger buffer if its length requires one.
+        var left = _to - _from;
+        var needed = Math.Max(_buffer.Length, (left >= PrefixBytes ? PrefixBytes + Length() : 0) + MinFreeBytes);
+        var buffer = needed > _buffer.Length ? GC.AllocateUninitializedArray<byte>(needed) : _buffer;
+        _buffer.AsSpan(_from, left).CopyTo(buffer);
+        (_buffer, _from, _to) = (buffer, 0, left);
+        return _buffer.AsMemory(_to);
+    }
+
+    /// <summary>Records the number of bytes that were read into the buffer.</summary>
+    public void Advance(int bytes) => _to += bytes;
+
+    /// <summary>Attempts to read a complete frame, which stays valid until the next <see cref="GetMemory"/>.</summary>
+    /// <exception cref="InvalidDataException">The frame exceeds the maximum size.</exception>
+    public bool TryRead(out ReadOnlySpan<byte> payload)
+    {
+        payload = default;
+        if (_to - _from < PrefixBytes) return false;
+        var length = Length();
+        if (_to - _from - PrefixBytes < length) return false;
+        payload = _buffer.AsSpan(_from + PrefixBytes, length);
+        _from += PrefixBytes + length;
+        return true;
+    }
+
+    private int Length()
+    {
+        var length = BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_from));
+        return length >= 0 && length <= maxBytes
+            ? length
+            : throw new InvalidDataException($"Received a frame of {unchecked((uint)length)} bytes; at most {maxBytes} are allowed.");
+    }
+}
