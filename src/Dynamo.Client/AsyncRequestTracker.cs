@@ -20,7 +20,6 @@ internal sealed class AsyncRequest(ClientRequest request, bool? coordinate = nul
 /// <summary>Tracks unfinished requests, so that all of them complete when the actor stops. Thread-safe.</summary>
 internal sealed class AsyncRequestTracker
 {
-    private static readonly NotReady Closed = new("The client has stopped.");
     private readonly ConcurrentDictionary<AsyncRequest, byte> _open = new();
     private volatile bool _closed;
 
@@ -30,7 +29,7 @@ internal sealed class AsyncRequestTracker
         _open.TryAdd(asyncRequest, 0);
         actor.Tell(asyncRequest, ActorRefs.NoSender);
         // If the actor has already stopped, the request went to dead letters and would never complete.
-        if (_closed) Complete(asyncRequest, Closed);
+        if (_closed) Complete(asyncRequest, RequestRouter.Stopped);
         return asyncRequest.Task;
     }
 
@@ -44,6 +43,6 @@ internal sealed class AsyncRequestTracker
     public void Close()
     {
         _closed = true;
-        foreach (var asyncRequest in _open.Keys) Complete(asyncRequest, Closed);
+        foreach (var asyncRequest in _open.Keys) Complete(asyncRequest, RequestRouter.Stopped);
     }
 }

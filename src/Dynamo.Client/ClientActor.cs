@@ -33,19 +33,21 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly RequestRouter _router;
     private readonly List<RouterEffect> _effects = [];
     private readonly SortedDictionary<NodeId, NodeOutbox> _outboxes = [];
-    private readonly Dictionary<Address, NodeId> _nodesAt = [];
-    private readonly List<(NodeId Node, NodeOutbox Outbox)> _dirty = [];
+    private readonly Dictionary<Address, NodeId> _nodesByAddress = [];
+    private readonly List<(NodeId Node, NodeOutbox Outbox)> _outboxesToFlush = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly SortedSet<string> _loggedWarnings = new(StringComparer.Ordinal);
     private readonly LocalNodeChannel? _localChannel;
+    private readonly Action _flush;
+
+    // With FallbackContacts, a child of this same class is the client of the linked cluster; _isFallback marks it.
     private readonly IActorRef? _fallback;
     private readonly bool _isFallback;
     private bool _reportedAvailable;
-    private readonly Action _flush;
     private ICancelable? _timer;
     private Instant _timerDeadline = Instant.Never;
-    private bool _flushing;
+    private bool _isFlushScheduled;
 
     public ClientActor(
         DynamoClientOptions options, IReadOnlyList<Contact> contacts, DynamoClientTls? tls, ClientTlsHandshake? handshake,
@@ -111,8 +113,8 @@ internal sealed partial class ClientActor : UntypedActor
             case CompletedByFallback completed:
                 StartNext(completed.Pending);
                 break;
-            case FallbackAvailability seen:
-                _router.IsFallbackAvailable = seen.IsAvailable;
+            case FallbackAvailability fallback:
+                _router.IsFallbackAvailable = fallback.IsAvailable;
                 break;
             case RouterEffect.FallBack request:
                 _router.Request(request.Request, request.Caller, now, _effects, left: request.Remaining);
@@ -122,16 +124,16 @@ internal sealed partial class ClientActor : UntypedActor
                 break;
             case ClientChunk chunk:
                 _assembler.Add(Sender, chunk.Bytes.Span, now, out var whole, out var error);
-                if (error.Length > 0) Warn("a chunk", error);
+                if (error.Length > 0) WarnRejected("a chunk", error);
                 else if (whole is not null) OnReplies(whole, now);
                 break;
             case RingSnapshot snapshot:
                 OnRing(snapshot, now);
                 break;
             case Flush:
-                _flushing = false;
-                foreach (var (node, outbox) in _dirty) Send(node, outbox);
-                _dirty.Clear();
+                _isFlushScheduled = false;
+                foreach (var (node, outbox) in _outboxesToFlush) Send(node, outbox);
+                _outboxesToFlush.Clear();
                 if (_effects.Count == 0) return;
                 break;
             case DialResult dialled:
@@ -156,12 +158,12 @@ internal sealed partial class ClientActor : UntypedActor
 
     private void OnReplies(ReadOnlySpan<byte> bytes, Instant now)
     {
-        var read = ClientCodec.TryRead(
+        var isValid = ClientCodec.TryRead(
             bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out var ringVersion, out var error);
-        if (!read) Warn("a batch of responses", error);
+        if (!isValid) WarnRejected("a batch of responses", error);
         var from = SendingNode();
         foreach (var (correlation, outcome) in outcomes) _router.OnOutcome(from, correlation, outcome, now, _effects);
-        if (read) _router.OnRingVersion(ringVersion, now);
+        if (isValid) _router.OnRingVersion(ringVersion, now);
     }
 
     private void ExecuteEffects()
@@ -185,7 +187,7 @@ internal sealed partial class ClientActor : UntypedActor
                     _localChannel.TrySend(_router.AskForRing());
                     break;
                 case RouterEffect.AskRing ask:
-                    Ask(_outboxes[ask.Node]);
+                    RequestRingFrom(_outboxes[ask.Node]);
                     break;
                 case RouterEffect.AskContacts when _options.UseClusterClient:
                     _privateSystem.AskReceptionists([.. _contacts.Select(static c => c.Address)], _router.AskForRing());
@@ -204,26 +206,27 @@ internal sealed partial class ClientActor : UntypedActor
     }
 
     // Requests the ring at each of the node's endpoints, since a preferred one may have become reachable.
-    private void Ask(NodeOutbox outbox)
+    private void RequestRingFrom(NodeOutbox outbox)
     {
         var request = _router.AskForRing();
-        if (outbox.RingEndpoint is { } own) _connections.RequestRing(own, request, _clock.Now);
-        if (outbox.ContactEndpoint is { } detour && outbox.ActiveEndpoint != outbox.RingEndpoint) _connections.RequestRing(detour, request, _clock.Now);
+        if (outbox.RingEndpoint is { } ringEndpoint) _connections.RequestRing(ringEndpoint, request, _clock.Now);
+        if (outbox.ContactEndpoint is { } contact && outbox.ActiveEndpoint != outbox.RingEndpoint)
+            _connections.RequestRing(contact, request, _clock.Now);
     }
 
     private void Enqueue(NodeId node, RouterEffect.Send send)
     {
         var outbox = _outboxes[node];
-        if (outbox.IsEmpty) _dirty.Add((node, outbox));
+        if (outbox.IsEmpty) _outboxesToFlush.Add((node, outbox));
         outbox.Add(send.Correlation, send.Request);
         if (outbox.IsFull)
         {
             Send(node, outbox);
-            _dirty.Remove((node, outbox));
+            _outboxesToFlush.Remove((node, outbox));
         }
 
-        if (_flushing || _dirty.Count == 0) return;
-        _flushing = true;
+        if (_isFlushScheduled || _outboxesToFlush.Count == 0) return;
+        _isFlushScheduled = true;
         Context.Dispatcher.Schedule(_flush);
     }
 
@@ -272,7 +275,7 @@ internal sealed partial class ClientActor : UntypedActor
     }
 
     // Each distinct warning is logged once, up to a limit, so that a misbehaving peer cannot flood the log.
-    private void Warn(string what, string reason) =>
+    private void WarnRejected(string what, string reason) =>
         Warn($"Rejected {what} from {Sender?.Path.Address}: {(reason.EndsWith('.') ? reason : reason + ".")}");
 
     private void Warn(string message)
@@ -299,9 +302,9 @@ internal sealed partial class ClientActor : UntypedActor
     {
         if (_router.Founding is { } founding && founding != snapshot.Founding)
         {
-            var (other, own) = (NameOf(snapshot.Founding), NameOf(founding));
-            Warn("a ring", $"it belongs to a different cluster, {other}");
-            _router.WrongClusterError = $"No node of cluster {own} responds, and the contacts lead to a different "
+            var (other, expected) = (NameOf(snapshot.Founding), NameOf(founding));
+            WarnRejected("a ring", $"it belongs to a different cluster, {other}");
+            _router.WrongClusterError = $"No node of cluster {expected} responds, and the contacts lead to a different "
                 + $"cluster, {other}. A client stays with the first cluster that it finds; restart the application.";
             (Sender as ClientConnection)?.Dispose();
             return;
@@ -320,10 +323,10 @@ internal sealed partial class ClientActor : UntypedActor
             connection.Node = snapshot.Teller;
             Bind(connection.Node, connection.Endpoint!, now);
         }
-        else if (_nodesAt.TryGetValue(Sender.Path.Address, out var node) && _outboxes[node].RingEndpoint is { } own)
+        else if (_nodesByAddress.TryGetValue(Sender.Path.Address, out var node) && _outboxes[node].RingEndpoint is { } ringEndpoint)
         {
-            own.RespondsOverAkka = true;
-            Bind(node, own, now);
+            ringEndpoint.RespondsOverAkka = true;
+            Bind(node, ringEndpoint, now);
         }
 
         _router.OnRing(SendingNode(), snapshot, now, _effects);
@@ -338,9 +341,9 @@ internal sealed partial class ClientActor : UntypedActor
             if (outbox.RingEndpoint is { IsOpen: true, AwaitingResponseSince: null }) continue;
             if (!Address.TryParse(node.Address, out var address) || address == outbox.RingEndpoint?.Address) continue;
             if (Contact.Parse(node.Address) is not { } contact) continue;
-            if (outbox.RingEndpoint is { } former) _nodesAt.Remove(former.Address);
+            if (outbox.RingEndpoint is { } former) _nodesByAddress.Remove(former.Address);
             outbox.RingEndpoint = new EndpointState(contact, address);
-            _nodesAt[address] = node.Id;
+            _nodesByAddress[address] = node.Id;
         }
     }
 
@@ -349,10 +352,12 @@ internal sealed partial class ClientActor : UntypedActor
     {
         if (!_outboxes.TryGetValue(node, out var outbox)) return;
         endpoint.AwaitingResponseSince = null;
-        if (endpoint != outbox.RingEndpoint && outbox.RingEndpoint is { IsOpen: false } own && own.Contact.IsAt(endpoint.Channel?.RemoteEndPoint))
+        // If a contact resolved to the node's ring address, its connection serves as that address's connection.
+        if (endpoint != outbox.RingEndpoint && outbox.RingEndpoint is { IsOpen: false } ringEndpoint
+            && ringEndpoint.Contact.IsAt(endpoint.Channel?.RemoteEndPoint))
         {
-            own.Channel = endpoint.Channel;
-            endpoint = own;
+            ringEndpoint.Channel = endpoint.Channel;
+            endpoint = ringEndpoint;
         }
 
         if (endpoint != outbox.RingEndpoint) outbox.ContactEndpoint = endpoint;
@@ -377,13 +382,13 @@ internal sealed partial class ClientActor : UntypedActor
             Warn($"{endpoint.Contact} closed the connection. Its node has not started yet, or runs an older version. "
                 + "The client will retry, and also try Akka.Remote, which needs the node to reach this host.");
         }
-        else if (endpoint.LastError.Length > 0)
+        else if (dialled.Error is { } error)
         {
-            Warn($"Cannot connect to {endpoint.Contact}: {endpoint.LastError}.");
+            Warn($"Cannot connect to {endpoint.Contact}: {error.Message}.");
         }
 
-        var failing = _contacts.Where(static c => c.LastError.Length > 0);
-        _router.ContactErrors = string.Concat(failing.Select(static c => $" {c.Contact}: {c.LastError}."));
+        var failing = _contacts.Where(static c => c.LastFailure is not null);
+        _router.ContactErrors = string.Concat(failing.Select(static c => $" {c.Contact}: {c.LastFailure!.Message}."));
     }
 
     private void OnConnectionClosed(ClientConnection connection, Instant now)
@@ -402,7 +407,7 @@ internal sealed partial class ClientActor : UntypedActor
     {
         if (_localChannel is { } local && local.IsGateway(Sender)) return local.Node;
         if (Sender is not ClientConnection connection)
-            return Sender is { } sender ? _nodesAt.GetValueOrDefault(sender.Path.Address) : default;
+            return Sender is { } sender ? _nodesByAddress.GetValueOrDefault(sender.Path.Address) : default;
         if (connection.Endpoint!.Channel == connection) connection.Endpoint.AwaitingResponseSince = null;
         return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.ActiveEndpoint is { IsOpen: true }
             ? connection.Node : default;
@@ -423,6 +428,5 @@ internal sealed class ClientClock
     private readonly long _started = Stopwatch.GetTimestamp();
 
     /// <summary>The time since the client started plus one hour, so that a default instant is long past.</summary>
-    public Instant Now =>
-        new Instant(3_600_000_000) + Stopwatch.GetElapsedTime(_started);
+    public Instant Now => new Instant(3_600_000_000) + Stopwatch.GetElapsedTime(_started);
 }

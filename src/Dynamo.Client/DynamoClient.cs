@@ -30,7 +30,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     private readonly ImmutableSortedDictionary<string, BucketIndex> _indexes;
     private readonly IValueFormat _format;
     private readonly ILoggingAdapter _log;
-    private readonly ConcurrentDictionary<string, bool> _warned = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _bucketsWarnedAbout = new(StringComparer.Ordinal);
     private readonly KeyUpdateLocks _updateLocks = new();
 
     private DynamoClient(IActorRef actor, AsyncRequestTracker asyncRequests, DynamoClientOptions options, ILoggingAdapter log)
@@ -53,7 +53,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// The client does not need it. It adds the serializers of <see cref="ClientProtocol"/> and a dispatcher. Unless
     /// the application sets <c>akka.actor.provider</c>, it also enables Akka.Remote on a free port of 127.0.0.1.
     /// </remarks>
-    public static Config DefaultConfig() => ConfigurationFactory.ParseString(ClientProtocol.Additions)
+    public static Config DefaultConfig() => ConfigurationFactory.ParseString(ClientProtocol.DispatcherAndSerializers)
         .WithFallback(ConfigurationFactory.ParseString(ReleasedProvider.Setting));
 
     /// <summary>Returns a configuration that enables TLS for the client and the application's Akka.Remote.</summary>
@@ -96,12 +96,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         return new DynamoClient(actor, asyncRequests, options, Logging.GetLogger(system, ClientActor.LogSource));
     }
 
-    /// <summary>Reads a key's value or siblings, and the causal context for the next write.</summary>
-    /// <param name="bucket">The bucket, 1..255 bytes.</param>
-    /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
-    /// <param name="writeBack">Whether to store the value that the bucket's resolver merges from siblings.</param>
-    /// <param name="coordinate">Overrides <see cref="DynamoClientOptions.CoordinateGets"/> for this read.</param>
+    /// <inheritdoc cref="Get(string,string,CancellationToken,GetOptions,bool,bool?)"/>
     public Task<ReadAnswer> Get(
         string bucket, string key, GetOptions? options = null, bool writeBack = false, bool? coordinate = null) =>
         Get(Key.Of(bucket, key), options, writeBack, coordinate);
@@ -110,12 +105,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     public Task<ReadAnswer> Get(Key key, GetOptions? options = null, bool writeBack = false, bool? coordinate = null) =>
         Get(key, CancellationToken.None, options, writeBack, coordinate);
 
-    /// <summary>Writes bytes to a key, replacing the versions that the causal context covers.</summary>
-    /// <param name="bucket">The bucket, 1..255 bytes.</param>
-    /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="body">The bytes to store. The caller must not modify them afterwards.</param>
-    /// <param name="context">The context from a read of this key. An empty one makes the write concurrent.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
+    /// <inheritdoc cref="Put(string,string,ReadOnlyMemory{byte},ReadOnlyMemory{byte},CancellationToken,PutOptions)"/>
     public Task<WriteAnswer> Put(
         string bucket, string key, ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> context = default,
         PutOptions? options = null) =>
@@ -127,11 +117,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         Key key, Value value, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Put(key, value, context, CancellationToken.None, options);
 
-    /// <summary>Deletes the versions of a key that the causal context covers.</summary>
-    /// <param name="bucket">The bucket, 1..255 bytes.</param>
-    /// <param name="key">The key, 1..4096 bytes.</param>
-    /// <param name="context">The context from a read of this key. If it is empty, the node reads the key first.</param>
-    /// <param name="options">Overrides of the bucket's properties.</param>
+    /// <inheritdoc cref="Delete(string,string,ReadOnlyMemory{byte},CancellationToken,PutOptions)"/>
     public Task<WriteAnswer> Delete(
         string bucket, string key, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         Delete(Key.Of(bucket, key), context, options);
@@ -182,10 +168,10 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var call = new Call(options?.Timeout ?? Timeout);
-        var outcome = await Ask("get", key, new AsyncRequest(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
-        var merged = Merged(key, outcome);
+        var outcome = await Send("get", key, new AsyncRequest(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
+        var merged = MergeSiblings(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);
-        var written = await Put(key, Indexed(key, merged), ((Found)outcome).Context, cancellationToken, new PutOptions { Timeout = call.Remaining }).ConfigureAwait(false);
+        var written = await Put(key, WithIndexTerms(key, merged), ((Found)outcome).Context, cancellationToken, new PutOptions { Timeout = call.Remaining }).ConfigureAwait(false);
         return new ReadAnswer(key, outcome, merged) { WrittenBack = written.Outcome };
     }
 
@@ -210,7 +196,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(value);
         var request = new PutRequest(key, context, value, options ?? PutOptions.None);
-        return new WriteAnswer(key, await Ask("put", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
+        return new WriteAnswer(key, await Send("put", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Deletes the versions of a key that the causal context covers.</summary>
@@ -230,7 +216,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var request = new DeleteRequest(key, context, options ?? PutOptions.None, GetOptions.None);
-        return new WriteAnswer(key, await Ask("delete", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
+        return new WriteAnswer(key, await Send("delete", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Adds to a counter; see <see cref="Increment(string,string,long,PutOptions)"/>.</summary>
@@ -249,10 +235,10 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var request = new IncrementRequest(key, delta, options ?? PutOptions.None);
-        return new WriteAnswer(key, await Ask("increment", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
+        return new WriteAnswer(key, await Send("increment", key, new AsyncRequest(request), cancellationToken).ConfigureAwait(false));
     }
 
-    private Task<Outcome> Ask(string operation, Key key, AsyncRequest asyncRequest, CancellationToken cancellationToken)
+    private Task<Outcome> Send(string operation, Key key, AsyncRequest asyncRequest, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<Outcome>(cancellationToken);
         var outcome = ClientTelemetry.IsEnabled
@@ -284,7 +270,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// <exception cref="DynamoException">The listing failed, and the keys returned so far are incomplete.</exception>
     public async IAsyncEnumerable<Key> Keys(string type, string bucket, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var name in Names(TypedBucket.Name(type, bucket), cancellationToken).ConfigureAwait(false))
+        await foreach (var name in ListNames(TypedBucket.Name(type, bucket), cancellationToken).ConfigureAwait(false))
             if (Key.TryCreate(type, bucket, name.Span, out var key, out _)) yield return key;
     }
 
@@ -295,7 +281,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     public async IAsyncEnumerable<string> Buckets(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var name in Names(null, cancellationToken).ConfigureAwait(false)) yield return Encoding.UTF8.GetString(name.Span);
+        await foreach (var name in ListNames(null, cancellationToken).ConfigureAwait(false)) yield return Encoding.UTF8.GetString(name.Span);
     }
 
     /// <summary>Streams the names of a bucket type's buckets that contain keys, each once.</summary>
@@ -304,11 +290,11 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// <exception cref="DynamoException">The listing failed, and the names returned so far are incomplete.</exception>
     public async IAsyncEnumerable<string> Buckets(string type, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var name in Names(type == TypedBucket.Default ? null : TypedBucket.OfType(type), cancellationToken).ConfigureAwait(false))
+        await foreach (var name in ListNames(type == TypedBucket.Default ? null : TypedBucket.OfType(type), cancellationToken).ConfigureAwait(false))
             yield return Encoding.UTF8.GetString(name.Span);
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> Names(string? bucket, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ListNames(string? bucket, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var key = RequestRouter.KeyOf(bucket);
         var step = new ReadListing((ulong)Random.Shared.NextInt64(), ListingStep.Begin, bucket);
@@ -318,7 +304,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
             while (true)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                page = Ask("list", key, new AsyncRequest(step), CancellationToken.None);
+                page = Send("list", key, new AsyncRequest(step), CancellationToken.None);
                 var outcome = await page.WaitAsync(cancellationToken).ConfigureAwait(false);
                 if (outcome is not Listing listing) throw new DynamoException(key, outcome);
                 foreach (var name in listing.Names) yield return name;

@@ -23,22 +23,22 @@ internal sealed class Call(TimeSpan limit)
 
     /// <summary>Sends a request, and retries it after <see cref="Overloaded"/>, which means it had no effect.</summary>
     /// <param name="send">Sends the request with a given timeout.</param>
-    /// <param name="sendToOne">Sends it with a quorum of one, or null if the caller specified a quorum.</param>
+    /// <param name="sendWithQuorumOfOne">Sends it with a quorum of one, or null if the caller specified a quorum.</param>
     /// <param name="shouldFallBack">Returns whether an outcome justifies that fallback.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <param name="isRepeatable">Whether the request is idempotent. If not, one attempt gets all the time.</param>
+    /// <param name="isIdempotent">Whether the request is idempotent. If not, one attempt gets all the time.</param>
     public async Task<Outcome> Send(
-        Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Task<Outcome>>? sendToOne, Func<Outcome, bool> shouldFallBack,
-        CancellationToken cancellationToken, bool isRepeatable = true)
+        Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Task<Outcome>>? sendWithQuorumOfOne, Func<Outcome, bool> shouldFallBack,
+        CancellationToken cancellationToken, bool isIdempotent = true)
     {
         while (true)
         {
             var elapsed = Elapsed;
-            var timeout = sendToOne is null || !isRepeatable ? _plan.Remaining(elapsed) : _plan.QuorumTimeout(elapsed);
+            var timeout = sendWithQuorumOfOne is null || !isIdempotent ? _plan.Remaining(elapsed) : _plan.QuorumTimeout(elapsed);
             var outcome = await send(timeout).ConfigureAwait(false);
             // The whole timeout passed without a known node, so the request was never sent.
             var isUnsent = outcome is NotReady && Elapsed - elapsed >= timeout;
-            if (sendToOne is not null && HasTime && (isUnsent || shouldFallBack(outcome))) outcome = await sendToOne(Remaining).ConfigureAwait(false);
+            if (sendWithQuorumOfOne is not null && HasTime && (isUnsent || shouldFallBack(outcome))) outcome = await sendWithQuorumOfOne(Remaining).ConfigureAwait(false);
             if (outcome is not Overloaded || !RetriesOnOverload || !await BackOff(cancellationToken).ConfigureAwait(false)) return outcome;
         }
     }
@@ -52,10 +52,10 @@ internal sealed class Call(TimeSpan limit)
     /// <summary>Writes with the bucket's W, falling back to one replica unless the caller specified W.</summary>
     public Task<Outcome> Write(
         PutOptions options, Func<PutOptions, Task<Outcome>> execute, Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken,
-        bool isRepeatable = true) => Send(
+        bool isIdempotent = true) => Send(
         time => execute(options with { Timeout = options.Timeout < time ? options.Timeout : time }),
         options.W.IsDefault ? time => execute(options with { W = QuorumSize.One, Timeout = options.Timeout < time ? options.Timeout : time }) : null,
-        shouldFallBack, cancellationToken, isRepeatable);
+        shouldFallBack, cancellationToken, isIdempotent);
 
     /// <summary>Waits before a retry. Returns false if no time is left for one.</summary>
     public async Task<bool> BackOff(CancellationToken cancellationToken)
@@ -90,7 +90,12 @@ internal sealed class CallPlan(TimeSpan limit)
     public TimeSpan Remaining(TimeSpan elapsed) => limit < MinTimeout || limit - elapsed > MinTimeout ? limit - elapsed : MinTimeout;
 
     /// <summary>Returns the timeout for a request that may be followed by one with a quorum of one.</summary>
-    public TimeSpan QuorumTimeout(TimeSpan elapsed) => Remaining(elapsed) / 2 is var half && half < MinTimeout ? Remaining(elapsed) : half < MaxQuorumWait ? half : MaxQuorumWait;
+    public TimeSpan QuorumTimeout(TimeSpan elapsed)
+    {
+        var half = Remaining(elapsed) / 2;
+        if (half < MinTimeout) return Remaining(elapsed);
+        return half < MaxQuorumWait ? half : MaxQuorumWait;
+    }
 
     /// <summary>Returns whether there is time for another request.</summary>
     public bool HasTime(TimeSpan elapsed) => limit - elapsed > MinTimeout;

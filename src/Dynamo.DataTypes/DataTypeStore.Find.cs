@@ -44,13 +44,13 @@ public abstract partial class DataTypeStore
         ArgumentNullException.ThrowIfNull(to);
         field = field.ToLowerInvariant();
         var range = new IndexRange(bucket, field, TermOf(from), TermOf(to));
-        await foreach (var place in ScanIndex(range, cancellationToken).ConfigureAwait(false))
-            if (Key.TryIn(bucket, place.Name.Span, out var key))
-                yield return new FoundKey(Encoding.UTF8.GetString(IndexField.Write(field, place.Term.Span)), key);
+        await foreach (var entry in ScanIndex(range, cancellationToken).ConfigureAwait(false))
+            if (Key.TryIn(bucket, entry.Name.Span, out var key))
+                yield return new FoundKey(Encoding.UTF8.GetString(IndexField.Write(field, entry.Term.Span)), key);
 
-        byte[] TermOf(string written) => IndexField.TryRead(field, Encoding.UTF8.GetBytes(written), out var term) ? term
+        byte[] TermOf(string text) => IndexField.TryRead(field, Encoding.UTF8.GetBytes(text), out var term) ? term
             : throw new DynamoException(
-                PlaceholderKeyOf(bucket), new BadRequest($"'{written}' is not an integer, which {field} requires."));
+                PlaceholderKeyOf(bucket), new BadRequest($"'{text}' is not an integer, which {field} requires."));
     }
 
     /// <summary>Streams the index entries in a range, requesting each page only when it is needed.</summary>
@@ -65,7 +65,7 @@ public abstract partial class DataTypeStore
                 time => Execute(request with { Timeout = time }, cancellationToken), null, static _ => false,
                 cancellationToken).ConfigureAwait(false);
             if (outcome is not Matches page) throw new DynamoException(PlaceholderKeyOf(range.Bucket), outcome);
-            foreach (var place in page.Places) yield return place;
+            foreach (var entry in page.Places) yield return entry;
             if (page.Last) yield break;
             range = range with { After = page.Places[^1] };
         }

@@ -90,27 +90,28 @@ public abstract partial class DataTypeStore
     /// <summary>Sends one request to the cluster.</summary>
     private protected abstract Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken);
 
-    internal async Task<Outcome> Read(Key key, Key at, GetOptions? options, CancellationToken cancellationToken)
+    /// <summary>Reads the rows at a storage key. Throws a <see cref="DynamoException"/> for the application's key.</summary>
+    internal async Task<Outcome> Read(Key key, Key storageKey, GetOptions? options, CancellationToken cancellationToken)
     {
         options ??= GetOptions.None;
         var outcome = await new Call(options.Timeout ?? DefaultTimeout)
-            .Read(options, effective => Execute(new GetRequest(at, effective), cancellationToken), cancellationToken).ConfigureAwait(false);
+            .Read(options, effective => Execute(new GetRequest(storageKey, effective), cancellationToken), cancellationToken).ConfigureAwait(false);
         return outcome.IsSuccess ? outcome : throw new DynamoException(key, outcome);
     }
 
     /// <summary>Sends a write, and throws a <see cref="DynamoException"/> for the key if it fails.</summary>
-    /// <remarks><paramref name="isRepeatable"/> is false for writes that change a counter.</remarks>
+    /// <remarks><paramref name="isIdempotent"/> is false for writes that change a counter.</remarks>
     internal async Task Write(
-        Key key, Func<PutOptions, ClientRequest> request, bool isRepeatable, PutOptions? options,
+        Key key, Func<PutOptions, ClientRequest> request, bool isIdempotent, PutOptions? options,
         CancellationToken cancellationToken)
     {
         options = (options ?? PutOptions.None) with { ReturnBody = false };
         var outcome = await new Call(options.Timeout ?? DefaultTimeout)
-            .Write(options, effective => Execute(request(effective), cancellationToken), CanRetryWithOneReplica, cancellationToken, isRepeatable).ConfigureAwait(false);
+            .Write(options, effective => Execute(request(effective), cancellationToken), CanRetryWithOneReplica, cancellationToken, isIdempotent).ConfigureAwait(false);
         if (!outcome.IsSuccess && !(options.W.IsDefault && ReachedAReplica(outcome))) throw new DynamoException(key, outcome);
 
         bool CanRetryWithOneReplica(Outcome outcome) => outcome is Unavailable or TimedOut && !ReachedAReplica(outcome)
-            && (isRepeatable || outcome is Unavailable { MayTakeEffect: false } or TimedOut { MayTakeEffect: false });
+            && (isIdempotent || outcome is Unavailable { MayTakeEffect: false } or TimedOut { MayTakeEffect: false });
 
         // One replica is enough if the caller did not specify W: the write spreads to the others from there.
         static bool ReachedAReplica(Outcome outcome) =>

@@ -8,7 +8,7 @@ using Dynamo.Core;
 namespace Dynamo.Client;
 
 /// <summary>An immutable snapshot of a map. A missing field reads as empty, 0, false or null.</summary>
-[JsonConverter(typeof(MapJson))]
+[JsonConverter(typeof(SeenMapJsonConverter))]
 public sealed class SeenMap
 {
     private readonly IValueFormat _format;
@@ -112,7 +112,7 @@ public sealed class SeenSet : IReadOnlyCollection<string>
 }
 
 /// <summary>Converts a CRDT's causal context to and from the Base64url string that applications see.</summary>
-internal static class SeenVersion
+internal static class ContextString
 {
     public static string Write(ReadOnlyMemory<byte> context) => Base64Url.EncodeToString(context.Span);
 

@@ -6,8 +6,7 @@ namespace Dynamo.Client;
 /// <summary>The base class of handles to sets, maps and HyperLogLogs. Handles are thread-safe.</summary>
 public abstract class StoredData
 {
-    private readonly DataTypeStore _store;
-    private readonly Key _key;
+    private readonly Key _storageKey;
     private readonly string? _version;
 
     private protected StoredData(DataTypeStore store, Key key, DataKind kind, string? version = null)
@@ -15,9 +14,9 @@ public abstract class StoredData
         ArgumentNullException.ThrowIfNull(key);
         Key = key.ToPlain();
         if (!Key.TryCreateData(
-            TypedBucket.TypeOf(Key.Bucket), TypedBucket.BucketOf(Key.Bucket), Key.Name, out _key, out var error))
+            TypedBucket.TypeOf(Key.Bucket), TypedBucket.BucketOf(Key.Bucket), Key.Name, out _storageKey, out var error))
             throw new ArgumentException(error, nameof(key));
-        (_store, Root, _version) = (store, DataPath.Root(kind), version);
+        (Store, Root, _version) = (store, DataPath.Root(kind), version);
     }
 
     /// <summary>The key.</summary>
@@ -25,7 +24,7 @@ public abstract class StoredData
 
     private protected DataPath Root { get; }
 
-    private protected DataTypeStore Store => _store;
+    private protected DataTypeStore Store { get; }
 
     /// <summary>Whether the context is from a read that found nothing, so that removes have no effect.</summary>
     private protected bool HasEmptyContext => _version is "";
@@ -43,21 +42,21 @@ public abstract class StoredData
 
     private protected async Task<(DataValue? Value, string Version)> ReadWithVersion(
         GetOptions? options, CancellationToken cancellationToken) =>
-        await _store.Read(Key, _key, options, cancellationToken).ConfigureAwait(false) is Found found
+        await Store.Read(Key, _storageKey, options, cancellationToken).ConfigureAwait(false) is Found found
             && DataValue.Of(found.Siblings, Root.Kind) is { } value
-                ? (value, SeenVersion.Write(found.Context)) : (null, "");
+                ? (value, ContextString.Write(found.Context)) : (null, "");
 
     private protected async Task<bool> Has(
         ReadOnlyMemory<byte> element, GetOptions? options, CancellationToken cancellationToken) =>
-        await _store.Read(Key, _key.At(Root.Of(element.Span, out _)), options, cancellationToken)
+        await Store.Read(Key, _storageKey.At(Root.Of(element.Span, out _)), options, cancellationToken)
             .ConfigureAwait(false) is Found;
 
     private protected Task Change(DataUpdate update, PutOptions? options, CancellationToken cancellationToken)
     {
         if (update.Count == 0) return Task.CompletedTask;
-        var context = SeenVersion.Read(_version);
-        return _store.Write(
-            Key, effective => update.ToRequest(_key, context, effective), !update.ChangesCounter, options, cancellationToken);
+        var context = ContextString.Read(_version);
+        return Store.Write(
+            Key, effective => update.ToRequest(_storageKey, context, effective), !update.ChangesCounter, options, cancellationToken);
     }
 
     // Splits the elements into batches that are small enough for any node to accept.
@@ -182,7 +181,7 @@ public sealed class StoredSet : StoredElements
     /// <summary>Returns a handle whose removes affect only the adds that an earlier read observed.</summary>
     /// <param name="version">The read's <see cref="SeenSet.Version"/>, for example from a hidden form field.</param>
     /// <exception cref="ArgumentException"><paramref name="version"/> is malformed.</exception>
-    public StoredSet AsOf(string version) => new(Store, Key, SeenVersion.Validate(version));
+    public StoredSet AsOf(string version) => new(Store, Key, ContextString.Validate(version));
 
     /// <summary>Removes an element. Does nothing if the set does not contain it.</summary>
     /// <inheritdoc cref="StoredElements.Add(string,PutOptions,CancellationToken)"/>
@@ -244,7 +243,7 @@ public sealed class StoredCounter
     /// The request failed. If <see cref="DynamoException.MayTakeEffect"/> is true, a retry may count twice.
     /// </exception>
     public Task Increment(long delta = 1, PutOptions? options = null, CancellationToken cancellationToken = default) =>
-        _store.Write(Key, effective => new IncrementRequest(Key, delta, effective), false, options, cancellationToken);
+        _store.Write(Key, effective => new IncrementRequest(Key, delta, effective), isIdempotent: false, options, cancellationToken);
 
     /// <inheritdoc cref="Increment(long,PutOptions,CancellationToken)"/>
     public Task Increment(long delta, CancellationToken cancellationToken) => Increment(delta, null, cancellationToken);
@@ -307,7 +306,7 @@ public sealed class StoredDistinctCount : StoredData
     /// <inheritdoc cref="Get(GetOptions,CancellationToken)"/>
     public Task<long> Get(CancellationToken cancellationToken) => Get(null, cancellationToken);
 
-    // Items add nothing to the batch size, since any number of them changes the same 64 rows at most.
+    // Items add nothing to the batch size, since any number of them changes at most the HyperLogLog's 64 stored rows.
     private int AddTo(DataUpdate update, string thing)
     {
         update.Add(Root, Encoding.UTF8.GetBytes(thing));

@@ -66,7 +66,7 @@ public sealed class StoredMap : StoredData
     /// <summary>Returns a handle whose removes affect only the changes that an earlier read observed.</summary>
     /// <param name="version">The read's <see cref="SeenMap.Version"/>, for example from a hidden form field.</param>
     /// <exception cref="ArgumentException"><paramref name="version"/> is malformed.</exception>
-    public StoredMap AsOf(string version) => new(Store, Key, SeenVersion.Validate(version), _format);
+    public StoredMap AsOf(string version) => new(Store, Key, ContextString.Validate(version), _format);
 }
 
 /// <summary>A field in a map update. Its methods record a change and return the containing map for chaining.</summary>
@@ -208,8 +208,8 @@ public sealed class MapUpdate
 {
     private readonly DataPath _path;
 
-    internal MapUpdate(DataUpdate changes, DataPath path, IValueFormat format, bool removes) =>
-        (Changes, _path, Format, CanRemove) = (changes, path, format, removes);
+    internal MapUpdate(DataUpdate changes, DataPath path, IValueFormat format, bool canRemove) =>
+        (Changes, _path, Format, CanRemove) = (changes, path, format, canRemove);
 
     internal DataUpdate Changes { get; }
 
@@ -258,10 +258,10 @@ public sealed class MapUpdate
 
 /// <summary>Serializes a <see cref="SeenMap"/> to the same JSON that the HTTP API returns.</summary>
 /// <remarks>Its <c>context</c> property can be passed to <see cref="StoredMap.AsOf(string)"/>.</remarks>
-internal sealed class MapJson : JsonConverter<SeenMap>
+internal sealed class SeenMapJsonConverter : JsonConverter<SeenMap>
 {
     public override void Write(Utf8JsonWriter writer, SeenMap value, JsonSerializerOptions options) =>
-        DataJson.Write(writer, value.Value ?? DataValue.Plain(DataKind.Map), SeenVersion.Read(value.Version));
+        DataJson.Write(writer, value.Value ?? DataValue.Plain(DataKind.Map), ContextString.Read(value.Version));
 
     public override SeenMap Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         throw new NotSupportedException("A SeenMap cannot be deserialized. Use StoredMap.Get or StoredMap.Update.");

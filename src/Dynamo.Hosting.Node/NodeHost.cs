@@ -16,7 +16,6 @@ internal sealed class NodeHost(IHostApplicationLifetime lifetime, ILoggerFactory
     /// <exception cref="InvalidOperationException">The host has not started it yet.</exception>
     public HostedNode Node => _node ?? throw new InvalidOperationException("The node is not available until the host has started.");
 
-    /// <inheritdoc/>
     /// <remarks>The node starts before other services, whose clients may depend on it.</remarks>
     public async Task StartingAsync(CancellationToken cancellationToken)
     {

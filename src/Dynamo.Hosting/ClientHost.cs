@@ -23,7 +23,6 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
     /// <exception cref="OptionsValidationException">Settings are invalid. The exception names each one.</exception>
     public DynamoClient Client => _started.Value.Client;
 
-    /// <inheritdoc/>
     /// <remarks>The client starts before other services, so that invalid settings fail the start early.</remarks>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
@@ -36,7 +35,6 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <inheritdoc/>
     /// <remarks>The client stops after other services, which may write while they stop.</remarks>
     public Task StoppedAsync(CancellationToken cancellationToken) => DisposeAsync().AsTask();
 
@@ -75,7 +73,7 @@ internal sealed class ClientHost : IHostedLifecycleService, IAsyncDisposable
 
 /// <summary>A service that redirects the application's client to an in-process cluster, such as in tests.</summary>
 /// <remarks>If it is registered, the client ignores its configured contacts and TLS options.</remarks>
-/// <param name="Lead">Receives the client's actor system first; see <see cref="ClientDoor.Lead"/>.</param>
+/// <param name="Lead">Is called with the actor system before the client starts; see <see cref="ClientDoor.Lead"/>.</param>
 public sealed record ClientNetwork(Action<ActorSystem> Lead);
 
 /// <summary>Passes the host's logger to <see cref="HostLog"/>.</summary>

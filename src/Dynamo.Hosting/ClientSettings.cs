@@ -19,25 +19,25 @@ internal static class ClientSettings
         var known = typeof(DynamoClientOptions).GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(IsSetting)
             .ToDictionary(static p => p.Name, StringComparer.OrdinalIgnoreCase);
         var errors = new List<string>();
-        var plain = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        var normalized = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         foreach (var (key, value) in section.AsEnumerable(makePathsRelative: true))
         {
             var name = key.Split(':')[0];
             if (name.Length == 0) continue;
             if (!known.TryGetValue(name, out var property))
-                errors.Add($"{At(path, key)} is not a client setting. The settings are {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
+                errors.Add($"{PathOf(path, key)} is not a client setting. The settings are {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
             else if (property.PropertyType == typeof(TimeSpan) && value is not null)
-                plain[At(path, key)] = Duration.TryParse(value, out var duration) ? duration.ToString() : Reject(key, value, "a duration, such as 500ms, 10s or 00:00:10");
+                normalized[PathOf(path, key)] = Duration.TryParse(value, out var duration) ? duration.ToString() : Reject(key, value, "a duration, such as 500ms, 10s or 00:00:10");
             else if (property.Name is nameof(DynamoClientOptions.Contacts) or nameof(DynamoClientOptions.FallbackContacts) && key == name && value is not null)
-                foreach (var (i, contact) in value.Split([',', ';', ' '], StringSplitOptions.RemoveEmptyEntries).Index()) plain[At(path, $"{key}:{i}")] = contact;
+                foreach (var (i, contact) in value.Split([',', ';', ' '], StringSplitOptions.RemoveEmptyEntries).Index()) normalized[PathOf(path, $"{key}:{i}")] = contact;
             else
-                plain[At(path, key)] = value;
+                normalized[PathOf(path, key)] = value;
         }
 
-        if (needsContacts && errors.Count == 0 && !plain.Keys.Any(k => k.StartsWith(At(path, nameof(DynamoClientOptions.Contacts)), StringComparison.OrdinalIgnoreCase)))
-            errors.Add($"{At(path, nameof(DynamoClientOptions.Contacts))} is not set. List nodes of the cluster, such as [\"127.0.0.1:18098\"].");
+        if (needsContacts && errors.Count == 0 && !normalized.Keys.Any(k => k.StartsWith(PathOf(path, nameof(DynamoClientOptions.Contacts)), StringComparison.OrdinalIgnoreCase)))
+            errors.Add($"{PathOf(path, nameof(DynamoClientOptions.Contacts))} is not set. List nodes of the cluster, such as [\"127.0.0.1:18098\"].");
         if (errors.Count > 0) throw Invalid(errors);
-        var settings = new ConfigurationBuilder().AddInMemoryCollection(plain).Build();
+        var settings = new ConfigurationBuilder().AddInMemoryCollection(normalized).Build();
         try
         {
             return (path.Length == 0 ? settings : (IConfiguration)settings.GetSection(path)).Get<DynamoClientOptions>()
@@ -50,14 +50,14 @@ internal static class ClientSettings
 
         string? Reject(string key, string value, string expected)
         {
-            errors.Add($"{At(path, key)} is \"{value}\", but must be {expected}.");
+            errors.Add($"{PathOf(path, key)} is \"{value}\", but must be {expected}.");
             return null;
         }
     }
 
     private static OptionsValidationException Invalid(IEnumerable<string> errors) => new(nameof(DynamoClientOptions), typeof(DynamoClientOptions), errors);
 
-    private static string At(string path, string key) => path.Length == 0 ? key : ConfigurationPath.Combine(path, key);
+    private static string PathOf(string path, string key) => path.Length == 0 ? key : ConfigurationPath.Combine(path, key);
 
     // Merge functions and the value format are code, so they cannot be configured.
     private static bool IsSetting(PropertyInfo property) =>

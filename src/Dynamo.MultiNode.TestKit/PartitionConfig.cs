@@ -29,7 +29,7 @@ public abstract class PartitionConfig : MultiNodeConfig
             """);
     }
 
-    /// <summary>The initial members, then the joiners. Node1 conducts the spec and cannot be killed.</summary>
+    /// <summary>The initial members, then the joiners. Node1 runs the test conductor and cannot be killed.</summary>
     public ImmutableArray<RoleName> Nodes { get; }
 
     /// <summary>The initial members.</summary>
@@ -55,11 +55,11 @@ public abstract class PartitionConfig : MultiNodeConfig
     /// <summary>The time allowed for a condition to become true.</summary>
     internal static TimeSpan MaxWait { get; } = TimeSpan.FromSeconds(30);
 
-    internal Founding Found()
+    internal Founding CreateBootstrapConfig()
     {
         var members = Founders.Select(static n => new RingMember(new NodeId(n.Name)));
         return Founding.TryCreate("partition", Partitions, NVal, members, out var founding, out var error)
             ? founding
-            : throw new InvalidOperationException($"The cluster of {GetType().Name} cannot be founded: {error}");
+            : throw new InvalidOperationException($"The cluster configuration of {GetType().Name} is invalid: {error}");
     }
 }

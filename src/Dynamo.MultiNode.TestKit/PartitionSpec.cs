@@ -61,9 +61,9 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     /// </summary>
     protected void Start()
     {
-        Sys.ActorOf(Whereabouts.Of(Wait(_node.Listen())), Whereabouts.Name);
+        Sys.ActorOf(EndpointReporter.Of(Wait(_node.Listen())), EndpointReporter.Name);
         Barrier("listening");
-        var endpoints = Nodes.ToImmutableSortedDictionary(NameOf, n => Wait(Whereabouts.Ask(this, n, MaxWait)));
+        var endpoints = Nodes.ToImmutableSortedDictionary(NameOf, n => Wait(EndpointReporter.Ask(this, n, MaxWait)));
         Wait(_node.Start(endpoints));
         if (IsNode([.. Config.Founders]))
         {
@@ -84,7 +84,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     /// <summary>Stops the node when the spec ends, whether or not it passed. Overrides must call it.</summary>
     protected override void AfterTermination() => _node.Dispose();
 
-    /// <summary>Shuts down an actor system, without waiting the five seconds that the conductor's takes.</summary>
+    /// <summary>Shuts down an actor system, without waiting the five seconds that the test conductor needs.</summary>
     protected override void Shutdown(ActorSystem system, TimeSpan? duration = null, bool verifySystemShutdown = false)
     {
         if (system == Sys && IsNode(Nodes[0])) _ = system.Terminate();
@@ -98,7 +98,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     }
 
     private static void Wait(Task task) =>
-        Assert.True(task.Wait(MaxWait), $"A step of the spec has not ended within {MaxWait.TotalSeconds:0} s.");
+        Assert.True(task.Wait(MaxWait), $"A step of the spec did not finish within {MaxWait.TotalSeconds:0} s.");
 
     // Waits and assertions on this process's node. Each wait times out after 30 seconds.
 
@@ -180,7 +180,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     protected void AwaitRing(params RoleName[] members) => Await(() =>
     {
         var rings = Membership.Rings;
-        Assert.True(rings.Next is null && rings.Leaving.IsEmpty, $"{Dynamo.Self} is between two rings");
+        Assert.True(rings.Next is null && rings.Leaving.IsEmpty, $"{Dynamo.Self} is still changing its ring");
         Assert.Equal(
             members.Select(NameOf).Order(), rings.Ring.Members.Select(static m => m.Node).Order());
     });
@@ -198,7 +198,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     {
         Found found => found.Context,
         NotFound none => none.Context,
-        var failure => throw Failed(key, "got", failure),
+        var failure => throw Failed(key, "read", failure),
     };
 
     /// <summary>Writes a string and asserts success.</summary>
@@ -235,23 +235,23 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
 
     private void Succeed(ClientRequest request, Key key)
     {
-        if (Execute(request) is var outcome and not Stored) throw Failed(key, "wrote", outcome);
+        if (Execute(request) is var outcome and not Stored) throw Failed(key, "write", outcome);
     }
 
     private XunitException Failed(Key key, string verb, Outcome outcome) =>
-        new XunitException($"{Dynamo.Self} {verb} {key}: {outcome.Sentence}");
+        new($"{Dynamo.Self} failed to {verb} {key}: {outcome.Sentence}");
 
     // Fault injection. All processes must call these methods.
 
     /// <summary>Partitions the network between two groups of nodes, in both directions.</summary>
-    protected void Split(RoleName[] left, RoleName[] right) => BothWays(left, right, LineState.Cut, "split");
+    protected void Split(RoleName[] left, RoleName[] right) => BothWays(left, right, ConnectionState.Cut, "split");
 
     /// <summary>Cuts one way: nothing that <paramref name="from"/> sends arrives at <paramref name="to"/>.</summary>
     /// <remarks>
     /// Existing connections still deliver in the other direction, but time out within seconds, as TCP connections do.
     /// New ones cannot be established until the network heals.
     /// </remarks>
-    protected void Lose(RoleName[] from, RoleName[] to) => OneWay(from, to, LineState.Cut, "lost");
+    protected void Lose(RoleName[] from, RoleName[] to) => OneWay(from, to, ConnectionState.Cut, "lost");
 
     /// <summary>Limits the bandwidth between two groups of nodes, in both directions.</summary>
     /// <param name="left">One side.</param>
@@ -263,11 +263,11 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     protected void Slow(RoleName[] left, RoleName[] right, int bytesPerSecond)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytesPerSecond, 1);
-        BothWays(left, right, new LineState(bytesPerSecond), "slow");
+        BothWays(left, right, new ConnectionState(bytesPerSecond), "slow");
     }
 
     /// <summary>Removes all cuts and bandwidth limits between two groups of nodes.</summary>
-    protected void Heal(RoleName[] left, RoleName[] right) => BothWays(left, right, LineState.Open, "healed");
+    protected void Heal(RoleName[] left, RoleName[] right) => BothWays(left, right, ConnectionState.Open, "healed");
 
     /// <summary>Stops nodes abruptly, as in a crash. Their data is kept.</summary>
     protected void Stop(params RoleName[] nodes)
@@ -302,28 +302,28 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
         {
             // Bound the wait, in case the conductor has already failed.
             Thread.Sleep(MaxWait);
-            Assert.Fail($"{node.Name} was to be killed and is still there after {MaxWait.TotalSeconds:0} s.");
+            Assert.Fail($"{node.Name} was to be killed and is still running after {MaxWait.TotalSeconds:0} s.");
         }
 
         RunOn(() => Wait(TestConductor.Exit(node, 0)), Nodes[0]);
         Barrier("killed");
     }
 
-    private void BothWays(RoleName[] left, RoleName[] right, LineState state, string done)
+    private void BothWays(RoleName[] left, RoleName[] right, ConnectionState state, string barrier)
     {
-        RunOn(() => Lines(left, state), right);
-        RunOn(() => Lines(right, state), left);
-        Barrier(done);
+        RunOn(() => SetInboundStates(left, state), right);
+        RunOn(() => SetInboundStates(right, state), left);
+        Barrier(barrier);
     }
 
-    private void OneWay(RoleName[] from, RoleName[] to, LineState state, string done)
+    private void OneWay(RoleName[] from, RoleName[] to, ConnectionState state, string barrier)
     {
-        RunOn(() => Lines(from, state), to);
-        Barrier(done);
+        RunOn(() => SetInboundStates(from, state), to);
+        Barrier(barrier);
     }
 
-    private void Lines(RoleName[] from, LineState state)
+    private void SetInboundStates(RoleName[] from, ConnectionState state)
     {
-        foreach (var node in from) Wait(_node.SetLine(NameOf(node), state));
+        foreach (var node in from) Wait(_node.SetInboundState(NameOf(node), state));
     }
 }

@@ -20,8 +20,9 @@ internal sealed class SpecNode : IDisposable
 {
     private const string Host = "127.0.0.1";
 
-    // Makes the actor system stop like a killed process: immediately, and without notifying its peers.
-    private static readonly Config Insisted = ConfigurationFactory.ParseString("""
+    // Makes the actor system stop like a killed process: immediately, and without notifying its peers. The adapters
+    // are Akka's throttler (trttl) and failure injector (gremlin).
+    private static readonly Config RequiredSettings = ConfigurationFactory.ParseString("""
         akka.coordinated-shutdown.run-by-actor-system-terminate = off
         akka.remote.dot-netty.tcp.applied-adapters = [trttl, gremlin]
         """);
@@ -29,8 +30,8 @@ internal sealed class SpecNode : IDisposable
     private readonly SemaphoreSlim _gate = new(1);
     private readonly PartitionConfig _config;
     private readonly Founding _founding;
-    private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-spec-").FullName;
-    private readonly SortedDictionary<NodeId, LineState> _lines = [];
+    private readonly string _directory = Directory.CreateTempSubdirectory("dynamo-spec-").FullName;
+    private readonly SortedDictionary<NodeId, ConnectionState> _inboundStates = [];
     private ImmutableSortedDictionary<NodeId, NodeEndpoint> _endpoints = ImmutableSortedDictionary<NodeId, NodeEndpoint>.Empty;
     private ActorSystem? _system;
     private SqliteEngine? _store;
@@ -41,9 +42,9 @@ internal sealed class SpecNode : IDisposable
     {
         Self = self;
         _config = config;
-        _founding = config.Found();
+        _founding = config.CreateBootstrapConfig();
         // A killed node's process does not call Dispose.
-        AppDomain.CurrentDomain.ProcessExit += (_, _) => DeleteFolder();
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => DeleteDirectory();
     }
 
     public NodeId Self { get; }
@@ -52,40 +53,40 @@ internal sealed class SpecNode : IDisposable
     public DynamoSystem Current =>
         _current ?? throw new InvalidOperationException($"{Self} has not been started; a spec begins with Start().");
 
-    private SqliteOptions Storage => new() { Folder = Path.Combine(_folder, "store"), Sync = SyncMode.Process };
+    private SqliteOptions Storage => new() { Folder = Path.Combine(_directory, "store"), Sync = SyncMode.Process };
 
     /// <summary>Binds a port and returns the endpoint to give to the other nodes.</summary>
     public async Task<NodeEndpoint> Listen()
     {
-        await OneByOne(MakeSystem).ConfigureAwait(false);
+        await RunExclusive(CreateSystem).ConfigureAwait(false);
         return new NodeEndpoint(Host, _port);
     }
 
     /// <summary>Starts the node for the first time, given the endpoints of all nodes.</summary>
-    public Task Start(ImmutableSortedDictionary<NodeId, NodeEndpoint> endpoints) => OneByOne(async () =>
+    public Task Start(ImmutableSortedDictionary<NodeId, NodeEndpoint> endpoints) => RunExclusive(async () =>
     {
         _endpoints = endpoints;
         await StartActors().ConfigureAwait(false);
     });
 
     /// <summary>Stops the node and fails its pending requests. Its data is kept.</summary>
-    public Task Stop() => OneByOne(async () =>
+    public Task Stop() => RunExclusive(async () =>
     {
         await StopActors().ConfigureAwait(false);
         CloseStore();
     });
 
     /// <summary>Restarts the node with the same address and data.</summary>
-    public Task StartAgain() => OneByOne(async () =>
+    public Task StartAgain() => RunExclusive(async () =>
     {
-        await MakeSystem().ConfigureAwait(false);
+        await CreateSystem().ConfigureAwait(false);
         await StartActors().ConfigureAwait(false);
     });
 
     /// <summary>Sets the state of inbound traffic from a node. It persists across reconnects and restarts.</summary>
-    public Task SetLine(NodeId from, LineState state) => OneByOne(async () =>
+    public Task SetInboundState(NodeId from, ConnectionState state) => RunExclusive(async () =>
     {
-        _lines[from] = state;
+        _inboundStates[from] = state;
         if (_system is not null) await Apply(from, state).ConfigureAwait(false);
     });
 
@@ -93,10 +94,10 @@ internal sealed class SpecNode : IDisposable
     {
         Stop().GetAwaiter().GetResult();
         _gate.Dispose();
-        DeleteFolder();
+        DeleteDirectory();
     }
 
-    private async Task OneByOne(Func<Task> step)
+    private async Task RunExclusive(Func<Task> step)
     {
         await _gate.WaitAsync().ConfigureAwait(false);
         try
@@ -109,7 +110,7 @@ internal sealed class SpecNode : IDisposable
         }
     }
 
-    private async Task MakeSystem()
+    private async Task CreateSystem()
     {
         var akka = new AkkaSettings
         {
@@ -118,10 +119,10 @@ internal sealed class SpecNode : IDisposable
             Port = _port,
             Settings = _config.Settings,
         };
-        _system = akka.CreateSystem(Insisted.WithFallback(ConfigurationFactory.ParseString(_config.Hocon)));
+        _system = akka.CreateSystem(RequiredSettings.WithFallback(ConfigurationFactory.ParseString(_config.Hocon)));
         _port = Provider.DefaultAddress.Port!.Value;
         // Apply the rules before any actor can receive messages.
-        foreach (var (from, state) in _lines) await Apply(from, state).ConfigureAwait(false);
+        foreach (var (from, state) in _inboundStates) await Apply(from, state).ConfigureAwait(false);
     }
 
     private RemoteActorRefProvider Provider => (RemoteActorRefProvider)((ExtendedActorSystem)_system!).Provider;
@@ -139,7 +140,7 @@ internal sealed class SpecNode : IDisposable
             Settings = _config.Settings,
         };
         _current = await DynamoSystem.StartAsync(_system!, options, _store).ConfigureAwait(false);
-        _ = Follow(_current);
+        _ = RestartWhenRequested(_current);
     }
 
     private async Task StopActors()
@@ -155,11 +156,11 @@ internal sealed class SpecNode : IDisposable
     }
 
     // Like a node process, restarts the node with an empty store when it requests that.
-    private async Task Follow(DynamoSystem node)
+    private async Task RestartWhenRequested(DynamoSystem node)
     {
-        var happened = await Task.WhenAny(node.ActorSystem.WhenTerminated, node.StartsOver).ConfigureAwait(false);
-        if (happened == node.ActorSystem.WhenTerminated) return;
-        await OneByOne(async () =>
+        var first = await Task.WhenAny(node.ActorSystem.WhenTerminated, node.StartsOver).ConfigureAwait(false);
+        if (first == node.ActorSystem.WhenTerminated) return;
+        await RunExclusive(async () =>
         {
             if (_current != node || _system is null) return;
             await StopActors().ConfigureAwait(false);
@@ -167,25 +168,25 @@ internal sealed class SpecNode : IDisposable
             SqliteEngine.Delete(Storage.Folder);
             _store = SqliteEngine.Open(Storage);
             _store.Enqueue(await node.StartsOver.ConfigureAwait(false), static _ => { });
-            await MakeSystem().ConfigureAwait(false);
+            await CreateSystem().ConfigureAwait(false);
             await StartActors().ConfigureAwait(false);
         }).ConfigureAwait(false);
     }
 
-    private async Task Apply(NodeId from, LineState state)
+    private async Task Apply(NodeId from, ConnectionState state)
     {
-        var there = _endpoints[from];
-        var address = Provider.DefaultAddress.WithHost(there.Host).WithPort(there.Port);
+        var peer = _endpoints[from];
+        var address = Provider.DefaultAddress.WithHost(peer.Host).WithPort(peer.Port);
         var command = new SetThrottle(address, ThrottleTransportAdapter.Direction.Receive, state.ToMode());
         if (!await Provider.Transport.ManagementCommand(command).ConfigureAwait(false))
-            throw new InvalidOperationException($"The line from {from} to {Self} cannot be changed.");
+            throw new InvalidOperationException($"Could not change the throttling of the connection from {from} to {Self}.");
     }
 
-    private void DeleteFolder()
+    private void DeleteDirectory()
     {
         try
         {
-            if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);
+            if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
         }
         catch (IOException)
         {

@@ -18,7 +18,6 @@ public sealed class FailureTests : IAsyncLifetime
         await using var client = DynamoClient.Start(_nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)],
-            NodeTimeout = TimeSpan.FromMilliseconds(300),
             RingRefresh = TimeSpan.FromSeconds(1),
         });
         var keys = Enumerable.Range(0, 30).Select(static i => $"k{i}").ToList();
@@ -29,7 +28,9 @@ public sealed class FailureTests : IAsyncLifetime
         var during = await Task.WhenAll(keys.Select(k => client.Put("kill", k, "during"u8.ToArray(), contexts[k])));
         Assert.All(during, static w => Assert.IsType<Stored>(w.Outcome));
         var reads = await Task.WhenAll(keys.Select(k => client.Get("kill", k)));
-        Assert.All(reads, static r => Assert.All(r.Siblings, s => Assert.Equal("during", ClientTests.Text(s))));
+        // A resent put may be stored twice, as identical siblings.
+        Assert.All(reads, static r =>
+            Assert.Equal(["during"], Assert.IsType<Found>(r.Outcome).Siblings.Select(ClientTests.Text).Distinct()));
 
         // The failure has been detected by now, so blind puts avoid the dead node without waiting for a timeout.
         var blind = await Task.WhenAll(keys.Select(k => client.Put("blind", k, "during"u8.ToArray())));
@@ -39,7 +40,7 @@ public sealed class FailureTests : IAsyncLifetime
         await LoopbackCluster.Until(
             () => keys.All(k => client.Get("kill", k).Result.IsSuccess)
                 && _nodes.Cluster[2].Counters()[CounterNames.NodeGets] > 0,
-            "The client sends requests to the node that has come back.");
+            "the client sends requests to the restarted node");
     }
 
     [Fact]
@@ -48,18 +49,19 @@ public sealed class FailureTests : IAsyncLifetime
         await using var client = DynamoClient.Start(_nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)],
-            NodeTimeout = TimeSpan.FromMilliseconds(300),
-            Timeout = TimeSpan.FromSeconds(2),
         });
-        await client.Put("all", "k", "before"u8.ToArray());
+        Assert.IsType<Stored>((await client.Put("all", "k", "before"u8.ToArray())).Outcome);
         await Task.WhenAll(_nodes.Cluster.Kill(1), _nodes.Cluster.Kill(2), _nodes.Cluster.Kill(3));
-        var put = await client.Put("all", "k", "nowhere"u8.ToArray());
+        // No node is running, so these two requests time out however slow the machine is.
+        var timeout = TimeSpan.FromSeconds(1);
+        var put = await client.Put("all", "k", "nowhere"u8.ToArray(), options: new PutOptions { Timeout = timeout });
         // MayTakeEffect depends on when the client noticed the failure.
         Assert.Equal(new TimedOut(QuorumKind.W, 2, 0), Assert.IsType<TimedOut>(put.Outcome) with { MayTakeEffect = false });
-        Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), (await client.Get("all", "k")).Outcome);
+        var get = await client.Get("all", "k", new GetOptions { Timeout = timeout });
+        Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), get.Outcome);
 
         await _nodes.Cluster.StartAll();
-        await LoopbackCluster.Until(() => client.Get("all", "k").Result.IsSuccess, "The client finds the nodes again.");
+        await LoopbackCluster.Until(() => client.Get("all", "k").Result.IsSuccess, "the client reconnects");
         Assert.Equal("before", (await client.Get("all", "k")).Text);
     }
 }

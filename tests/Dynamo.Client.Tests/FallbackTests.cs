@@ -60,15 +60,14 @@ public sealed class FallbackTests
         {
             Contacts = [ContactOf(primary)],
             FallbackContacts = [ContactOf(fallback)],
-            NodeTimeout = TimeSpan.FromMilliseconds(300),
             Resend = ResendPolicy.Always,
         });
-        await client.Put("places", "k", "here"u8.ToArray());
+        Assert.IsType<Stored>((await client.Put("places", "k", "here"u8.ToArray())).Outcome);
         await primary.Kill(1);
         Assert.IsType<Stored>((await client.Put("places", "k", "there"u8.ToArray())).Outcome);
         Assert.Equal("there", (await client.Get("places", "k")).Text);
         await primary.Start(1);
-        await LoopbackCluster.Until(() => client.Get("places", "k").Result.Text == "here", "The client uses the primary cluster again.");
+        await LoopbackCluster.Until(() => client.Get("places", "k").Result.Text == "here", "the client uses the primary cluster again");
     }
 
     private static string ContactOf(LoopbackCluster cluster) => $"{cluster.Endpoints[LoopbackCluster.Name(1)].Host}:{cluster.Endpoints[LoopbackCluster.Name(1)].Port}";

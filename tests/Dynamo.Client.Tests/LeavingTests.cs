@@ -34,17 +34,17 @@ public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await using var client = DynamoClient.Start(nodes.CreateClientSystem(), new DynamoClientOptions
         {
             Contacts = [$"127.0.0.1:{first.Endpoints[LoopbackCluster.Name(1)].Port}"],
-            Timeout = TimeSpan.FromSeconds(1),
-            NodeTimeout = TimeSpan.FromMilliseconds(100),
         });
         await client.Write("b", "k", "v");
         await first.Kill(1);
         await using var second = LoopbackCluster.Of(1, "second");
         second.Endpoints = first.Endpoints;
         await second.StartAll();
+        // Every read fails at its timeout, so the timeout only sets how often the message is checked.
+        var options = new GetOptions { Timeout = TimeSpan.FromSeconds(1) };
         var message = "";
         await LoopbackCluster.Until(
-            () => (message = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k")).Result.Message).Contains("second", StringComparison.Ordinal),
+            () => (message = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k", options)).Result.Message).Contains("second", StringComparison.Ordinal),
             "the other cluster is named");
         Assert.Contains("No node of cluster first", message, StringComparison.Ordinal);
         Assert.Contains("restart the application", message, StringComparison.Ordinal);

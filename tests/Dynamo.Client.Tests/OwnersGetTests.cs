@@ -99,7 +99,7 @@ public sealed class OwnersGetTests : IAsyncLifetime
     [Fact]
     public async Task With_one_node_killed_every_get_returns_the_correct_value()
     {
-        await using var client = await Client(TimeSpan.FromMilliseconds(300));
+        await using var client = await Client(TimeSpan.FromSeconds(1));
         var keys = Enumerable.Range(0, 60).Select(static i => $"k{i}").ToList();
         foreach (var key in keys) Assert.True((await client.Put("b", key, "value"u8.ToArray())).IsSuccess);
         await WaitUntilIdle();

@@ -34,7 +34,6 @@ public sealed class PublishedPortTests
         {
             Contacts = [$"{Published}:{port}"],
             Timeout = TimeSpan.FromSeconds(30),
-            NodeTimeout = TimeSpan.FromMilliseconds(200),
         });
         for (var run = 1; run <= 2; run++)
         {

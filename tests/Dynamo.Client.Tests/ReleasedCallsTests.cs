@@ -21,8 +21,9 @@ public sealed class ReleasedCallsTests(ThreeNodes nodes) : IClassFixture<ThreeNo
         await client.Put(key, new Value { Body = bytes }, default);
         await client.Put(key, new Value { Body = bytes }, default, default);
         Assert.Equal(7, (await client.Get("released", "k")).Siblings.Length);
-        Assert.All((await client.Get("released", "k", default)).Siblings, s => Assert.Equal(bytes, s.Value!.Body.ToArray()));
-        Assert.All((await client.Get("released", "k", default, default, default)).Siblings, static s => Assert.Equal(Value.DefaultContentType, s.Value!.ContentType));
+        Assert.Equal(Enumerable.Repeat(bytes, 7), (await client.Get("released", "k", default)).Siblings.Select(static s => s.Value!.Body.ToArray()));
+        var siblings = (await client.Get("released", "k", default, default, default)).Siblings;
+        Assert.Equal([Value.DefaultContentType], siblings.Select(static s => s.Value!.ContentType).Distinct());
         Assert.True((await client.Get(key)).IsSuccess);
         Assert.True((await client.Get(key, default)).IsSuccess);
         Assert.True((await client.Get(key, default, writeBack: true, coordinate: null)).IsSuccess);

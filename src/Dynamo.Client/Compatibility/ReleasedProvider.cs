@@ -8,7 +8,7 @@ using Akka.Serialization;
 
 namespace Dynamo.Client;
 
-/// <summary>The provider by which <see cref="DynamoClient.DefaultConfig"/> enables Akka.Remote.</summary>
+/// <summary>The actor reference provider by which <see cref="DynamoClient.DefaultConfig"/> enables Akka.Remote.</summary>
 /// <remarks>
 /// Programs written for earlier releases rely on it to address a node's actors by path. Akka creates it only if the
 /// application has chosen no provider, whereas plain HOCON would be merged into the application's remoting settings.
@@ -38,7 +38,7 @@ internal sealed class ReleasedProvider : RemoteActorRefProvider
 }
 
 /// <summary>Akka's JSON serializer, restricted to local data such as persistence snapshots.</summary>
-/// <remarks>It rejects remote messages, because it instantiates any type that the payload names.</remarks>
+/// <remarks>It rejects remote messages, whose payload could name any type. Released settings contain its name.</remarks>
 internal sealed class HomeJson : NewtonSoftJsonSerializer
 {
     /// <summary>Called by Akka if the serializer has no settings.</summary>
@@ -53,10 +53,8 @@ internal sealed class HomeJson : NewtonSoftJsonSerializer
     {
     }
 
-    /// <inheritdoc/>
     public override int Identifier => 1;
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         InternalCurrentActorCellKeeper.Current?.Self.Path.Elements is ["system", "endpointManager", ..]
             ? throw new SerializationException("JSON from remote senders is rejected because it can name any type.")

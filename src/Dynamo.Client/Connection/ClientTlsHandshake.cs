@@ -38,10 +38,10 @@ internal sealed class ClientTlsHandshake
     }
 
     /// <summary>Returns the same TLS rules for the private actor system; null if HOCON can express them.</summary>
-    public DotNettySslSetup? ToSetup() => _files.Own is not null && _tls.Authority.Length + _tls.ServerName.Length == 0
+    public DotNettySslSetup? ToSetup() => _files.ClientCertificate is not null && _tls is { Authority: "", ServerName: "" }
         ? null
         : new DotNettySslSetup(
-            _files.Own ?? CreateSelfSignedCertificate(), !_tls.VerifyNodes, _tls.VerifyCallers,
+            _files.ClientCertificate ?? CreateSelfSignedCertificate(), !_tls.VerifyNodes, _tls.VerifyCallers,
             (presented, presentedChain, _, _, _) =>
                 !_tls.VerifyNodes || (presented is not null && IsTrusted(presented, presentedChain)));
 
@@ -72,27 +72,27 @@ internal sealed class ClientTlsHandshake
     private Files Read()
     {
         var all = Load(_tls.Certificate, path => CertificateFile.Load(path, _tls.Password));
-        var own = all.FirstOrDefault(static c => c.HasPrivateKey);
-        if (own is null && _tls.Certificate.Length > 0)
+        var certificate = all.FirstOrDefault(static c => c.HasPrivateKey);
+        if (certificate is null && _tls.Certificate.Length > 0)
             throw new ArgumentException($"The certificate file {_tls.Certificate} contains no private key.");
-        var name = own?.GetNameInfo(X509NameType.DnsName, forIssuer: false) ?? DefaultServerName;
-        X509Certificate2Collection chain = [.. all.Where(c => c != own)];
+        var name = certificate?.GetNameInfo(X509NameType.DnsName, forIssuer: false) ?? DefaultServerName;
+        X509Certificate2Collection chain = [.. all.Where(c => c != certificate)];
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = _tls.ServerName.Length > 0 ? _tls.ServerName : name,
             ClientCertificateContext =
-                own is null ? null : SslStreamCertificateContext.Create(own, chain, offline: true),
+                certificate is null ? null : SslStreamCertificateContext.Create(certificate, chain, offline: true),
             RemoteCertificateValidationCallback =
                 (_, _, _, errors) => !_tls.VerifyNodes || errors == SslPolicyErrors.None,
         };
-        if (_tls.Authority.Length == 0) return new Files(own, options);
+        if (_tls.Authority.Length == 0) return new Files(certificate, options);
         options.CertificateChainPolicy = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
         };
         options.CertificateChainPolicy.CustomTrustStore.AddRange(Load(_tls.Authority, LoadAuthorities));
-        return new Files(own, options);
+        return new Files(certificate, options);
     }
 
     private bool IsTrusted(X509Certificate2 presented, X509Chain? presentedChain)
@@ -125,5 +125,5 @@ internal sealed class ClientTlsHandshake
     }
 
     /// <summary>The most recently loaded contents of the certificate files.</summary>
-    private sealed record Files(X509Certificate2? Own, SslClientAuthenticationOptions Options);
+    private sealed record Files(X509Certificate2? ClientCertificate, SslClientAuthenticationOptions Options);
 }

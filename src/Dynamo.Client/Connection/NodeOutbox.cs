@@ -7,7 +7,7 @@ internal sealed class NodeOutbox
 {
     private readonly Outbox _requests = new(ClientCodec.MaxEntries);
     private readonly List<ulong> _correlations = [];
-    private ulong _transfers;
+    private ulong _lastTransferId;
 
     /// <summary>The node's address from the ring; null if the ring has none.</summary>
     public EndpointState? RingEndpoint { get; set; }
@@ -25,9 +25,9 @@ internal sealed class NodeOutbox
 
     public void Add(ulong correlation, ClientRequest request)
     {
-        var at = _requests.Entries.Length;
+        var offset = _requests.Entries.Length;
         ClientCodec.Write(_requests.Entries, correlation, request);
-        _requests.Add(at);
+        _requests.Add(offset);
         _correlations.Add(correlation);
     }
 
@@ -50,7 +50,7 @@ internal sealed class NodeOutbox
         var bytes = writer.ToArray();
         if (ActiveEndpoint?.Channel is not { } channel) return false;
         if (bytes.Length <= Chunks.MaxBytes) return channel.TrySend(new ClientRequests(bytes));
-        foreach (var chunk in Chunks.Split(++_transfers, bytes, room: 0))
+        foreach (var chunk in Chunks.Split(++_lastTransferId, bytes, room: 0))
             if (!channel.TrySend(new ClientChunk(chunk) { MayBePassed = true })) return false;
         return true;
     }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Reflection;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Cluster.Tools.Client;
@@ -41,8 +40,8 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
     public INodeChannel ChannelTo(Address address, IPEndPoint local, IPEndPoint remote)
     {
         var ip = $"{remote.Address}";
-        var other = address.WithHost(ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]" : ip);
-        return new AkkaRemoteChannel(GetOrCreate($"{local.Address}"), other == address ? [address] : [address, other]);
+        var byIpAddress = address.WithHost(ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]" : ip);
+        return new AkkaRemoteChannel(GetOrCreate($"{local.Address}"), byIpAddress == address ? [address] : [address, byIpAddress]);
     }
 
     /// <summary>Requests the ring through the contacts' receptionists.</summary>
@@ -52,7 +51,7 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
             var receptionists = contacts.Select(static c => new RootActorPath(c) / "system" / "receptionist");
             var settings = ClusterClientSettings.Create(created.System).WithInitialContacts([.. receptionists]);
             var send = new ClusterClient.Send(ClientProtocol.GatewayPath, request, localAffinity: true);
-            created.Relay.Tell(new ThroughReceptionist(settings, send));
+            created.Relay.Tell(new SendToReceptionist(settings, send));
         });
 
     /// <summary>Terminates the actor system, if it was created.</summary>
@@ -68,7 +67,7 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
     /// <summary>Returns the Akka.Remote configuration for reaching nodes from the given local host name.</summary>
     internal static Config Remote(string host)
     {
-        using var file = Assembly.GetExecutingAssembly().GetManifestResourceStream("akka-remote.conf")!;
+        using var file = typeof(PrivateActorSystem).Assembly.GetManifestResourceStream("akka-remote.conf")!;
         using var reader = new StreamReader(file);
         return ConfigurationFactory.ParseString($"{Tcp}.hostname = {DynamoClientTls.Quoted(host)}")
             .WithFallback(ConfigurationFactory.ParseString(reader.ReadToEnd()))
@@ -104,7 +103,7 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
         var host = settings.GetString($"{Tcp}.hostname", "") is { Length: > 0 } given ? given : local;
         var setup = BootstrapSetup.Create().WithConfig(Settings(host, tls));
         var system = ActorSystem.Create(
-            "dynamo-client", handshake?.ToSetup() is { } own ? setup.And(own) : ActorSystemSetup.Create(setup));
+            "dynamo-client", handshake?.ToSetup() is { } tlsSetup ? setup.And(tlsSetup) : ActorSystemSetup.Create(setup));
         return (system, system.ActorOf(Props.Create(() => new Relay(client))));
     });
 
@@ -115,7 +114,7 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
 
         protected override void OnReceive(object message)
         {
-            if (message is not ThroughReceptionist ask)
+            if (message is not SendToReceptionist ask)
             {
                 client.Tell(message, Sender);
                 return;
@@ -126,7 +125,7 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
         }
     }
 
-    private sealed record ThroughReceptionist(ClusterClientSettings Settings, ClusterClient.Send Send)
+    private sealed record SendToReceptionist(ClusterClientSettings Settings, ClusterClient.Send Send)
         : INoSerializationVerificationNeeded;
 
     private sealed class AkkaRemoteChannel(Task<(ActorSystem System, IActorRef Relay)> created, Address[] addresses)
@@ -152,7 +151,7 @@ internal sealed class PrivateActorSystem(Config settings, DynamoClientTls? tls, 
             if (_gateway.IsNobody()) _gateway = GatewayAt(system, addresses[0]);
             _gateway.Tell(message, relay);
             if (message is not RingRequest) return;
-            foreach (var other in addresses[1..]) GatewayAt(system, other).Tell(message, relay);
+            foreach (var alias in addresses[1..]) GatewayAt(system, alias).Tell(message, relay);
         }
     }
 }

@@ -15,20 +15,20 @@ namespace Dynamo.Client;
 /// <typeparam name="T">The result type for one key.</typeparam>
 public sealed class Answers<T> : IAsyncEnumerable<T>
 {
-    private readonly Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> _execute;
+    private readonly Func<CancellationToken, IAsyncEnumerable<(int Index, T Result)>> _execute;
     private readonly CancellationToken _cancel;
 
     internal Answers(
-        Func<CancellationToken, IAsyncEnumerable<(int Index, T Answer)>> execute, CancellationToken cancel) =>
+        Func<CancellationToken, IAsyncEnumerable<(int Index, T Result)>> execute, CancellationToken cancel) =>
         (_execute, _cancel) = (execute, cancel);
 
     /// <summary>Executes the requests and returns all results in input order.</summary>
     public async Task<IReadOnlyList<T>> ToListAsync()
     {
-        var results = new List<(int Index, T Answer)>();
+        var results = new List<(int Index, T Result)>();
         await foreach (var result in _execute(_cancel).ConfigureAwait(false)) results.Add(result);
         results.Sort(static (a, b) => a.Index.CompareTo(b.Index));
-        return [.. results.Select(static a => a.Answer)];
+        return [.. results.Select(static a => a.Result)];
     }
 
     /// <summary>Returns the awaiter of <see cref="ToListAsync"/>, so that the results can be awaited.</summary>

@@ -29,14 +29,14 @@ public sealed partial class DynamoClient
         IEnumerable<Key> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        return Many(keys, One, static item => IsRejection(item.Error), options?.Timeout, cancellationToken);
+        return ExecuteMany(keys, ExecuteOne, static item => IsRejection(item.Error), options?.Timeout, cancellationToken);
 
-        async Task<ReadItem<T>> One(Key key, CancellationToken cancel)
+        async Task<ReadItem<T>> ExecuteOne(Key key, CancellationToken cancel)
         {
             try
             {
-                var seen = await ReadOrThrow(key, options ?? GetOptions.None, CallWithoutRetries(options?.Timeout), cancel).ConfigureAwait(false);
-                return new ReadItem<T>(key, ValueOf(seen) is { } value ? _format.Read<T>(key, value) : default);
+                var read = await ReadOrThrow(key, options ?? GetOptions.None, CallWithoutRetries(options?.Timeout), cancel).ConfigureAwait(false);
+                return new ReadItem<T>(key, ValueOf(read) is { } value ? _format.Read<T>(key, value) : default);
             }
             catch (Exception fault) when (fault is DynamoException or FormatException)
             {
@@ -62,9 +62,9 @@ public sealed partial class DynamoClient
         IEnumerable<KeyValuePair<Key, T>> items, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(items);
-        return Many(items, One, static result => result.Outcome is Overloaded, options?.Timeout, cancellationToken);
+        return ExecuteMany(items, ExecuteOne, static result => result.Outcome is Overloaded, options?.Timeout, cancellationToken);
 
-        async Task<WriteAnswer> One(KeyValuePair<Key, T> item, CancellationToken cancel)
+        async Task<WriteAnswer> ExecuteOne(KeyValuePair<Key, T> item, CancellationToken cancel)
         {
             ArgumentNullException.ThrowIfNull(item.Value, nameof(items));
             var value = ToValue(item.Key, item.Value);
@@ -97,7 +97,7 @@ public sealed partial class DynamoClient
         IEnumerable<Key> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        return Many(
+        return ExecuteMany(
             keys, (key, cancel) => Get(key, cancel, options), static result => result.Outcome is Overloaded, options?.Timeout,
             cancellationToken);
     }
@@ -109,7 +109,7 @@ public sealed partial class DynamoClient
     public Answers<WriteAnswer> PutMany(IEnumerable<Put> puts, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(puts);
-        return Many(
+        return ExecuteMany(
             puts, (put, cancel) => Put(put.Key, put.Value, put.Context, cancel, put.Options),
             static result => result.Outcome is Overloaded, null, cancellationToken);
     }
@@ -119,7 +119,7 @@ public sealed partial class DynamoClient
 
     private static bool IsRejection(Exception? error) => error is DynamoException { Outcome: Overloaded };
 
-    private Answers<TResult> Many<TItem, TResult>(
+    private Answers<TResult> ExecuteMany<TItem, TResult>(
         IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection,
         TimeSpan? timeout, CancellationToken cancellationToken) =>
         new(

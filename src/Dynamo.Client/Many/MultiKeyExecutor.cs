@@ -17,7 +17,7 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
     private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
 
     /// <summary>Yields the results in completion order, each with its item's index.</summary>
-    public async IAsyncEnumerable<(int Index, TResult Answer)> Execute([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<(int Index, TResult Result)> Execute([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var remaining = items.GetEnumerator();
@@ -36,10 +36,10 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
 
                 if (inFlight == 0) yield break;
                 var completion = await completions.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-                var result = await completion.Answer.ConfigureAwait(false);
+                var result = await completion.Result.ConfigureAwait(false);
                 if (isRejection(result))
                 {
-                    window.OnRejection(completion.Number);
+                    window.OnRejection(completion.Sequence);
                     var pause = BackoffAfter(completion.Request.Rejections);
                     if (Now + pause < completion.Request.Deadline)
                     {
@@ -60,11 +60,11 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
 
         void Begin(Request request, TimeSpan pause) => _ = Run(request, window.Begin(), pause);
 
-        async Task Run(Request request, long number, TimeSpan pause)
+        async Task Run(Request request, long sequence, TimeSpan pause)
         {
             var result = ExecuteAfter(request, pause, abandoned.Token);
             await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            completions.Writer.TryWrite(new Completion(request, number, result));
+            completions.Writer.TryWrite(new Completion(request, sequence, result));
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
 
     private sealed record Request(int Index, TItem Item, TimeSpan Deadline, int Rejections = 0);
 
-    private sealed record Completion(Request Request, long Number, Task<TResult> Answer);
+    private sealed record Completion(Request Request, long Sequence, Task<TResult> Result);
 }
 
 /// <summary>The adaptive limit on the requests that one multi-key call has in flight.</summary>

@@ -22,8 +22,8 @@ internal sealed class NodeDirectory
         Founding = snapshot.Founding;
         Version = snapshot.Version;
         _ring = ring;
-        _health = [.. _ring.Members.Select(m => previous?.Find(m.Node) ?? new Health(isNewcomer: previous is not null) { IsDisconnected = needsConnections })];
-        Farthest = _health.Max(static health => health.Distance.RoundTrip);
+        _health = [.. _ring.Members.Select(m => previous?.Find(m.Node) ?? new Health(isNewMember: previous is not null) { IsDisconnected = needsConnections })];
+        MaxRoundTrip = _health.Max(static health => health.Distance.RoundTrip);
     }
 
     /// <summary>The cluster's bootstrap configuration.</summary>
@@ -35,7 +35,7 @@ internal sealed class NodeDirectory
     public int Count => _health.Length;
 
     /// <summary>The round-trip time to the farthest node; zero if all nodes are nearby.</summary>
-    public TimeSpan Farthest { get; private set; }
+    public TimeSpan MaxRoundTrip { get; private set; }
 
     /// <summary>Whether any node has joined and not yet responded to this client.</summary>
     public bool HasNewMembers => Array.Exists(_health, static health => health.IsNewMember);
@@ -67,7 +67,9 @@ internal sealed class NodeDirectory
         {
             if (_ring.IndexOf(node.Id) is not (var index and >= 0)) continue;
             var health = _health[index];
-            any |= health.ReportedUnreachable = !node.Reachable && (health.LastHeard == default || now - health.LastHeard >= recentWindow);
+            var respondedRecently = health.LastHeard != default && now - health.LastHeard < recentWindow;
+            health.ReportedUnreachable = !node.Reachable && !respondedRecently;
+            any |= health.ReportedUnreachable;
         }
 
         return any;
@@ -83,63 +85,68 @@ internal sealed class NodeDirectory
     /// </remarks>
     public int ChooseOwner(ReadOnlySpan<int> owners, Instant now)
     {
-        int first = -1, leastLoaded = -1, newcomer = -1;
+        int first = -1, leastLoaded = -1, newMember = -1;
         var limit = NearestOf(owners, now) is { } nearest ? RoundTripEstimator.EquivalenceLimit(nearest) : TimeSpan.MaxValue;
         foreach (var index in owners)
         {
-            if (!_health[index].IsHealthy || _health[index].EffectiveDistance(now, Farthest) > limit) continue;
-            if (_health[index].IsNewMember) newcomer = index;
+            if (!_health[index].IsHealthy || _health[index].EffectiveDistance(now, MaxRoundTrip) > limit) continue;
+            if (_health[index].IsNewMember) newMember = index;
             else if (first < 0) first = leastLoaded = index;
             else if (_health[index].InFlight < _health[leastLoaded].InFlight) leastLoaded = index;
         }
 
-        if (first < 0) return newcomer;
+        if (first < 0) return newMember;
         return _health[first].InFlight > 2 * _health[leastLoaded].InFlight ? leastLoaded : first;
     }
 
     /// <summary>Sorts nodes by distance. Nodes at a similar distance keep their order.</summary>
     public void SortByDistance(Span<int> list)
     {
-        if (Farthest > TimeSpan.Zero) RoundTripEstimator.Sort(list, index => _health[index].Distance.RoundTrip);
+        if (MaxRoundTrip > TimeSpan.Zero) RoundTripEstimator.Sort(list, index => _health[index].Distance.RoundTrip);
     }
 
     /// <summary>Records a node's response to a ring request, which measures its distance.</summary>
     public void OnRing(NodeId node, Instant now)
     {
-        if (Find(node)?.OnRing(now) == true) Farthest = _health.Max(static health => health.Distance.RoundTrip);
+        if (Find(node)?.OnRing(now) == true) MaxRoundTrip = _health.Max(static health => health.Distance.RoundTrip);
     }
 
     // The effective distance of the nearest healthy owner; null if there is none, or if all nodes are nearby.
     private TimeSpan? NearestOf(ReadOnlySpan<int> owners, Instant now)
     {
         TimeSpan? nearest = null;
-        if (Farthest == TimeSpan.Zero) return nearest;
+        if (MaxRoundTrip == TimeSpan.Zero) return nearest;
         foreach (var index in owners)
-            if (_health[index] is { IsHealthy: true, IsNewMember: false } health && !(health.EffectiveDistance(now, Farthest) >= nearest)) nearest = health.EffectiveDistance(now, Farthest);
+        {
+            if (_health[index] is not { IsHealthy: true, IsNewMember: false } health) continue;
+            var distance = health.EffectiveDistance(now, MaxRoundTrip);
+            if (nearest is null || distance < nearest) nearest = distance;
+        }
+
         return nearest;
     }
 
     /// <summary>Returns the next healthy node round-robin, a new member only as a last resort; -1 if none.</summary>
     public int NextHealthy(ref int cursor)
     {
-        var newcomer = -1;
+        var newMember = -1;
         for (var i = 0; i < _health.Length; i++)
         {
             var index = ++cursor % _health.Length;
             if (!_health[index].IsHealthy) continue;
             if (!_health[index].IsNewMember) return index;
-            newcomer = index;
+            newMember = index;
         }
 
-        return newcomer;
+        return newMember;
     }
 
     /// <summary>One node's health, load and distance, as observed by this client.</summary>
-    internal sealed class Health(bool isNewcomer)
+    internal sealed class Health(bool isNewMember)
     {
         // Most requests take less than this, excluding network latency.
         private static readonly TimeSpan StallThreshold = TimeSpan.FromMilliseconds(20);
-        private Instant _waitsSince;
+        private Instant _waitingSince;
 
         /// <summary>The time of the node's last message.</summary>
         public Instant LastHeard { get; private set; }
@@ -169,39 +176,36 @@ internal sealed class NodeDirectory
         public bool ReportedUnreachable { get; set; }
 
         /// <summary>Whether the node joined after this client's first ring and has not yet responded to it.</summary>
-        public bool IsNewMember { get; private set; } = isNewcomer;
+        public bool IsNewMember { get; private set; } = isNewMember;
 
         public bool IsHealthy => !IsDisconnected && !Suspected && !ReportedUnreachable;
 
         /// <summary>Returns the round-trip time, or for a stalled node the time since it last responded.</summary>
         /// <remarks>A node is stalled if it takes longer than waiting for the farthest replica would explain.</remarks>
-        public TimeSpan EffectiveDistance(Instant now, TimeSpan farthest) =>
-            InFlight > 0 && now - _waitsSince is var waited && waited > RoundTripEstimator.EquivalenceLimit(farthest) + StallThreshold ? waited : Distance.RoundTrip;
+        public TimeSpan EffectiveDistance(Instant now, TimeSpan maxRoundTrip) =>
+            InFlight > 0 && now - _waitingSince is var waited && waited > RoundTripEstimator.EquivalenceLimit(maxRoundTrip) + StallThreshold ? waited : Distance.RoundTrip;
 
         public void OnSent(Instant now)
         {
-            if (InFlight++ == 0) _waitsSince = now;
+            if (InFlight++ == 0) _waitingSince = now;
         }
 
         /// <summary>Records that a request to the node is no longer in flight.</summary>
-        public void OnSettled() => InFlight--;
+        public void OnReleased() => InFlight--;
 
         /// <summary>Records the response to a ring request. Returns whether the distance estimate changed.</summary>
         public bool OnRing(Instant now)
         {
-            var asked = RingRequestedAt;
+            var requestedAt = RingRequestedAt;
             (RingRequestedAt, RingReceivedAt) = (default, now);
-            return asked != default && Distance.AddSample(now - asked);
+            return requestedAt != default && Distance.AddSample(now - requestedAt);
         }
 
         /// <summary>Records a message from the node, which proves that it is reachable.</summary>
         public void OnMessage(Instant now)
         {
-            LastHeard = _waitsSince = now;
-            IsNewMember = false;
-            IsDisconnected = false;
-            Suspected = false;
-            ReportedUnreachable = false;
+            LastHeard = _waitingSince = now;
+            IsNewMember = IsDisconnected = Suspected = ReportedUnreachable = false;
         }
     }
 }

@@ -29,10 +29,8 @@ internal enum Agreement
 internal sealed class OwnerAgreement(int ownerCount)
 {
     private readonly bool[] _responded = new bool[ownerCount];
-    private ReadQuorum? _quorum;
-    private ulong _versions;
+    private ulong _versionsDigest;
     private int _waiting = ownerCount;
-    private int _agreeing;
 
     public Agreement State { get; private set; }
 
@@ -46,10 +44,10 @@ internal sealed class OwnerAgreement(int ownerCount)
     public bool IsComplete => _waiting == 0;
 
     /// <summary>The read quorum that the first owner reported; null until then.</summary>
-    public ReadQuorum? Quorum => _quorum;
+    public ReadQuorum? Quorum { get; private set; }
 
     /// <summary>The number of owners that agree with the first response, including its sender.</summary>
-    public int Agreeing => _agreeing;
+    public int Agreeing { get; private set; }
 
     public bool HasResponded(int owner) => _responded[owner];
 
@@ -61,17 +59,17 @@ internal sealed class OwnerAgreement(int ownerCount)
         _waiting--;
         if (response is OwnerRead read)
         {
-            if (_quorum is null) (_quorum, _versions) = (read.Quorum, read.Versions);
-            var same = read.Versions == _versions;
+            if (Quorum is null) (Quorum, _versionsDigest) = (read.Quorum, read.Versions);
+            var same = read.Versions == _versionsDigest;
             if (State == Agreement.Reached) IsStale |= !same;
             if (State != Agreement.Open) return;
-            if (!same || read.Quorum != _quorum)
+            if (!same || read.Quorum != Quorum)
             {
                 State = Agreement.Failed;
                 return;
             }
 
-            _agreeing++;
+            Agreeing++;
             Result ??= read.Shown;
         }
 
@@ -87,13 +85,13 @@ internal sealed class OwnerAgreement(int ownerCount)
 
     private Agreement Decide()
     {
-        if (_quorum is not { } quorum) return _waiting == 0 ? Agreement.Failed : Agreement.Open;
+        if (Quorum is not { } quorum) return _waiting == 0 ? Agreement.Failed : Agreement.Open;
         // Without notfound_ok, empty responses do not count towards R, and a node must apply the rules for not found.
-        if (_versions == 0 && !quorum.NotFoundOk) return Agreement.Failed;
+        if (_versionsDigest == 0 && !quorum.NotFoundOk) return Agreement.Failed;
         var needed = Math.Max(1, Math.Max(quorum.R, quorum.PR));
-        if (_agreeing >= needed && Result is not null) return Agreement.Reached;
+        if (Agreeing >= needed && Result is not null) return Agreement.Reached;
         // Only one owner is asked to send a large value, and that owner may have rejected the request.
-        var canStillAgree = _agreeing + _waiting >= needed && (Result is not null || _waiting > 0);
+        var canStillAgree = Agreeing + _waiting >= needed && (Result is not null || _waiting > 0);
         return canStillAgree ? Agreement.Open : Agreement.Failed;
     }
 }
@@ -105,7 +103,7 @@ internal sealed class ClientCoordinatedGet(ulong id, GetRequest request, NodeId[
 
     public GetRequest Request { get; } = request;
 
-    /// <summary>The owners, nearest first, at most 16. The index is the correlation ID's attempt number.</summary>
+    /// <summary>The owners, nearest first, at most 16. An owner's index is the attempt number in its correlation ID.</summary>
     public NodeId[] Owners { get; } = owners;
 
     public Instant Sent { get; } = sent;

@@ -13,7 +13,7 @@ internal sealed partial class RequestRouter
     private Instant _nextRefresh;
     private Instant _nextProbe = Instant.Never;
     private Instant _lastRefresh;
-    private int _unanswered;
+    private int _unansweredRefreshes;
     private int _refreshCursor;
 
     /// <summary>The cluster's bootstrap configuration; null until a node has sent the ring.</summary>
@@ -38,18 +38,18 @@ internal sealed partial class RequestRouter
         }
 
         if (_nodes is null) return;
-        WrongClusterError = "";
-        _formatLevel = Math.Max(_formatLevel, snapshot.FormatLevel);
-        _hasIdentifiedNode |= !snapshot.Teller.IsNone;
+        WrongClusterError = null;
+        _protocolLevel = Math.Max(_protocolLevel, snapshot.FormatLevel);
+        _hasReportedLevel |= !snapshot.Teller.IsNone;
         if (snapshot.MostValueBytes > 0) _maxValueBytes = snapshot.MostValueBytes;
         if (snapshot.Version == _nodes.Version && _nodes.ApplyReachability(snapshot, now, _settings.NodeTimeout)) _nextProbe = now;
         OnMessageFrom(from, now);
         _nodes.OnRing(from, now);
-        _unanswered = 0;
+        _unansweredRefreshes = 0;
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
-        var isBehind = !snapshot.Teller.IsNone && _formatLevel < FormatLevel.Newest;
+        var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest;
         _nextRefresh =
-            now + (isBehind && _settings.RingRefresh > FastRefreshInterval ? FastRefreshInterval : _settings.RingRefresh);
+            now + (mayUpgrade && _settings.RingRefresh > FastRefreshInterval ? FastRefreshInterval : _settings.RingRefresh);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
             if (RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
@@ -60,11 +60,7 @@ internal sealed partial class RequestRouter
     /// <summary>Handles a closed connection. Its requests are resent if that is safe, and otherwise fail.</summary>
     public void OnConnectionLost(NodeId node, Instant now, List<RouterEffect> effects)
     {
-        if (_nodes?.Find(node) is not { IsDisconnected: false } health) return;
-        health.IsDisconnected = true;
-        UpdateFallbackState(now);
-        _nextProbe = now;
-        RefreshSoon(now);
+        if (!MarkDisconnected(node, now)) return;
         foreach (var routed in _requests.Values.Where(r => r.MarkLost(node) && !r.IsAwaited).ToList())
         {
             if (!routed.MayResend(_settings.Resend)) End(routed, TimeoutOutcome(routed), effects);
@@ -82,17 +78,10 @@ internal sealed partial class RequestRouter
     /// <summary>Handles a request that was definitely not sent, because the connection had closed.</summary>
     public void OnUnsent(NodeId node, ulong correlation, Instant now, List<RouterEffect> effects)
     {
-        if (_gets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
+        if (_coordinatedGets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
             OnOwnerResponse(get, correlation, new Unavailable(QuorumKind.R, 1, 0), now, effects);
         if (_requests.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var routed)) routed.MarkUnsent(correlation);
-        if (_nodes?.Find(node) is { IsDisconnected: false } health)
-        {
-            health.IsDisconnected = true;
-            UpdateFallbackState(now);
-            _nextProbe = now;
-            RefreshSoon(now);
-        }
-
+        MarkDisconnected(node, now);
         if (routed is not { IsAwaited: false } || TryNext(routed, now, effects)) return;
         if (IsPinnedToNode(routed.Request)) End(routed, TimeoutOutcome(routed), effects);
         else ScheduleCheck(routed, routed.Deadline);
@@ -104,9 +93,17 @@ internal sealed partial class RequestRouter
         if (_nodes is { } nodes && version > nodes.Version) RefreshSoon(now);
     }
 
-    private void OnMessageFrom(NodeId from, Instant now)
+    private void OnMessageFrom(NodeId from, Instant now) => _nodes?.Find(from)?.OnMessage(now);
+
+    // Returns false if the node is unknown or was already disconnected.
+    private bool MarkDisconnected(NodeId node, Instant now)
     {
-        _nodes?.Find(from)?.OnMessage(now);
+        if (_nodes?.Find(node) is not { IsDisconnected: false } health) return false;
+        health.IsDisconnected = true;
+        UpdateFallbackState(now);
+        _nextProbe = now;
+        RefreshSoon(now);
+        return true;
     }
 
     private void Suspect(NodeId node, Instant now)
@@ -125,14 +122,14 @@ internal sealed partial class RequestRouter
         _nextRefresh = Instant.Min(_nextRefresh, soon > now ? soon : now);
     }
 
-    private void AskForRing(Instant now, List<RouterEffect> effects)
+    private void RefreshRing(Instant now, List<RouterEffect> effects)
     {
         _lastRefresh = now;
         _nextRefresh = now + _settings.NodeTimeout;
         var node = _nodes?.NextHealthy(ref _refreshCursor) ?? -1;
         if (node >= 0) RequestRing(_nodes!.NodeAt(node), _nodes.HealthOf(node), now, effects);
-        if (node < 0 || _unanswered >= MaxUnanswered) effects.Add(RouterEffect.AskContacts.Instance);
-        _unanswered++;
+        if (node < 0 || _unansweredRefreshes >= MaxUnanswered) effects.Add(RouterEffect.AskContacts.Instance);
+        _unansweredRefreshes++;
     }
 
     // Probes nodes that are disconnected, suspected, reported unreachable or new. They are avoided until they respond.
@@ -166,7 +163,7 @@ internal sealed partial class RequestRouter
 
     // Reserves some of the remaining time for the response, so that the node times out first and can report how many
     // replicas responded.
-    private static TimeSpan TimeAtNode(TimeSpan left)
+    private static TimeSpan NodeSideTimeout(TimeSpan left)
     {
         var margin = TimeSpan.FromTicks(Math.Min(left.Ticks / 10, TimeSpan.TicksPerMillisecond * 200));
         var rest = left - margin;
@@ -176,42 +173,42 @@ internal sealed partial class RequestRouter
     private ClientRequest WithTimeout(RoutedRequest routed, Instant now)
     {
         var left = routed.Deadline - now;
-        var first = routed.AttemptCount == 1 && left >= _settings.Timeout;
+        var hasDefaultTimeout = routed.AttemptCount == 1 && left >= _settings.Timeout;
         switch (routed.Request)
         {
             case GetRequest get:
                 return get with
                 {
-                    Options = first && ReferenceEquals(get.Options, GetOptions.None)
+                    Options = hasDefaultTimeout && ReferenceEquals(get.Options, GetOptions.None)
                         ? _defaultGetOptions
-                        : get.Options with { Timeout = TimeAtNode(left) },
+                        : get.Options with { Timeout = NodeSideTimeout(left) },
                 };
             case PutRequest put:
-                return put with { Options = WithTimeout(put.Options, first, left) };
+                return put with { Options = WithTimeout(put.Options, hasDefaultTimeout, left) };
             case DeleteRequest delete:
-                return delete with { Options = WithTimeout(delete.Options, first, left) };
+                return delete with { Options = WithTimeout(delete.Options, hasDefaultTimeout, left) };
             case IncrementRequest increment:
-                return increment with { Options = WithTimeout(increment.Options, first, left) };
+                return increment with { Options = WithTimeout(increment.Options, hasDefaultTimeout, left) };
             case FindRequest find:
-                return find with { Timeout = TimeAtNode(left) };
+                return find with { Timeout = NodeSideTimeout(left) };
             default:
                 return routed.Request;
         }
     }
 
-    private PutOptions WithTimeout(PutOptions options, bool first, TimeSpan left) =>
-        first && ReferenceEquals(options, PutOptions.None)
+    private PutOptions WithTimeout(PutOptions options, bool hasDefaultTimeout, TimeSpan left) =>
+        hasDefaultTimeout && ReferenceEquals(options, PutOptions.None)
             ? _defaultPutOptions
-            : options with { Timeout = TimeAtNode(left) };
+            : options with { Timeout = NodeSideTimeout(left) };
 
     // Client-coordinated gets, which query the owners directly.
 
     // The first owner returns a value of any size. The others return it only up to this many bytes.
     private const int MaxInlineValueBytes = 1024;
 
-    private const int MaxRememberedBuckets = 1000;
-    private readonly Dictionary<ulong, ClientCoordinatedGet> _gets = [];
-    private readonly Dictionary<string, int> _nVals = new(StringComparer.Ordinal);
+    private const int MaxCachedBuckets = 1000;
+    private readonly Dictionary<ulong, ClientCoordinatedGet> _coordinatedGets = [];
+    private readonly Dictionary<string, int> _replicationFactors = new(StringComparer.Ordinal);
     private readonly HashSet<Key> _repairs = [];
     private Instant _nodesCoordinateUntil;
     private int _openGets;
@@ -222,7 +219,7 @@ internal sealed partial class RequestRouter
         GetRequest get, object caller, Instant now, Instant deadline, List<RouterEffect> effects)
     {
         if (_nodes is null || now < _nodesCoordinateUntil) return false;
-        Span<int> list = stackalloc int[Math.Min(_nodes.Count, NValOf(get.Key.Bucket))];
+        Span<int> list = stackalloc int[Math.Min(_nodes.Count, ReplicationFactorOf(get.Key.Bucket))];
         list = list[.._nodes.PreferenceList(get.Key, list)];
         // With a single owner, letting it coordinate is just as fast.
         if (list.Length < 2) return false;
@@ -234,7 +231,7 @@ internal sealed partial class RequestRouter
         var owners = new NodeId[list.Length];
         for (var i = 0; i < owners.Length; i++) owners[i] = _nodes.NodeAt(list[i]);
         var ownersGet = new ClientCoordinatedGet(++_nextId, get, owners, now, deadline, caller);
-        _gets.Add(ownersGet.Id, ownersGet);
+        _coordinatedGets.Add(ownersGet.Id, ownersGet);
         _openGets++;
         var others = new OwnerReadRequest(get.Key, _nodes.Version, MaxInlineValueBytes, get.Options);
         for (var i = 0; i < owners.Length; i++)
@@ -253,7 +250,7 @@ internal sealed partial class RequestRouter
         if (response is OwnerRead read)
         {
             if (get.FirstResponder.IsNone) get.FirstResponder = get.Owners[owner];
-            if (read.Quorum.N != get.Owners.Length) Remember(get.Request.Key.Bucket, read.Quorum.N);
+            if (read.Quorum.N != get.Owners.Length) CacheReplicationFactor(get.Request.Key.Bucket, read.Quorum.N);
         }
         else if (response is NotReady or Overloaded)
         {
@@ -265,7 +262,7 @@ internal sealed partial class RequestRouter
         else if (!get.IsFinished && get.Agreement.State == Agreement.Failed) HandOver(get, now, effects);
         if (!wasStale && get.Agreement.IsStale) Repair(get.Request.Key, now, effects);
         if (!get.Agreement.IsComplete) return;
-        _gets.Remove(get.Id);
+        _coordinatedGets.Remove(get.Id);
         DropFinishedTimers();
     }
 
@@ -274,14 +271,14 @@ internal sealed partial class RequestRouter
         for (var i = 0; i < get.Owners.Length; i++)
         {
             if (get.Agreement.HasResponded(i) || _nodes?.Find(get.Owners[i]) is not { } health) continue;
-            var quiet = now - (health.LastHeard > get.Sent ? health.LastHeard : get.Sent);
-            if (quiet >= TimeoutOf(health)) Suspect(get.Owners[i], now);
-            else if (quiet >= _settings.NodeTimeout / 2) Ping(get.Owners[i], now, effects);
+            var unresponsiveFor = now - (health.LastHeard > get.Sent ? health.LastHeard : get.Sent);
+            if (unresponsiveFor >= TimeoutOf(health)) Suspect(get.Owners[i], now);
+            else if (unresponsiveFor >= _settings.NodeTimeout / 2) Ping(get.Owners[i], now, effects);
         }
 
         if (!get.IsFinished && now >= get.Deadline) CompleteGet(get, TimeoutOutcome(get), effects);
         else if (!get.IsFinished) HandOver(get, now, effects);
-        if (now - get.Sent >= _settings.NodeTimeout) _gets.Remove(get.Id);
+        if (now - get.Sent >= _settings.NodeTimeout) _coordinatedGets.Remove(get.Id);
         else ScheduleCheck(get, get.Sent + _settings.NodeTimeout);
     }
 
@@ -304,7 +301,7 @@ internal sealed partial class RequestRouter
         get.IsFinished = true;
         get.Agreement.Release();
         _openGets--;
-        if (_gets.Count - _openGets > _settings.MaxInFlight) _gets.Remove(get.Id);
+        if (_coordinatedGets.Count - _openGets > _settings.MaxInFlight) _coordinatedGets.Remove(get.Id);
     }
 
     // Clients may not write to replicas, so read repair is triggered by a background get that a node coordinates.
@@ -314,13 +311,13 @@ internal sealed partial class RequestRouter
         Route(new GetRequest(key, GetOptions.None), key, new ReadRepair(key), now + _settings.Timeout, now, effects);
     }
 
-    private int NValOf(string bucket) => _nVals.TryGetValue(bucket, out var n) ? n : _nodes!.Founding.TargetNVal;
+    private int ReplicationFactorOf(string bucket) => _replicationFactors.TryGetValue(bucket, out var n) ? n : _nodes!.Founding.TargetNVal;
 
     // A missing or stale N costs only a round trip, so the cache is simply cleared when it is full.
-    private void Remember(string bucket, int n)
+    private void CacheReplicationFactor(string bucket, int n)
     {
-        if (_nVals.Count >= MaxRememberedBuckets) _nVals.Clear();
-        _nVals[bucket] = n;
+        if (_replicationFactors.Count >= MaxCachedBuckets) _replicationFactors.Clear();
+        _replicationFactors[bucket] = n;
     }
 
     private void ScheduleCheck(ClientCoordinatedGet get, Instant at)

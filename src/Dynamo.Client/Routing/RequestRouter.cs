@@ -31,23 +31,23 @@ internal sealed partial class RequestRouter
     private ulong _nextId;
     private int _roundRobinCursor;
     private int _maxValueBytes = RecordCodec.MaxBodyBytes;
-    private int _formatLevel;
-    private bool _hasIdentifiedNode;
+    private int _protocolLevel;
+    private bool _hasReportedLevel;
     private bool _hasFallenBack;
     private Instant _fallBackAt = Instant.Never;
 
     public RequestRouter(RouterSettings settings)
     {
         _settings = settings;
-        _defaultGetOptions = new GetOptions { Timeout = TimeAtNode(settings.Timeout) };
-        _defaultPutOptions = new PutOptions { Timeout = TimeAtNode(settings.Timeout) };
+        _defaultGetOptions = new GetOptions { Timeout = NodeSideTimeout(settings.Timeout) };
+        _defaultPutOptions = new PutOptions { Timeout = NodeSideTimeout(settings.Timeout) };
     }
 
     /// <summary>The contacts' connection errors, each with a leading space; empty if there are none.</summary>
     public string ContactErrors { get; set; } = "";
 
-    /// <summary>The error to report if only a different cluster has responded lately; otherwise empty.</summary>
-    public string WrongClusterError { get; set; } = "";
+    /// <summary>The error to report if only a different cluster has responded lately; otherwise null.</summary>
+    public string? WrongClusterError { get; set; }
 
     /// <summary>Whether any node is healthy.</summary>
     public bool IsAvailable => _nodes is { HasHealthy: true };
@@ -99,7 +99,10 @@ internal sealed partial class RequestRouter
 
         UpdateFallbackState(now);
         // A listing continues in the cluster in which it began.
-        if (request is ReadListing { Step: not ListingStep.Begin } next ? _settings.HasFallback && !_listings.ContainsKey(next.Listing) : _hasFallenBack)
+        var usesFallback = request is ReadListing { Step: not ListingStep.Begin } next
+            ? _settings.HasFallback && !_listings.ContainsKey(next.Listing)
+            : _hasFallenBack;
+        if (usesFallback)
         {
             effects.Add(new RouterEffect.FallBack(request, caller, timeout));
             return;
@@ -122,7 +125,7 @@ internal sealed partial class RequestRouter
     public void OnOutcome(NodeId from, ulong correlation, Outcome outcome, Instant now, List<RouterEffect> effects)
     {
         OnMessageFrom(from, now);
-        if (_gets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
+        if (_coordinatedGets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
         {
             OnOwnerResponse(get, correlation, outcome, now, effects);
             return;
@@ -150,7 +153,7 @@ internal sealed partial class RequestRouter
         while (_timers.TryPeek(out var id, out var due) && due <= now)
         {
             _timers.Dequeue();
-            if (_gets.TryGetValue(id, out var get) && get.NextCheck == due) CheckProgress(get, now, effects);
+            if (_coordinatedGets.TryGetValue(id, out var get) && get.NextCheck == due) CheckProgress(get, now, effects);
             if (!_requests.TryGetValue(id, out var routed) || routed.NextCheck != due) continue;
             if (now >= routed.Deadline) End(routed, TimeoutOutcome(routed), effects);
             else CheckProgress(routed, now, effects);
@@ -159,7 +162,7 @@ internal sealed partial class RequestRouter
         UpdateFallbackState(now);
         if (now >= _fallBackAt) FallBack(now, effects);
         // Last, because a node that has just become suspected triggers a refresh.
-        if (now >= _nextRefresh) AskForRing(now, effects);
+        if (now >= _nextRefresh) RefreshRing(now, effects);
         if (now >= _nextProbe) ProbeNodes(now, effects);
     }
 
@@ -172,7 +175,7 @@ internal sealed partial class RequestRouter
             End(routed, mayTakeEffect ? TimeoutOutcome(routed) : Stopped, effects);
         }
 
-        foreach (var get in _gets.Values.Where(static g => !g.IsFinished).ToList()) CompleteGet(get, Stopped, effects);
+        foreach (var get in _coordinatedGets.Values.Where(static g => !g.IsFinished).ToList()) CompleteGet(get, Stopped, effects);
     }
 
     private void UpdateFallbackState(Instant now)
@@ -191,7 +194,7 @@ internal sealed partial class RequestRouter
         foreach (var routed in _requests.Values.Where(r => !IsPinnedToNode(r.Request) && (!r.MayHaveExecuted || r.MayResend(_settings.Resend))).ToList())
         {
             _requests.Remove(routed.Id);
-            routed.Settle();
+            routed.ReleaseInFlight();
             if (routed.Caller is ReadRepair repair) _repairs.Remove(repair.Key);
             else effects.Add(new RouterEffect.FallBack(routed.Request, routed.Caller, routed.Deadline - now));
         }
@@ -253,9 +256,9 @@ internal sealed partial class RequestRouter
             ReadListing => ("listing from a client", ReadListing.Level),
             _ => ("", 0),
         };
-        if (_nodes is null || !_settings.NeedsConnections || _formatLevel >= level) return null;
+        if (_nodes is null || !_settings.NeedsConnections || _protocolLevel >= level) return null;
         return new NotReady($"Every node of the cluster must run a version that supports {feature}."
-            + (_hasIdentifiedNode ? "" : " No node has reported its protocol level; older nodes, and nodes reached only over Akka.Remote, do not."));
+            + (_hasReportedLevel ? "" : " No node has reported its protocol level; older nodes, and nodes reached only over Akka.Remote, do not."));
     }
 
     // Returns whether the attempt had no effect, so that another node can safely be tried.
@@ -291,14 +294,14 @@ internal sealed partial class RequestRouter
         var attempt = routed.Last;
         var node = _nodes.Find(attempt.Node);
         var heard = node?.LastHeard ?? default;
-        var quiet = now - (heard > attempt.Sent ? heard : attempt.Sent);
-        if (quiet >= TimeoutOf(node)) Suspect(attempt.Node, now);
-        else if (quiet >= _settings.NodeTimeout / 2) Ping(attempt.Node, now, effects);
+        var unresponsiveFor = now - (heard > attempt.Sent ? heard : attempt.Sent);
+        if (unresponsiveFor >= TimeoutOf(node)) Suspect(attempt.Node, now);
+        else if (unresponsiveFor >= _settings.NodeTimeout / 2) Ping(attempt.Node, now, effects);
 
         // A get is cheap to repeat, so it is timed from when it was sent, as is a request on a closed connection.
         // Writes and index queries keep waiting for as long as their node sends any messages.
-        var waited = routed.Request is GetRequest || attempt.IsLost ? now - attempt.Sent : quiet;
-        if (quiet >= _settings.Timeout && IsPinnedToNode(routed.Request))
+        var waited = routed.Request is GetRequest || attempt.IsLost ? now - attempt.Sent : unresponsiveFor;
+        if (unresponsiveFor >= _settings.Timeout && IsPinnedToNode(routed.Request))
         {
             End(routed, TimeoutOutcome(routed), effects);
             return;
@@ -341,7 +344,7 @@ internal sealed partial class RequestRouter
     {
         var node = _settings.Routing == RequestRouting.AnyNode || routed.Request is FindRequest
             ? _nodes!.NextHealthy(ref _roundRobinCursor)
-            : _nodes!.ChooseOwner(list[..Math.Min(list.Length, NValOf(routed.Key.Bucket))], now);
+            : _nodes!.ChooseOwner(list[..Math.Min(list.Length, ReplicationFactorOf(routed.Key.Bucket))], now);
         return node >= 0 ? _nodes.NodeAt(node) : default;
     }
 
@@ -354,15 +357,15 @@ internal sealed partial class RequestRouter
     // Avoids needless wake-ups, since nearly every request completes long before its first check.
     private void DropFinishedTimers()
     {
-        while (_timers.TryPeek(out var first, out _) && !_requests.ContainsKey(first) && !_gets.ContainsKey(first)) _timers.Dequeue();
+        while (_timers.TryPeek(out var first, out _) && !_requests.ContainsKey(first) && !_coordinatedGets.ContainsKey(first)) _timers.Dequeue();
     }
 
     private void End(RoutedRequest routed, Outcome outcome, List<RouterEffect> effects)
     {
         _requests.Remove(routed.Id);
-        routed.Settle();
+        routed.ReleaseInFlight();
         DropFinishedTimers();
-        if (routed.Request is ReadListing step) Remember(step, routed.LastResponder, outcome);
+        if (routed.Request is ReadListing step) UpdateListingNode(step, routed.LastResponder, outcome);
         if (routed.Caller is ReadRepair repair) _repairs.Remove(repair.Key);
         else effects.Add(new RouterEffect.Done(routed.Caller, outcome));
     }
@@ -371,7 +374,7 @@ internal sealed partial class RequestRouter
     {
         if (_nodes is null)
             return new NotReady($"No node sent the ring before the timeout, so the request was not sent.{ContactErrors}");
-        if (WrongClusterError.Length > 0 && !routed.MayHaveExecuted) return new NotReady(WrongClusterError);
+        if (WrongClusterError is not null && !routed.MayHaveExecuted) return new NotReady(WrongClusterError);
         var n = _nodes.Founding.TargetNVal;
         return routed.Request switch
         {
@@ -413,7 +416,7 @@ internal sealed partial class RequestRouter
         ScheduleCheck(routed, now + (_settings.NodeTimeout / 2));
     }
 
-    private void Remember(ReadListing step, NodeId node, Outcome outcome)
+    private void UpdateListingNode(ReadListing step, NodeId node, Outcome outcome)
     {
         if (outcome is Listing { Last: false }) _listings[step.Listing] = node;
         else _listings.Remove(step.Listing);

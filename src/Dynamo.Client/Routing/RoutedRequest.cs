@@ -34,7 +34,8 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
 
     public int AttemptCount => _attempts.Count;
 
-    /// <summary>Returns whether another attempt is allowed. Lost ones count only against the 16 possible IDs.</summary>
+    /// <summary>Returns whether another attempt is allowed.</summary>
+    /// <remarks>Attempts lost with their connection do not count, but there are only 16 attempt numbers.</remarks>
     public bool HasAttemptsLeft(int maxAttempts) => _attempts.Count < 1 << AttemptBits && _attempts.Count(static a => !a.IsLost) < maxAttempts;
 
     /// <summary>The time of the router's next check. Timers queued for any other time are obsolete.</summary>
@@ -67,7 +68,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     public void OnResponse(ulong correlation)
     {
         if (Find(correlation) is not { } attempt) return;
-        attempt.Settle();
+        attempt.ReleaseInFlight();
         LastResponder = attempt.Node;
     }
 
@@ -79,7 +80,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         {
             if (attempt.Node != node || attempt.IsRejected || attempt.IsLost) continue;
             attempt.IsLost = any = true;
-            attempt.Settle();
+            attempt.ReleaseInFlight();
         }
 
         return any;
@@ -90,13 +91,13 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     {
         if (Find(correlation) is not { } attempt) return;
         attempt.IsRejected = attempt.IsLost = true;
-        attempt.Settle();
+        attempt.ReleaseInFlight();
     }
 
     /// <summary>Removes all attempts from their nodes' in-flight counts.</summary>
-    public void Settle()
+    public void ReleaseInFlight()
     {
-        foreach (var attempt in _attempts) attempt.Settle();
+        foreach (var attempt in _attempts) attempt.ReleaseInFlight();
     }
 
     /// <summary>Records that a node rejected an attempt without executing it.</summary>
@@ -126,7 +127,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     /// <summary>One transmission of the request to one node.</summary>
     internal sealed class Attempt(NodeId node, NodeDirectory.Health health, Instant sent)
     {
-        private bool _isSettled;
+        private bool _isReleased;
 
         public NodeId Node { get; } = node;
 
@@ -138,10 +139,10 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         public bool IsLost { get; set; }
 
         /// <summary>Removes the attempt from its node's in-flight count. Idempotent.</summary>
-        public void Settle()
+        public void ReleaseInFlight()
         {
-            if (!_isSettled) health.OnSettled();
-            _isSettled = true;
+            if (!_isReleased) health.OnReleased();
+            _isReleased = true;
         }
     }
 }

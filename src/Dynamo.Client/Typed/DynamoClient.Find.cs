@@ -84,10 +84,10 @@ public sealed partial class DynamoClient
         if (!Key.TryIn(range.Bucket, match.Name.Span, out var key)) return null;
         try
         {
-            var seen = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken)
+            var read = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken)
                 .ConfigureAwait(false);
-            if (ValueOf(seen) is not { } value) return null;
-            if (seen.Merged is not null) value = Indexed(key, value);
+            if (ValueOf(read) is not { } value) return null;
+            if (read.Merged is not null) value = WithIndexTerms(key, value);
             return IndexRows.Has(value, range.Field, match.Term.Span)
                 ? new ReadItem<T>(key, _format.Read<T>(key, value)) : null;
         }
@@ -98,9 +98,9 @@ public sealed partial class DynamoClient
     }
 
     // Serializes an object and adds its index terms.
-    private Value ToValue<T>(Key key, T item) => Indexed(key, _format.Write(item), item);
+    private Value ToValue<T>(Key key, T item) => WithIndexTerms(key, _format.Write(item), item);
 
     // Adds the index terms. Every value that a typed call stores passes through here, including merged values.
-    private Value Indexed(Key key, Value value, object? item = null) =>
+    private Value WithIndexTerms(Key key, Value value, object? item = null) =>
         _indexes.TryGetValue(key.Bucket, out var index) ? index.AddTerms(value, item, _format) : value;
 }

@@ -29,11 +29,7 @@ public sealed partial class DynamoClient
     public Task<T?> Read<T>(string bucket, string key, CancellationToken cancellationToken) => Read<T>(bucket, key, null, cancellationToken);
 
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
-    public async Task<T?> Read<T>(Key key, CancellationToken cancellationToken = default)
-    {
-        var value = await Read(key, null, cancellationToken).ConfigureAwait(false);
-        return value is null ? default : _format.Read<T>(key, value);
-    }
+    public Task<T?> Read<T>(Key key, CancellationToken cancellationToken = default) => Read<T>(key, null, cancellationToken);
 
     /// <summary>Writes an object, replacing the key's current value.</summary>
     /// <remarks>It reads the key first to obtain the causal context. A concurrent write becomes a sibling.</remarks>
@@ -101,7 +97,7 @@ public sealed partial class DynamoClient
     public Task Write(Key key, Value value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(value);
-        return Replace(key, Indexed(key, value), options, cancellationToken);
+        return Replace(key, WithIndexTerms(key, value), options, cancellationToken);
     }
 
     /// <summary>
@@ -136,7 +132,7 @@ public sealed partial class DynamoClient
         Value? Changed(Value? found)
         {
             var changed = change(found);
-            return changed is null || ReferenceEquals(changed, found) ? changed : Indexed(key, changed);
+            return changed is null || ReferenceEquals(changed, found) ? changed : WithIndexTerms(key, changed);
         }
     }
 
@@ -151,7 +147,7 @@ public sealed partial class DynamoClient
             throw new InvalidOperationException(
                 $"Update needs a merge function for {TypedBucket.Show(key.Bucket)}. Add one to the client's options with "
                 + $".Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …), or store the objects as maps, which merge automatically.");
-        if (Merging.KeepsLatest(resolver) && _warned.TryAdd(key.Bucket, true))
+        if (Merging.KeepsLatest(resolver) && _bucketsWarnedAbout.TryAdd(key.Bucket, true))
             _log.Warning(
                 "{0}", $"Update in {TypedBucket.Show(key.Bucket)} may lose changes: KeepLatest keeps only one of several concurrent updates. "
                 + $"Use .Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …) in the client's options instead, or store the objects as maps.");
@@ -163,15 +159,15 @@ public sealed partial class DynamoClient
         for (var i = 0; i < MaxMerges && written is { IsSuccess: true, Siblings.Length: > 1 } && call.HasTime; i++)
         {
             var (siblings, context) = (written.Siblings, written.Context);
-            value = Indexed(key, resolver(key, siblings));
+            value = WithIndexTerms(key, resolver(key, siblings));
             if (siblings.Length > ContendedSiblingCount && await call.BackOff(cancellationToken).ConfigureAwait(false))
             {
-                var seen = await Get(key, cancellationToken, new GetOptions { Timeout = call.Remaining }).ConfigureAwait(false);
-                if (!seen.IsSuccess || seen.Siblings.IsEmpty) break;
-                value = ValueOf(seen)!;
-                if (seen.Siblings.Length == 1) break;
-                value = Indexed(key, value);
-                (siblings, context) = (seen.Siblings, seen.Context);
+                var read = await Get(key, cancellationToken, new GetOptions { Timeout = call.Remaining }).ConfigureAwait(false);
+                if (!read.IsSuccess || read.Siblings.IsEmpty) break;
+                value = ValueOf(read)!;
+                if (read.Siblings.Length == 1) break;
+                value = WithIndexTerms(key, value);
+                (siblings, context) = (read.Siblings, read.Context);
             }
 
             if (siblings.All(sibling => value.Equals(sibling.Value))) break;
@@ -197,22 +193,23 @@ public sealed partial class DynamoClient
     private async Task<(Value? Value, WriteAnswer? Written)> Replace(
         Key key, Func<Value?, Value?> change, Func<Value?, PutOptions> optionsOf, Call call, CancellationToken cancellationToken)
     {
-        var seen = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
+        var read = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
         while (true)
         {
-            var found = ValueOf(seen);
+            var found = ValueOf(read);
             var value = change(found);
-            if (value is null ? seen.Siblings.IsEmpty : ReferenceEquals(value, found) && seen.Siblings.Length == 1) return (value, null);
+            var isUnchanged = value is null ? read.Siblings.IsEmpty : ReferenceEquals(value, found) && read.Siblings.Length == 1;
+            if (isUnchanged) return (value, null);
             // The value is unchanged, but is written anyway to replace the siblings that it was merged from.
-            if (value is not null && ReferenceEquals(value, found)) value = Indexed(key, value);
-            var written = await Store(key, value, seen.Context, optionsOf(value), call, cancellationToken).ConfigureAwait(false);
+            if (value is not null && ReferenceEquals(value, found)) value = WithIndexTerms(key, value);
+            var written = await Store(key, value, read.Context, optionsOf(value), call, cancellationToken).ConfigureAwait(false);
             if (written.IsSuccess) return (value, written);
             // TooLarge may mean that concurrent writes have reached the sibling limit. A fresh context replaces them.
-            var before = seen;
+            var before = read;
             if (written.Outcome is not TooLarge || !await call.BackOff(cancellationToken).ConfigureAwait(false))
                 throw new DynamoException(key, written.Outcome);
-            seen = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
-            if (seen.Siblings.Select(static s => s.Dot).SequenceEqual(before.Siblings.Select(static s => s.Dot)))
+            read = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
+            if (read.Siblings.Select(static s => s.Dot).SequenceEqual(before.Siblings.Select(static s => s.Dot)))
                 throw new DynamoException(key, written.Outcome);
         }
     }
@@ -222,8 +219,8 @@ public sealed partial class DynamoClient
     {
         ArgumentNullException.ThrowIfNull(key);
         var outcome = await call.Read(
-            options, attemptOptions => Ask("get", key, new AsyncRequest(new GetRequest(key, attemptOptions)), cancellationToken), cancellationToken).ConfigureAwait(false);
-        return outcome.IsSuccess ? new ReadAnswer(key, outcome, Merged(key, outcome)) : throw new DynamoException(key, outcome);
+            options, attemptOptions => Send("get", key, new AsyncRequest(new GetRequest(key, attemptOptions)), cancellationToken), cancellationToken).ConfigureAwait(false);
+        return outcome.IsSuccess ? new ReadAnswer(key, outcome, MergeSiblings(key, outcome)) : throw new DynamoException(key, outcome);
     }
 
     // A null value deletes the key.
@@ -234,18 +231,16 @@ public sealed partial class DynamoClient
         return new WriteAnswer(key, await call.Write(
             options,
             attemptOptions => value is null
-                ? Ask("delete", key, new AsyncRequest(new DeleteRequest(key, context, attemptOptions with { Ttl = null }, GetOptions.None)), cancellationToken)
-                : Ask("put", key, new AsyncRequest(new PutRequest(key, context, value, attemptOptions)), cancellationToken),
+                ? Send("delete", key, new AsyncRequest(new DeleteRequest(key, context, attemptOptions with { Ttl = null }, GetOptions.None)), cancellationToken)
+                : Send("put", key, new AsyncRequest(new PutRequest(key, context, value, attemptOptions)), cancellationToken),
             static outcome => outcome is Unavailable { Kind: QuorumKind.W or QuorumKind.DW } or TimedOut { Kind: QuorumKind.W or QuorumKind.DW },
             cancellationToken).ConfigureAwait(false));
     }
 
-    private Value? Merged(Key key, Outcome outcome) =>
+    private Value? MergeSiblings(Key key, Outcome outcome) =>
         outcome is Found { Siblings.Length: > 1 } found && _resolvers.TryGetValue(key.Bucket, out var resolver) ? resolver(key, found.Siblings) : null;
 
-    // Overloads that take a Key, which can also name a bucket type:
-    //
-    // await client.Write(Key.Of("sessions", "web", "4711"), session);     // type, bucket, key
+    // Overloads that take a Key, which can also name a bucket type: Key.Of(type, bucket, key).
 
     /// <summary>Reads an object. Returns <c>default</c> (null for reference types) if the key is not found.</summary>
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
@@ -290,10 +285,10 @@ public sealed partial class DynamoClient
     private protected override Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken) =>
         request switch
         {
-            GetRequest get => Ask("get", get.Key, new AsyncRequest(get), cancellationToken),
-            PutRequest put => Ask("update", put.Key, new AsyncRequest(put), cancellationToken),
-            IncrementRequest add => Ask("increment", add.Key, new AsyncRequest(add), cancellationToken),
-            FindRequest find => Ask("find", RequestRouter.KeyOf(find.Range.Bucket), new AsyncRequest(find), cancellationToken),
+            GetRequest get => Send("get", get.Key, new AsyncRequest(get), cancellationToken),
+            PutRequest put => Send("update", put.Key, new AsyncRequest(put), cancellationToken),
+            IncrementRequest add => Send("increment", add.Key, new AsyncRequest(add), cancellationToken),
+            FindRequest find => Send("find", RequestRouter.KeyOf(find.Range.Bucket), new AsyncRequest(find), cancellationToken),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 }

@@ -126,7 +126,7 @@ internal abstract record IndexedField(string Name, TermKind Kind)
         if (Terms.KindOf(queryTerm.GetType()) == Kind
             && IndexField.TryRead(StoredName, Encoding.UTF8.GetBytes(Terms.Write(queryTerm)), out var term)) return term;
         throw new ArgumentException(
-            $"The field '{Name}' has {Terms.Show(Kind)}, but {queryTerm} is of type {queryTerm.GetType().Name}.");
+            $"The field '{Name}' has {Terms.Describe(Kind)}, but {queryTerm} is of type {queryTerm.GetType().Name}.");
     }
 
     private static string SuffixOf(TermKind kind) => kind == TermKind.Text ? IndexField.OfTexts : IndexField.OfNumbers;
@@ -143,7 +143,7 @@ internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, objec
         var body = terms.Body;
         while (body is UnaryExpression { NodeType: ExpressionType.Convert } boxed && boxed.Type == typeof(object))
             body = boxed.Operand;
-        var kind = Client.Terms.KindOfAny(body.Type);
+        var kind = Client.Terms.KindOfTermOrCollection(body.Type);
         return kind == TermKind.None
             ? throw new ArgumentException(
                 $"The field '{name}' of {TypedBucket.Show(bucket)} has type {body.Type.Name}. Use a string, "
@@ -183,7 +183,7 @@ internal enum TermKind
 internal static class Terms
 {
     /// <summary>Returns the kind of a type, or of its elements if it is a collection.</summary>
-    public static TermKind KindOfAny(Type type)
+    public static TermKind KindOfTermOrCollection(Type type)
     {
         if (KindOf(type) is not TermKind.None and var kind) return kind;
         var elements = type.GetInterfaces().Append(type)
@@ -219,7 +219,7 @@ internal static class Terms
     };
 
     /// <summary>Returns a kind's name for use in an error message.</summary>
-    public static string Show(TermKind kind) => kind switch
+    public static string Describe(TermKind kind) => kind switch
     {
         TermKind.Text => "strings",
         TermKind.Number => "integers",

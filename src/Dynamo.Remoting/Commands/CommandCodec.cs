@@ -92,7 +92,7 @@ internal static class CommandCodec
         var rejection = command?.Rejection is null ? null : WireCodec.ReadOutcome(ref from);
         if (rejection is not (null or TooLarge or BadRequest or BadContext))
             from.Fail($"{rejection.GetType().Name} is not a reason to reject a command.");
-        return End(ref from, out error) ? command! with { Rejection = rejection, MaxReplyBytes = maxReplyBytes } : null;
+        return FinishReading(ref from, out error) ? command! with { Rejection = rejection, MaxReplyBytes = maxReplyBytes } : null;
     }
 
     /// <summary>Reads a reply. Returns null, with the reason in <paramref name="error"/>, if it is invalid.</summary>
@@ -104,7 +104,7 @@ internal static class CommandCodec
         var outcome = WireCodec.ReadOutcome(ref from);
         if (outcome is { IsSuccess: true } and not (Found or NotFound or Stored))
             from.Fail($"{outcome.GetType().Name} is not an outcome of a command.");
-        return End(ref from, out error) ? new DynamoReply(command!, outcome!) : null;
+        return FinishReading(ref from, out error) ? new DynamoReply(command!, outcome!) : null;
     }
 
     // Covers everything that the node could not deserialize, because it would drop such a command without a reply.
@@ -183,7 +183,7 @@ internal static class CommandCodec
             from.Fail($"The message has format version {version}, but only version {Version} is supported here.");
     }
 
-    private static bool End(ref WireReader from, out string error)
+    private static bool FinishReading(ref WireReader from, out string error)
     {
         from.End();
         error = from.Error ?? "";

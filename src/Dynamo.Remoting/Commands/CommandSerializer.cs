@@ -25,7 +25,7 @@ internal sealed class CommandSerializer : SerializerWithStringManifest
         """;
 
     private const string CommandManifest = "command", ReplyManifest = "reply";
-    private const string OwnFrameSize = "akka.remote.dot-netty.tcp.maximum-frame-size";
+    private const string LocalFrameSize = "akka.remote.dot-netty.tcp.maximum-frame-size";
     private const int DefaultFrameBytes = 128_000;
 
     // The part of a frame that is reserved for Akka's envelopes, which contain the sender's and recipient's paths.
@@ -37,16 +37,14 @@ internal sealed class CommandSerializer : SerializerWithStringManifest
     public CommandSerializer(ExtendedActorSystem system)
         : base(system)
     {
-        var own = system.Settings.Config.GetByteSize(OwnFrameSize, null) ?? DefaultFrameBytes;
-        var node = system.Settings.Config.GetByteSize(NodeFrameSize, null) ?? own;
-        _maxReplyBytes = PayloadBytes(own);
-        _maxCommandBytes = PayloadBytes(Math.Min(own, node));
+        var localFrameBytes = system.Settings.Config.GetByteSize(LocalFrameSize, null) ?? DefaultFrameBytes;
+        var node = system.Settings.Config.GetByteSize(NodeFrameSize, null) ?? localFrameBytes;
+        _maxReplyBytes = PayloadBytes(localFrameBytes);
+        _maxCommandBytes = PayloadBytes(Math.Min(localFrameBytes, node));
     }
 
-    /// <inheritdoc/>
     public override int Identifier => Id;
 
-    /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
         DynamoCommand => CommandManifest,
@@ -54,7 +52,6 @@ internal sealed class CommandSerializer : SerializerWithStringManifest
         _ => throw Unsupported(o),
     };
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => obj switch
     {
         // Akka.Remote logs a SerializationException and continues; other exceptions would close the association.
@@ -66,7 +63,6 @@ internal sealed class CommandSerializer : SerializerWithStringManifest
         _ => throw Unsupported(obj),
     };
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest)
     {
         var error = $"The manifest must be {CommandManifest} or {ReplyManifest}.";

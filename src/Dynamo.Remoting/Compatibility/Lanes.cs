@@ -4,12 +4,12 @@ using Akka.Actor;
 
 namespace Dynamo.Client;
 
-/// <summary>An extension kept for compatibility. It sends every message through Akka.Remote.</summary>
+/// <summary>The obsolete API for sending over side connections ("lanes"). It sends through Akka.Remote.</summary>
 [Obsolete(Replacement), EditorBrowsable(EditorBrowsableState.Never)]
 [SuppressMessage("Performance", "CA1822", Justification = "The released members are instance members.")]
 public sealed class Lanes : IExtension
 {
-    /// <summary>The former size limit of <see cref="TryTellLong"/>, in bytes.</summary>
+    /// <summary>A size in bytes that released programs use as the limit for <see cref="TryTellLong"/>.</summary>
     public const int MostLongBytes = (4 << 20) - (16 << 10);
 
     internal const string Replacement = "All messages travel over Akka.Remote. Use IActorRef.Tell.";
@@ -35,7 +35,7 @@ public sealed class Lanes : IExtension
         return false;
     }
 
-    /// <summary>Returns false.</summary>
+    /// <summary>Returns whether a side connection to an address exists, which is never the case.</summary>
     public bool LeadTo(Address address) => false;
 }
 

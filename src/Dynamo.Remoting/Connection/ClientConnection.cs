@@ -10,7 +10,7 @@ namespace Dynamo.Client;
 /// <summary>Either end of a client's connection to a node, exposed as an actor reference.</summary>
 /// <remarks>
 /// Requests and responses (<see cref="ClientCodec"/>) share the connection, so a node never connects to a client. A
-/// message is written on the calling thread, unless another thread is already sending and takes it along.
+/// message is written on the calling thread, unless another thread is already sending, which then sends it too.
 /// </remarks>
 internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposable
 {
@@ -20,34 +20,31 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
     private readonly ClientSerializer _serializer;
     private readonly FrameSender _sender;
     private readonly FrameReader _frames;
-    private readonly string _kinds;
+    private readonly string _acceptedKinds;
     private int _isClosed;
 
     /// <summary>Wraps a connection whose handshake is complete.</summary>
     /// <param name="stream">The connection.</param>
     /// <param name="system">The local actor system.</param>
-    /// <param name="end">The remote endpoint.</param>
-    /// <param name="kinds">The kinds of messages to accept, one letter each.</param>
+    /// <param name="remote">The remote endpoint.</param>
+    /// <param name="kinds">The <see cref="ClientSerializer"/> manifests to accept, one letter each.</param>
     /// <param name="maxFrameBytes">The largest frame to accept.</param>
     /// <param name="maxPendingBytes">The limit on queued outgoing bytes, above which the connection is closed.</param>
     public ClientConnection(
-        Stream stream, ActorSystem system, IPEndPoint end, string kinds, int maxFrameBytes, int maxPendingBytes)
+        Stream stream, ActorSystem system, IPEndPoint remote, string kinds, int maxFrameBytes, int maxPendingBytes)
     {
-        (_stream, _system, RemoteEndPoint, _kinds) = (stream, (ExtendedActorSystem)system, end, kinds);
+        (_stream, _system, RemoteEndPoint, _acceptedKinds) = (stream, (ExtendedActorSystem)system, remote, kinds);
         _serializer = new ClientSerializer(_system);
         (_sender, _frames) = (new FrameSender(stream, maxPendingBytes, Dispose), new FrameReader(maxFrameBytes));
-        // The address has no port, because it cannot be dialled.
-        var address = new Address("dynamo", "line", $"{end.Address}", null);
+        // A placeholder address for log messages. It has no port, because it cannot be dialled.
+        var address = new Address("dynamo", "line", $"{remote.Address}", null);
         Path = new RootActorPath(address) / $"{Interlocked.Increment(ref s_lastId)}";
     }
 
-    /// <inheritdoc/>
     public override ActorPath Path { get; }
 
-    /// <inheritdoc/>
     public override IActorRefProvider Provider => _system.Provider;
 
-    /// <inheritdoc/>
     public IPEndPoint? RemoteEndPoint { get; }
 
     /// <summary>The endpoint that was dialled. Set on the client side only.</summary>
@@ -59,17 +56,16 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
     /// <summary>A function that adds the sending node's identity to an outgoing ring snapshot.</summary>
     public Func<RingSnapshot, RingSnapshot> AddSenderIdentity { get; init; } = static snapshot => snapshot;
 
-    /// <inheritdoc/>
     public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
 
-    /// <inheritdoc/>
     public bool TrySend(object message)
     {
         if (IsClosed) return false;
         if (message is RingSnapshot snapshot) message = AddSenderIdentity(snapshot);
         byte[] kind = [(byte)_serializer.Manifest(message)[0]];
         var bytes = _serializer.ToBinary(message);
-        var isLowPriority = message is ClientChunk { MayBePassed: true } or ClientReplies { MayBePassed: true } or RemoteClusterFrame { IsChunk: true };
+        var isLowPriority = message is ClientChunk { MayBePassed: true } or ClientReplies { MayBePassed: true }
+            or RemoteClusterFrame { IsChunk: true };
         if (isLowPriority ? _sender.WriteLowPriority(kind, bytes) : _sender.Write(kind, bytes)) return true;
         Dispose();
         return false;
@@ -108,14 +104,13 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
         _stream.Dispose();
     }
 
-    /// <inheritdoc/>
     protected override void TellInternal(object message, IActorRef sender) => TrySend(message);
 
     private void DeliverFrames(IActorRef to)
     {
         while (_frames.TryRead(out var frame))
         {
-            if (frame.IsEmpty || !_kinds.Contains((char)frame[0], StringComparison.Ordinal))
+            if (frame.IsEmpty || !_acceptedKinds.Contains((char)frame[0], StringComparison.Ordinal))
                 throw new InvalidDataException("Received an unexpected kind of message.");
             to.Tell(_serializer.FromBinary(Copy.Of(frame[1..]), ((char)frame[0]).ToString()), this);
         }
@@ -153,7 +148,7 @@ internal static class ClientWireFormat
     public static string? DescribeServer(ReadOnlySpan<byte> response) =>
         response.StartsWith("HTTP"u8)
             ? "It is an HTTP port; use the node's Akka.Remote port"
-        : response.Length >= 2 && response[0] is 0x15 or 0x16 && response[1] == 3
+        : response is [0x15 or 0x16, 0x03, ..] // A TLS alert or handshake record.
             ? "It uses TLS; set Tls in the client's options"
         : response.Length > 0
             ? $"It is not a node; it sent \"{Encoding.ASCII.GetString(response).ReplaceLineEndings(" ")}\""

@@ -59,13 +59,13 @@ public sealed class ClientDoor : IExtension
         using var connection = new ClientConnection(
             stream, _system, client, ClientSerializer.KindsToNode, ClientWireFormat.MaxBytesToNode, MaxPendingBytes)
         {
-            AddSenderIdentity = snapshot => snapshot with { Teller = local.Node, MostValueBytes = local.MostValueBytes },
+            AddSenderIdentity = snapshot => snapshot with { Teller = local.Node, MostValueBytes = local.MaxValueBytes },
         };
         await connection.Run(local.Gateway, deliver).ConfigureAwait(false);
         return true;
     }
 
-    private sealed record LocalNode(IActorRef Gateway, NodeId Node, int MostValueBytes);
+    private sealed record LocalNode(IActorRef Gateway, NodeId Node, int MaxValueBytes);
 }
 
 /// <summary>The provider of the <see cref="ClientDoor"/> extension.</summary>

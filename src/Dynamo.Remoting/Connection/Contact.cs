@@ -37,11 +37,10 @@ internal readonly record struct Contact(string Host, int Port)
     }
 
     /// <summary>Returns whether this contact is the given endpoint. Host names are not resolved.</summary>
-    public bool IsAt(IPEndPoint? end) =>
-        end?.Port == Port && IPAddress.TryParse(Host, out var address)
-        && end.Address.MapToIPv6().Equals(address.MapToIPv6());
+    public bool IsAt(IPEndPoint? endpoint) =>
+        endpoint?.Port == Port && IPAddress.TryParse(Host, out var address)
+        && endpoint.Address.MapToIPv6().Equals(address.MapToIPv6());
 
-    /// <inheritdoc/>
     public override string ToString() =>
         Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 

@@ -26,13 +26,13 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
                 dialling.Add(Dial(new IPEndPoint(addresses[next++], contact.Port), contact.Host, limit.Token));
             var pause = next < addresses.Length ? Task.Delay(NextAddressAfter, CancellationToken.None) : null;
             var first = await Task.WhenAny(pause is null ? dialling : [.. dialling, pause]).ConfigureAwait(false);
-            if (first is not Task<DialledNode> ended) continue;
-            dialling.Remove(ended);
+            if (first is not Task<DialledNode> finished) continue;
+            dialling.Remove(finished);
             try
             {
-                var node = await ended.ConfigureAwait(false);
+                var node = await finished.ConfigureAwait(false);
                 await limit.CancelAsync().ConfigureAwait(false);
-                foreach (var late in dialling) _ = Abandon(late);
+                foreach (var attempt in dialling) _ = CloseWhenConnected(attempt);
                 return node;
             }
             catch (DialException failed)
@@ -59,11 +59,11 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
         }
     }
 
-    private static async Task Abandon(Task<DialledNode> late)
+    private static async Task CloseWhenConnected(Task<DialledNode> attempt)
     {
         try
         {
-            await (await late.ConfigureAwait(false)).Stream.DisposeAsync().ConfigureAwait(false);
+            await (await attempt.ConfigureAwait(false)).Stream.DisposeAsync().ConfigureAwait(false);
         }
         catch (DialException)
         {
@@ -71,28 +71,28 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
         }
     }
 
-    private async Task<DialledNode> Dial(IPEndPoint at, string host, CancellationToken cancel)
+    private async Task<DialledNode> Dial(IPEndPoint remote, string host, CancellationToken cancel)
     {
-        var socket = new Socket(at.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = new Socket(remote.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         IPEndPoint? local = null;
         try
         {
-            await socket.ConnectAsync(at, cancel).ConfigureAwait(false);
+            await socket.ConnectAsync(remote, cancel).ConfigureAwait(false);
             local = (IPEndPoint)socket.LocalEndPoint!;
             var stream = encrypt is null ? new NetworkStream(socket, ownsSocket: true) : await encrypt(socket, host, cancel).ConfigureAwait(false);
             await stream.WriteAsync(ClientWireFormat.Handshake.ToArray(), cancel).ConfigureAwait(false);
             var response = new byte[ClientWireFormat.HandshakeResponse.Length];
             var length = await stream.ReadAtLeastAsync(response, response.Length, throwOnEndOfStream: false, cancel)
                 .ConfigureAwait(false);
-            if (ClientWireFormat.HandshakeResponse.SequenceEqual(response)) return new DialledNode(stream, at);
-            throw ClientWireFormat.DescribeServer(response.AsSpan(0, length)) is { } name
-                ? new DialException(name) { ServerResponded = true }
-                : Closed(local, at);
+            if (ClientWireFormat.HandshakeResponse.SequenceEqual(response)) return new DialledNode(stream, remote);
+            throw ClientWireFormat.DescribeServer(response.AsSpan(0, length)) is { } description
+                ? new DialException(description) { ServerResponded = true }
+                : Closed(local, remote);
         }
         catch (Exception fault) when (fault is not DialException)
         {
             var isReset = fault.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset };
-            var error = local is not null && isReset ? Closed(local, at) : new DialException(fault switch
+            var error = local is not null && isReset ? Closed(local, remote) : new DialException(fault switch
             {
                 OperationCanceledException when local is not null =>
                     $"The handshake timed out after {timeout.TotalSeconds:0.#} s",

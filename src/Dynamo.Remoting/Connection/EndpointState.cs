@@ -33,8 +33,11 @@ internal sealed class EndpointState(Contact contact, Address address)
     /// <summary>The number of consecutive failed attempts.</summary>
     public int Failures { get; set; }
 
-    /// <summary>The last attempt's error, without a final period; empty if it succeeded.</summary>
-    public string LastError { get; set; } = "";
+    /// <summary>The last attempt's error, or null if it succeeded.</summary>
+    public DialException? LastFailure { get; set; }
+
+    /// <summary>The message of <see cref="LastFailure"/>; empty if there is none.</summary>
+    public string LastError => LastFailure?.Message ?? "";
 
     /// <summary>The time of the oldest unanswered ring request; null if there is none.</summary>
     public Instant? AwaitingResponseSince { get; set; }
@@ -59,7 +62,6 @@ internal sealed class LocalNodeChannel(NodeId node, IActorRef gateway, IActorRef
 {
     public NodeId Node => node;
 
-    /// <inheritdoc/>
     public IPEndPoint? RemoteEndPoint => null;
 
     /// <summary>Always false, because the gateway lives as long as the actor system.</summary>
@@ -68,7 +70,6 @@ internal sealed class LocalNodeChannel(NodeId node, IActorRef gateway, IActorRef
     /// <summary>Returns whether a message's sender is this channel's gateway.</summary>
     public bool IsGateway(IActorRef? sender) => gateway.Equals(sender);
 
-    /// <inheritdoc/>
     public bool TrySend(object message)
     {
         gateway.Tell(message, client);

@@ -30,7 +30,7 @@ internal sealed class NodeConnections
     private readonly IActorRef _client;
     private readonly Dialler _dialler;
     private readonly TimeSpan _responseTimeout, _drainTimeout;
-    private readonly Action<Action> _deliver;
+    private readonly Action<Action> _runDelivery;
     private readonly List<(ClientConnection Connection, Instant Until)> _retired = [];
     private readonly ConcurrentDictionary<ClientConnection, byte> _connections = new();
     private volatile bool _isClosed;
@@ -46,7 +46,7 @@ internal sealed class NodeConnections
         (_system, _client, _dialler) = (system, client, dialler);
         (_responseTimeout, _drainTimeout) = (responseTimeout, drainTimeout);
         var threads = RequestThreads.Of(system, ClientProtocol.Dispatcher);
-        _deliver = threads is null ? static deliver => deliver() : threads.Lend;
+        _runDelivery = threads is null ? static deliver => deliver() : threads.Lend;
     }
 
     /// <summary>The kinds of messages to accept from nodes.</summary>
@@ -71,20 +71,19 @@ internal sealed class NodeConnections
     public void OnDialled(DialResult dialled, RingRequest request, Instant now)
     {
         var endpoint = dialled.Endpoint;
-        endpoint.IsDialling = false;
+        (endpoint.IsDialling, endpoint.LastFailure) = (false, dialled.Error);
         if (dialled.Connection is { } connection)
         {
             Retire(endpoint.Channel, now);
-            (endpoint.Channel, endpoint.AwaitingResponseSince, endpoint.Failures, endpoint.LastError, endpoint.RespondsOverAkka) =
-                (connection, now, 0, "", false);
+            (endpoint.Channel, endpoint.AwaitingResponseSince) = (connection, now);
+            (endpoint.Failures, endpoint.RespondsOverAkka) = (0, false);
             _ = Listen(connection);
             connection.TrySend(request);
             return;
         }
 
-        endpoint.LastError = dialled.Error!.Message;
         endpoint.NextDial = now + Backoff(endpoint.Failures++);
-        if (dialled.Error.ClosedEndpoints is not { } ends || OpenAkkaChannel is null) return;
+        if (dialled.Error?.ClosedEndpoints is not { } ends || OpenAkkaChannel is null) return;
         if (endpoint.RespondedOverAkkaBeforeDial) endpoint.NextDial = now + OlderNodeRedialInterval;
         if (endpoint.IsOpen) return;
         endpoint.Channel = OpenAkkaChannel(endpoint.Address, ends.Local, ends.Remote);
@@ -145,7 +144,7 @@ internal sealed class NodeConnections
 
     private async Task Listen(ClientConnection connection)
     {
-        await connection.Run(_client, _deliver).ConfigureAwait(false);
+        await connection.Run(_client, _runDelivery).ConfigureAwait(false);
         _connections.TryRemove(connection, out _);
         _client.Tell(new ClientConnectionClosed(connection), ActorRefs.NoSender);
     }

@@ -113,11 +113,11 @@ public static class ClientCodec
             reader.Fail($"The batch has format version {version}; this side reads version {Version}.");
     }
 
-    private static bool FinishReading<T>(ref WireReader reader, List<T> read, out string error)
+    private static bool FinishReading<T>(ref WireReader reader, List<T> entries, out string error)
     {
         reader.End();
         error = reader.Error ?? "";
-        if (error.Length > 0) read.Clear();
-        return error.Length == 0;
+        if (reader.Failed) entries.Clear();
+        return !reader.Failed;
     }
 }

@@ -26,10 +26,10 @@ public static class ClientProtocol
           dot-netty.tcp.transport-class = "Dynamo.Client.SocketTransport, Dynamo.Remoting"
         }
 
-        """ + Additions;
+        """ + DispatcherAndSerializers;
 
     /// <summary>The part of <see cref="Hocon"/> that overrides no settings: the dispatcher and serializers.</summary>
-    internal const string Additions = """
+    internal const string DispatcherAndSerializers = """
         akka.actor {
           # The actors on the request path do little work per message. They share dedicated threads, so that passing
           # a message on wakes no other thread. Slow work stays on Akka's default dispatcher.
@@ -59,7 +59,7 @@ public static class ClientProtocol
 /// returned page by page. A batch that exceeds the frame size is sent as <see cref="ClientChunk"/> messages.
 /// </remarks>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
-#pragma warning disable CS0618 // Released programs pass these two messages to Lanes.Tell.
+#pragma warning disable CS0618 // Released programs pass this message and the next to the obsolete Lanes.Tell.
 public sealed record ClientRequests(ReadOnlyMemory<byte> Bytes) : ILaneMessage, INoSerializationVerificationNeeded;
 
 /// <summary>A batch of outcomes for a client.</summary>

@@ -11,12 +11,14 @@ namespace Dynamo.Client;
 public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>The one-letter manifests of the messages that nodes and clients, respectively, accept.</summary>
-    internal const string KindsToNode = Requests + Chunk + Ring + RemoteClusterKinds, KindsToClient = Replies + Chunk + Snapshot + SnapshotWithSender;
+    internal const string KindsToNode = Requests + Chunk + Ring + RemoteClusterKinds,
+        KindsToClient = Replies + Chunk + Snapshot + SnapshotWithSender;
 
     /// <summary>The additional manifests that nodes of linked clusters exchange.</summary>
     internal const string RemoteClusterKinds = RemoteCluster + RemoteClusterChunk;
 
-    private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", SnapshotWithSender = "t", RemoteCluster = "l", RemoteClusterChunk = "p";
+    private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", SnapshotWithSender = "t",
+        RemoteCluster = "l", RemoteClusterChunk = "p";
 
     /// <inheritdoc/>
     public override int Identifier => ClientProtocol.SerializerId;
@@ -28,7 +30,7 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         ClientReplies => Replies,
         ClientChunk => Chunk,
         RingRequest => Ring,
-        // Older clients cannot read a snapshot that names its sender. They use Akka.Remote, where none does.
+        // Older clients cannot read the sender's name. They use Akka.Remote, over which it is never set.
         RingSnapshot { Teller.IsNone: true } => Snapshot,
         RingSnapshot => SnapshotWithSender,
         RemoteClusterFrame { IsChunk: false } => RemoteCluster,

@@ -50,7 +50,7 @@ public sealed class RefusingSerializer : Serializer
 /// Akka's envelopes (selections, publications, Identify) can contain other envelopes. Each level costs a dozen bytes on
 /// the wire but several stack frames, and a stack overflow terminates the process.
 /// </remarks>
-internal static class Nesting
+internal static class NestingLimit
 {
     /// <summary>The maximum depth. Legitimate messages need 2: a publication inside a selection.</summary>
     public const int MaxDepth = 8;
@@ -60,7 +60,7 @@ internal static class Nesting
 
     /// <summary>Deserializes an envelope one level deeper.</summary>
     /// <exception cref="SerializationException">The maximum depth is exceeded.</exception>
-    public static object Within(Func<object> read)
+    public static object Deserialize(Func<object> read)
     {
         if (_depth == MaxDepth)
             throw new SerializationException($"Messages nested more than {MaxDepth} deep are rejected.");
@@ -84,7 +84,7 @@ public sealed class AkkaSelections(ExtendedActorSystem system) : MessageContaine
     public override int Identifier => 6;
 
     /// <inheritdoc/>
-    public override object FromBinary(byte[] bytes, Type type) => Nesting.Within(() => base.FromBinary(bytes, type));
+    public override object FromBinary(byte[] bytes, Type type) => NestingLimit.Deserialize(() => base.FromBinary(bytes, type));
 }
 
 /// <summary>Akka's serializer for pub-sub and receptionist messages, with a limit on nesting depth.</summary>
@@ -95,7 +95,7 @@ public sealed class AkkaPublications(ExtendedActorSystem system) : DistributedPu
     public override int Identifier => 9;
 
     /// <inheritdoc/>
-    public override object FromBinary(byte[] bytes, string manifest) => Nesting.Within(() => base.FromBinary(bytes, manifest));
+    public override object FromBinary(byte[] bytes, string manifest) => NestingLimit.Deserialize(() => base.FromBinary(bytes, manifest));
 }
 
 /// <summary>Akka's miscellaneous serializer, restricted to identities, actor references and heartbeats.</summary>
@@ -127,7 +127,7 @@ public sealed class AkkaMiscMessages(ExtendedActorSystem system) : SerializerWit
     public override object FromBinary(byte[] bytes, string manifest)
     {
         RequireAllowed(manifest);
-        return Nesting.Within(() => _inner.FromBinary(bytes, manifest));
+        return NestingLimit.Deserialize(() => _inner.FromBinary(bytes, manifest));
     }
 
     private static string RequireAllowed(string manifest) => Array.IndexOf(AllowedManifests, manifest) >= 0

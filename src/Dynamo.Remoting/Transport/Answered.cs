@@ -26,12 +26,12 @@ public sealed record Answered(Address Called, Address? By, string Fault)
             var origin = payload.ToArray();
             foreach (var field in (int[])[Instruction, Handshake, Origin])
             {
-                var found = Fields(origin).Find(f => f.Number == field).Bytes;
+                var found = ReadProtobufFields(origin).Find(f => f.Number == field).Bytes;
                 if (found is null) return null;
                 origin = found.ToByteArray();
             }
 
-            var parts = Fields(origin);
+            var parts = ReadProtobufFields(origin);
             var port = (int)parts.Find(static f => f.Number == Port).Value;
             return new Address(Text(Protocol), Text(System), Text(Host), port) is { Host.Length: > 0 } address && port > 0 ? address : null;
 
@@ -46,10 +46,10 @@ public sealed record Answered(Address Called, Address? By, string Fault)
     /// <summary>Describes a server that does not speak Akka.Remote, from the first bytes that it sent.</summary>
     internal static string DescribeServer(ReadOnlySpan<byte> first) =>
         first.StartsWith("HTTP"u8) ? "it is an HTTP port, not an Akka.Remote port"
-        : first is [0x15 or 0x16, 0x03, ..] ? "it uses TLS, but this node does not"
+        : first is [0x15 or 0x16, 0x03, ..] ? "it uses TLS, but this node does not" // A TLS alert or handshake record.
         : "it is not an Akka.Remote port";
 
-    private static List<(int Number, ByteString? Bytes, ulong Value)> Fields(byte[] message)
+    private static List<(int Number, ByteString? Bytes, ulong Value)> ReadProtobufFields(byte[] message)
     {
         var (reader, fields) = (new CodedInputStream(message), new List<(int, ByteString?, ulong)>());
         while (reader.ReadTag() is not 0 and var tag)

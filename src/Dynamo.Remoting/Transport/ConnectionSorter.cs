@@ -16,8 +16,8 @@ internal enum ConnectionKind
 /// <summary>Distinguishes the protocols that share Akka.Remote's port by the first bytes of a connection.</summary>
 /// <remarks>
 /// A client starts with "DYNL" and a version. Read as the length of an Akka.Remote frame, those four bytes exceed the
-/// largest permitted frame size, so the two cannot be confused. Earlier releases also offer version
-/// 1, a side channel ("lane"); when that connection is closed, they use their association.
+/// largest permitted frame size, so the two cannot be confused. Older nodes also try version 1, a second
+/// connection beside their association. It is closed as unsupported, and they then use the association alone.
 /// </remarks>
 internal static class ConnectionSorter
 {

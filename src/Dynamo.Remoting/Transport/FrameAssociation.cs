@@ -18,7 +18,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
     private readonly FrameSender _sender;
     private readonly Action _deliverFrames;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly object _gate = new();
+    private readonly object _lock = new();
     private IHandleEventListener? _listener;
     private bool _isClosed, _awaitsHandshake;
     private volatile bool _isReading, _isFinishing;
@@ -30,7 +30,8 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
     /// <param name="remote">The remote address.</param>
     /// <param name="isOutbound">Whether this system opened the connection.</param>
     /// <param name="first">Bytes that have already been read from the connection.</param>
-    public FrameAssociation(SocketTransport transport, Stream stream, Address local, Address remote, bool isOutbound, ReadOnlySpan<byte> first = default)
+    public FrameAssociation(SocketTransport transport, Stream stream, Address local, Address remote, bool isOutbound,
+        ReadOnlySpan<byte> first = default)
         : base(local, remote)
     {
         (_transport, _stream, _awaitsHandshake) = (transport, stream, isOutbound);
@@ -55,7 +56,6 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         else Begin();
     }
 
-    /// <inheritdoc/>
     public override bool Write(ByteString payload) => _sender.Write(default, payload.Span);
 
     /// <summary>Flushes and closes the connection within a few seconds, discarding incoming frames.</summary>
@@ -67,7 +67,6 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         return _closed.Task;
     }
 
-    /// <inheritdoc/>
     [Obsolete("Only Akka.NET calls this method. Use Close.")]
     public override void Disassociate() => Close();
 
@@ -77,7 +76,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
     private void Begin(IHandleEventListener listener)
     {
         bool isClosed;
-        lock (_gate)
+        lock (_lock)
         {
             _listener = listener;
             isClosed = _isClosed;
@@ -112,7 +111,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         catch (Exception fault) when (fault is InvalidDataException or RejectedExecutionException)
         {
             // The peer does not speak Akka.Remote, or this system has terminated.
-            if (_awaitsHandshake && fault is InvalidDataException) _transport.PublishAnswered(RemoteAddress, null, Answered.DescribeServer(_frames.Unread));
+            if (_awaitsHandshake && fault is InvalidDataException) _transport.PublishDialResult(RemoteAddress, null, Answered.DescribeServer(_frames.Unread));
             End(DisassociateInfo.Unknown);
         }
     }
@@ -148,7 +147,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
     private void End(DisassociateInfo reason)
     {
         IHandleEventListener? listener;
-        lock (_gate)
+        lock (_lock)
         {
             if (_isClosed) return;
             _isClosed = true;
@@ -170,7 +169,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
             if (_awaitsHandshake)
             {
                 _awaitsHandshake = false;
-                if (Answered.ReadHandshakeOrigin(payload) is { } sender) _transport.PublishAnswered(RemoteAddress, sender, "");
+                if (Answered.ReadHandshakeOrigin(payload) is { } sender) _transport.PublishDialResult(RemoteAddress, sender, null);
             }
 
             _listener!.Notify(new InboundPayload(ByteString.CopyFrom(payload)));

@@ -16,45 +16,45 @@ internal sealed class FrameReader(int maxBytes)
 
     private const int MinFreeBytes = 16 * 1024;
     private byte[] _buffer = new byte[64 * 1024];
-    private int _from;
-    private int _to;
+    private int _start;
+    private int _end;
 
     /// <summary>The bytes that have been received but not consumed.</summary>
-    public ReadOnlySpan<byte> Unread => _buffer.AsSpan(_from, _to - _from);
+    public ReadOnlySpan<byte> Unread => _buffer.AsSpan(_start, _end - _start);
 
     /// <summary>Returns the buffer for the next read. Call it before each read.</summary>
     public Memory<byte> GetMemory()
     {
-        if (_from == _to) _from = _to = 0;
-        if (_buffer.Length - _to >= MinFreeBytes) return _buffer.AsMemory(_to);
+        if (_start == _end) _start = _end = 0;
+        if (_buffer.Length - _end >= MinFreeBytes) return _buffer.AsMemory(_end);
         // Move the partial frame to the front, into a larger buffer if its length requires one.
-        var left = _to - _from;
-        var needed = Math.Max(_buffer.Length, (left >= PrefixBytes ? PrefixBytes + Length() : 0) + MinFreeBytes);
+        var unread = _end - _start;
+        var needed = Math.Max(_buffer.Length, (unread >= PrefixBytes ? PrefixBytes + ReadLengthPrefix() : 0) + MinFreeBytes);
         var buffer = needed > _buffer.Length ? GC.AllocateUninitializedArray<byte>(needed) : _buffer;
-        _buffer.AsSpan(_from, left).CopyTo(buffer);
-        (_buffer, _from, _to) = (buffer, 0, left);
-        return _buffer.AsMemory(_to);
+        _buffer.AsSpan(_start, unread).CopyTo(buffer);
+        (_buffer, _start, _end) = (buffer, 0, unread);
+        return _buffer.AsMemory(_end);
     }
 
     /// <summary>Records the number of bytes that were read into the buffer.</summary>
-    public void Advance(int bytes) => _to += bytes;
+    public void Advance(int bytes) => _end += bytes;
 
     /// <summary>Attempts to read a complete frame, which stays valid until the next <see cref="GetMemory"/>.</summary>
     /// <exception cref="InvalidDataException">The frame exceeds the maximum size.</exception>
     public bool TryRead(out ReadOnlySpan<byte> payload)
     {
         payload = default;
-        if (_to - _from < PrefixBytes) return false;
-        var length = Length();
-        if (_to - _from - PrefixBytes < length) return false;
-        payload = _buffer.AsSpan(_from + PrefixBytes, length);
-        _from += PrefixBytes + length;
+        if (_end - _start < PrefixBytes) return false;
+        var length = ReadLengthPrefix();
+        if (_end - _start - PrefixBytes < length) return false;
+        payload = _buffer.AsSpan(_start + PrefixBytes, length);
+        _start += PrefixBytes + length;
         return true;
     }
 
-    private int Length()
+    private int ReadLengthPrefix()
     {
-        var length = BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_from));
+        var length = BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_start));
         return length >= 0 && length <= maxBytes
             ? length
             : throw new InvalidDataException($"Received a frame of {unchecked((uint)length)} bytes; at most {maxBytes} are allowed.");

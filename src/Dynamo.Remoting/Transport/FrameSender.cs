@@ -16,18 +16,18 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     : IDisposable
 {
     private const int MaxRetainedBytes = 1024 * 1024, MaxCopiedBytes = 64 * 1024;
-    private readonly object _gate = new();
+    private readonly object _lock = new();
     private ArrayBufferWriter<byte> _queued = new();
     private ArrayBufferWriter<byte> _sending = new();
     private readonly Queue<(byte[] First, byte[] Second)> _lowPriority = [];
-    private ReadOnlyMemory<byte> _rest;
+    private ReadOnlyMemory<byte> _unsentPayload;
     private long _lowPriorityBytes;
     private bool _isSending, _isFinishing, _isDisposed;
 
     /// <summary>Sends two spans as one frame. Returns false if the queue is full or the sender is closed.</summary>
     public bool Write(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isFinishing || IsFull) return false;
             Append(first, second);
@@ -45,7 +45,7 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     /// </remarks>
     public bool WriteLowPriority(byte[] first, byte[] second)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isFinishing || IsFull) return false;
             _lowPriority.Enqueue((first, second));
@@ -61,7 +61,7 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     /// <summary>Rejects further writes and sends the queued frames.</summary>
     public void Finish()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isFinishing) return;
             _isFinishing = true;
@@ -74,7 +74,7 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     /// <summary>Rejects further writes and discards the queued frames.</summary>
     public void Dispose()
     {
-        lock (_gate) _isDisposed = _isFinishing = true;
+        lock (_lock) _isDisposed = _isFinishing = true;
     }
 
     private async Task Send()
@@ -92,14 +92,14 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     // Returns the next bytes to send, valid until the next call; empty if nothing is queued.
     private ReadOnlyMemory<byte> Take()
     {
-        lock (_gate)
+        lock (_lock)
         {
             // A partly sent frame must be completed first.
-            if (!_rest.IsEmpty && !_isDisposed)
+            if (!_unsentPayload.IsEmpty && !_isDisposed)
             {
-                var rest = _rest;
-                _rest = default;
-                return rest;
+                var payload = _unsentPayload;
+                _unsentPayload = default;
+                return payload;
             }
 
             if (_sending.Capacity <= MaxRetainedBytes) _sending.ResetWrittenCount();
@@ -107,8 +107,8 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
             if (_lowPriority.TryDequeue(out var next))
             {
                 _lowPriorityBytes -= next.Second.Length;
-                if (next.Second.Length > MaxCopiedBytes) _rest = next.Second;
-                Append(next.First, _rest.IsEmpty ? next.Second : [], _rest.Length);
+                if (next.Second.Length > MaxCopiedBytes) _unsentPayload = next.Second;
+                Append(next.First, _unsentPayload.IsEmpty ? next.Second : [], _unsentPayload.Length);
             }
 
             if (_queued.WrittenCount > 0 && !_isDisposed)
@@ -127,12 +127,12 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
 
     private bool IsFull => _queued.WrittenCount + _lowPriorityBytes > maxPendingBytes;
 
-    // Appends a frame, or only its beginning if `more` bytes will be sent separately.
-    private void Append(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int more = 0)
+    // Appends a frame, or only its beginning if `followingBytes` bytes will be sent separately.
+    private void Append(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int followingBytes = 0)
     {
         var length = first.Length + second.Length;
         var to = _queued.GetSpan(FrameReader.PrefixBytes + length);
-        BinaryPrimitives.WriteInt32LittleEndian(to, length + more);
+        BinaryPrimitives.WriteInt32LittleEndian(to, length + followingBytes);
         first.CopyTo(to[FrameReader.PrefixBytes..]);
         second.CopyTo(to[(FrameReader.PrefixBytes + first.Length)..]);
         _queued.Advance(FrameReader.PrefixBytes + length);

@@ -21,7 +21,6 @@ internal sealed class InboundStream(Socket socket, Thread? reader) : NetworkStre
     /// <summary>Makes all further reads asynchronous, so that the dedicated thread can exit.</summary>
     public void ReleaseThread() => _reader = null;
 
-    /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (!IsOnReaderThread) return base.ReadAsync(buffer, cancellationToken);

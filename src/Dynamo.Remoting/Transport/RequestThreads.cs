@@ -14,11 +14,10 @@ namespace Dynamo.Client;
 internal sealed class RequestThreadsConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
-    /// <inheritdoc/>
     public override ExecutorService Produce(string id)
     {
         var threads = new RequestThreads(id, CountOf(Config.GetDouble("threads-per-core"), Environment.ProcessorCount));
-        RequestThreads.Remember(Prerequisites.Settings, id, threads);
+        RequestThreads.Register(Prerequisites.Settings, id, threads);
         return threads;
     }
 
@@ -34,17 +33,17 @@ internal sealed class RequestThreadsConfigurator(Config config, IDispatcherPrere
 /// </remarks>
 public sealed class RequestThreads : ExecutorService
 {
-    // Bounded, because the borrowed thread must return to its socket.
+    // Bounded, because a thread that called Lend must get back to reading its socket.
     private const int MaxStepsPerLend = 64;
 
-    // Running this many steps is faster than waking a thread, and threads that read frames take some of them too.
+    // Running this many queued items is faster than waking a thread, and socket readers run some of them too.
     private const int MaxQueuedWithoutWakeup = 24;
     private static readonly ConditionalWeakTable<Settings, ConcurrentDictionary<string, RequestThreads>> s_pools = [];
 
     [ThreadStatic]
     private static RequestThreads? t_currentPool;
 
-    private readonly object _gate = new();
+    private readonly object _lock = new();
     private readonly Queue<IRunnable> _queue = new();
 
     // A stack, so that the thread with the warmest CPU caches is woken first.
@@ -65,20 +64,20 @@ public sealed class RequestThreads : ExecutorService
     }
 
     /// <summary>Registers a dispatcher's threads for <see cref="Of"/>.</summary>
-    internal static void Remember(Settings system, string dispatcher, RequestThreads threads) =>
+    internal static void Register(Settings system, string dispatcher, RequestThreads threads) =>
         s_pools.GetOrCreateValue(system)[dispatcher] = threads;
 
     /// <inheritdoc/>
     public override void Execute(IRunnable run)
     {
         Wakeup? woken = null;
-        lock (_gate)
+        lock (_lock)
         {
             if (_closing) throw new RejectedExecutionException("The request threads have been shut down.");
             _queue.Enqueue(run);
             // A pool thread will take this item as soon as it finishes its current one, sooner than another can wake.
-            var isTaken = t_currentPool == this && _queue.Count <= MaxQueuedWithoutWakeup;
-            if (!isTaken) _sleeping.TryPop(out woken);
+            var willRunHere = t_currentPool == this && _queue.Count <= MaxQueuedWithoutWakeup;
+            if (!willRunHere) _sleeping.TryPop(out woken);
         }
 
         woken?.Signal();
@@ -88,7 +87,7 @@ public sealed class RequestThreads : ExecutorService
     public void Lend(Action begin)
     {
         ArgumentNullException.ThrowIfNull(begin);
-        var before = t_currentPool;
+        var previousPool = t_currentPool;
         t_currentPool = this;
         try
         {
@@ -97,9 +96,9 @@ public sealed class RequestThreads : ExecutorService
         }
         finally
         {
-            t_currentPool = before;
+            t_currentPool = previousPool;
             Wakeup? woken = null;
-            lock (_gate)
+            lock (_lock)
                 if (_queue.Count > 0) _sleeping.TryPop(out woken);
             woken?.Signal();
         }
@@ -108,7 +107,7 @@ public sealed class RequestThreads : ExecutorService
     /// <inheritdoc/>
     public override void Shutdown()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _closing = true;
             while (_sleeping.TryPop(out var woken)) woken.Signal();
@@ -118,27 +117,27 @@ public sealed class RequestThreads : ExecutorService
     private void Run()
     {
         t_currentPool = this;
-        using var sleep = new Wakeup();
-        while (Take(sleep) is { } next) next.Run();
+        using var wakeup = new Wakeup();
+        while (Take(wakeup) is { } next) next.Run();
     }
 
-    private IRunnable? Take(Wakeup sleep)
+    private IRunnable? Take(Wakeup wakeup)
     {
         while (true)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_queue.TryDequeue(out var next)) return next;
                 if (_closing) return null;
-                _sleeping.Push(sleep);
+                _sleeping.Push(wakeup);
             }
 
-            sleep.Wait();
+            wakeup.Wait();
         }
     }
 
     private IRunnable? TryTake()
     {
-        lock (_gate) return _queue.TryDequeue(out var next) ? next : null;
+        lock (_lock) return _queue.TryDequeue(out var next) ? next : null;
     }
 }

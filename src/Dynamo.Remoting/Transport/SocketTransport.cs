@@ -24,7 +24,7 @@ namespace Dynamo.Client;
 /// It reads these settings of that section: hostname, port, public-hostname, public-port, dns-use-ipv6,
 /// connection-timeout, maximum-frame-size, send-buffer-size, receive-buffer-size, write-buffer-high-water-mark,
 /// backlog, tcp-nodelay, tcp-keepalive, enable-ssl with the settings of <see cref="TlsHandshake"/>, and its own
-/// tcp-user-timeout (off) and max-reader-threads (512). The obsolete setting lanes is accepted and ignored.
+/// tcp-user-timeout (off) and max-reader-threads (512). The obsolete setting <c>lanes</c> is ignored.
 /// </remarks>
 public sealed class SocketTransport : Transport
 {
@@ -35,7 +35,7 @@ public sealed class SocketTransport : Transport
     private const int TcpLevel = 6, TcpUserTimeout = 18;
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(10), CertificateCheckInterval = TimeSpan.FromSeconds(1);
     private readonly SocketTransportSettings _settings;
-    private readonly ConcurrentDictionary<FrameAssociation, byte> _open = new();
+    private readonly ConcurrentDictionary<FrameAssociation, byte> _associations = new();
     private readonly ConcurrentDictionary<Socket, byte> _clients = new();
     private readonly ConcurrentDictionary<Address, int> _tlsCloseCounts = new();
     private readonly TransportConnectionLimiter _limiter;
@@ -82,7 +82,7 @@ public sealed class SocketTransport : Transport
             _local = address;
             _ = Accept(server);
             if (_settings.Tls is { } tls)
-                _certificateTimer = Every(CertificateCheckInterval, () => CheckCertificate(tls));
+                _certificateTimer = new Timer(_ => CheckCertificate(tls), null, CertificateCheckInterval, CertificateCheckInterval);
             return (address, _listener);
         }
         catch (Exception)
@@ -111,8 +111,8 @@ public sealed class SocketTransport : Transport
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException)
         {
-            if (fault is AuthenticationException) PublishAnswered(remoteAddress, null, $"the TLS handshake failed: {fault.Message}");
-            else if (CountTlsClose(remoteAddress)) PublishAnswered(remoteAddress, null, "it closes every TLS connection, and may not use TLS");
+            if (fault is AuthenticationException) PublishDialResult(remoteAddress, null, $"the TLS handshake failed: {fault.Message}");
+            else if (CountTlsClose(remoteAddress)) PublishDialResult(remoteAddress, null, "it closes every TLS connection, and may not use TLS");
             throw new InvalidAssociationException($"{fault.Message} {remoteAddress}", fault);
         }
         catch (Exception fault)
@@ -132,7 +132,7 @@ public sealed class SocketTransport : Transport
         _server?.Dispose();
         _certificateTimer?.Dispose();
         foreach (var (client, _) in _clients) client.Dispose();
-        var closing = _open.Keys.Select(static association => association.Close()).ToArray();
+        var closing = _associations.Keys.Select(static association => association.Close()).ToArray();
         return Task.WhenAll(closing).ContinueWith(
             static all => all.IsCompletedSuccessfully, default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
@@ -145,7 +145,7 @@ public sealed class SocketTransport : Transport
         else _threads.Lend(deliver);
     }
 
-    internal void Forget(FrameAssociation association) => _open.TryRemove(association, out _);
+    internal void Forget(FrameAssociation association) => _associations.TryRemove(association, out _);
 
     /// <summary>The maximum frame size in bytes, excluding the length prefix.</summary>
     internal int MaxFrameBytes => _settings.MaxFrameBytes;
@@ -186,16 +186,15 @@ public sealed class SocketTransport : Transport
     }
 
     /// <summary>Publishes an <see cref="Answered"/> event for a dialled address.</summary>
-    internal void PublishAnswered(Address called, Address? by, string fault) => System.EventStream.Publish(
-        new Answered(called.WithProtocol($"akka.{SchemeIdentifier}"), by?.WithProtocol($"akka.{SchemeIdentifier}"), fault));
+    internal void PublishDialResult(Address dialled, Address? responder, string? error) => System.EventStream.Publish(
+        new Answered(dialled.WithProtocol($"akka.{SchemeIdentifier}"), responder?.WithProtocol($"akka.{SchemeIdentifier}"), error ?? ""));
 
+    // Returns true once, when the peer has closed enough TLS handshakes in a row to be reported.
     private bool CountTlsClose(Address remote)
     {
         if (_tlsCloseCounts.Count >= MaxTrackedPeers) _tlsCloseCounts.Clear();
         return _tlsCloseCounts.AddOrUpdate(remote, 1, static (_, closes) => closes + 1) == TlsClosesBeforeReport;
     }
-
-    private static Timer Every(TimeSpan time, Action act) => new(_ => act(), null, time, time);
 
     private void CheckCertificate(TlsHandshake tls)
     {
@@ -215,7 +214,7 @@ public sealed class SocketTransport : Transport
                 if (hasFailed) await Task.Delay(AcceptRetryDelay).ConfigureAwait(false);
                 hasFailed = false;
                 socket = await server.AcceptAsync().ConfigureAwait(false);
-                if (_limiter.TryAdmit(socket, _local) && !TryStartReader(socket)) _ = Admit(socket, reader: null);
+                if (_limiter.TryAdmit(socket, _local) && !TryStartReader(socket)) _ = HandleInbound(socket, reader: null);
             }
 #pragma warning disable CA1031 // If this loop ended, the system would silently become unreachable.
             catch (Exception fault)
@@ -237,7 +236,7 @@ public sealed class SocketTransport : Transport
             StartThread(() =>
             {
                 // Returns when an association has ended, or when a client's connection has become asynchronous.
-                _ = Admit(socket, Thread.CurrentThread);
+                _ = HandleInbound(socket, Thread.CurrentThread);
                 Interlocked.Decrement(ref _readerThreads);
             });
             return isStarted = true;
@@ -252,7 +251,7 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    private async Task Admit(Socket socket, Thread? reader)
+    private async Task HandleInbound(Socket socket, Thread? reader)
     {
         try
         {
@@ -334,7 +333,7 @@ public sealed class SocketTransport : Transport
 
     private FrameAssociation Open(FrameAssociation association)
     {
-        _open.TryAdd(association, 0);
+        _associations.TryAdd(association, 0);
         if (_isShutDown) _ = association.Close();
         return association;
     }

@@ -24,9 +24,9 @@ internal sealed class TlsHandshake
     private readonly bool _validates, _requiresClientCertificate;
 
     private TlsHandshake(
-        TlsIdentity own, bool validates, bool requiresClientCertificate, CertificateValidationCallback? akkaValidator) =>
+        TlsIdentity identity, bool validates, bool requiresClientCertificate, CertificateValidationCallback? akkaValidator) =>
         (_identity, _validates, _requiresClientCertificate, _akkaValidator) =
-            (own, validates, requiresClientCertificate, akkaValidator);
+            (identity, validates, requiresClientCertificate, akkaValidator);
 
     /// <summary>Reads the transport's section and the application's optional setup; null if TLS is off.</summary>
     /// <exception cref="ConfigurationException">The certificate is invalid, or a setting is unsupported.</exception>
@@ -53,14 +53,14 @@ internal sealed class TlsHandshake
     /// <exception cref="IOException">The peer does not use TLS, or has disconnected.</exception>
     public Task<SslStream> AuthenticateAsClient(Socket socket, string host, TimeSpan timeout)
     {
-        var own = _identity.Current();
+        var local = _identity.Current();
         return Authenticate(
             new NetworkStream(socket, ownsSocket: true), timeout,
             (stream, cancel) => stream.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
-                    TargetHost = _akkaValidator is null ? own.Name : host,
-                    ClientCertificateContext = own.Context,
+                    TargetHost = _akkaValidator is null ? local.Name : host,
+                    ClientCertificateContext = local.Context,
                     RemoteCertificateValidationCallback = (_, presented, chain, errors) =>
                         _akkaValidator is { } validator
                         ? validator(presented as X509Certificate2, chain, host, errors, NoLogger.Instance)
@@ -73,20 +73,20 @@ internal sealed class TlsHandshake
     /// <inheritdoc cref="AuthenticateAsClient" path="/exception"/>
     public Task<SslStream> AuthenticateAsServer(NetworkStream connection, TimeSpan timeout)
     {
-        var (own, socket) = (_identity.Current(), connection.Socket);
+        var (local, socket) = (_identity.Current(), connection.Socket);
         return Authenticate(
             connection, timeout,
             (stream, cancel) => stream.AuthenticateAsServerAsync(
                 new SslServerAuthenticationOptions
                 {
-                    ServerCertificateContext = own.Context,
+                    ServerCertificateContext = local.Context,
                     ClientCertificateRequired = _requiresClientCertificate,
                     RemoteCertificateValidationCallback = (_, presented, chain, errors) => !_requiresClientCertificate
                         || (presented is X509Certificate2 certificate && (_akkaValidator is { } validator
                             ? validator(
                                 certificate, chain, socket.RemoteEndPoint?.ToString() ?? "", errors, NoLogger.Instance)
                             : !_validates || (errors == SslPolicyErrors.None
-                                && certificate.MatchesHostname(own.Name)))),
+                                && certificate.MatchesHostname(local.Name)))),
                 },
                 cancel));
     }
@@ -94,7 +94,7 @@ internal sealed class TlsHandshake
     // Interprets the setup as Akka's stock transport does.
     private static CertificateValidationCallback ValidatorOf(DotNettySslSetup setup)
     {
-        if (setup.CustomValidator is { } own) return own;
+        if (setup.CustomValidator is { } custom) return custom;
         var log = NoLogger.Instance;
         return (setup.SuppressValidation, setup.ValidateCertificateHostname) switch
         {

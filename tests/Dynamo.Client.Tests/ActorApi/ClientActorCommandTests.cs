@@ -71,7 +71,6 @@ public sealed class ClientActorCommandTests() : TestKit("""
         {
             Contacts = [$"127.0.0.1:{FreePorts.Next(1)[0]}"],
             FallbackContacts = [nodes[1].Address],
-            NodeTimeout = TimeSpan.FromMilliseconds(300),
             Timeout = TimeSpan.FromSeconds(60),
         });
         client.Actor.Tell(new Put("b", "k", "milk"), TestActor);
