@@ -39,7 +39,7 @@ internal static class ClientTelemetry
         if (!outcome.IsSuccess)
         {
             tags.Add("error.type", outcome.GetType().Name);
-            activity?.SetTag("error.type", outcome.GetType().Name).SetStatus(ActivityStatusCode.Error, outcome.Sentence);
+            activity?.SetTag("error.type", outcome.GetType().Name).SetStatus(ActivityStatusCode.Error, outcome.Message);
         }
 
         Duration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);

@@ -66,7 +66,7 @@ public sealed class ReadAnswer
     public ReadOnlyMemory<byte> Context => WrittenBack is Stored stored ? stored.Context : Succeeded()._context;
 
     private ReadAnswer Succeeded() =>
-        IsSuccess ? this : throw new InvalidOperationException($"The get of {Key} failed. {Outcome.Sentence}");
+        IsSuccess ? this : throw new InvalidOperationException($"The get of {Key} failed. {Outcome.Message}");
 }
 
 /// <summary>The result of a put, delete or increment.</summary>
@@ -94,6 +94,6 @@ public sealed record WriteAnswer(Key Key, Outcome Outcome)
     {
         Stored stored => stored.Context,
         NotFound notFound => notFound.Context,
-        _ => throw new InvalidOperationException($"The write of {Key} failed. {Outcome.Sentence}"),
+        _ => throw new InvalidOperationException($"The write of {Key} failed. {Outcome.Message}"),
     };
 }

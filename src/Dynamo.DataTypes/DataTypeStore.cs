@@ -122,7 +122,7 @@ public abstract partial class DataTypeStore
 /// <summary>The exception thrown when a typed operation fails. Inspect <see cref="Outcome"/> for the cause.</summary>
 /// <param name="key">The key of the operation.</param>
 /// <param name="outcome">The outcome of the request, which supplies the message.</param>
-public sealed class DynamoException(Key key, Outcome outcome) : Exception($"{key}: {outcome.Sentence}")
+public sealed class DynamoException(Key key, Outcome outcome) : Exception($"{key}: {outcome.Message}")
 {
     /// <summary>The key of the operation.</summary>
     public Key Key { get; } = key;

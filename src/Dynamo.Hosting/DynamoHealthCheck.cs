@@ -22,12 +22,12 @@ internal sealed class DynamoHealthCheck(DynamoClient client) : IHealthCheck
         var began = Stopwatch.GetTimestamp();
         var quorumRead = (await client.Get(ProbeKey, cancellationToken, new GetOptions { Timeout = MaxWait / 2 }).ConfigureAwait(false)).Outcome;
         if (quorumRead.IsSuccess) return HealthCheckResult.Healthy("The cluster is responding.");
-        if (quorumRead is Overloaded) return HealthCheckResult.Degraded(quorumRead.Sentence);
+        if (quorumRead is Overloaded) return HealthCheckResult.Degraded(quorumRead.Message);
         var quorumOfOne = new GetOptions { R = QuorumSize.One, Timeout = MaxWait - Stopwatch.GetElapsedTime(began) };
         var singleRead = (await client.Get(ProbeKey, cancellationToken, quorumOfOne).ConfigureAwait(false)).Outcome;
         return singleRead.IsSuccess || singleRead is Overloaded
             ? HealthCheckResult.Degraded(
-                $"The cluster is responding, but some nodes are unreachable. {quorumRead.Sentence}")
-            : new HealthCheckResult(context.Registration.FailureStatus, singleRead.Sentence);
+                $"The cluster is responding, but some nodes are unreachable. {quorumRead.Message}")
+            : new HealthCheckResult(context.Registration.FailureStatus, singleRead.Message);
     }
 }

@@ -239,7 +239,7 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     }
 
     private XunitException Failed(Key key, string verb, Outcome outcome) =>
-        new($"{Dynamo.Self} failed to {verb} {key}: {outcome.Sentence}");
+        new($"{Dynamo.Self} failed to {verb} {key}: {outcome.Message}");
 
     // Fault injection. All processes must call these methods.
 

@@ -240,7 +240,7 @@ internal sealed partial class RequestRouter
         if (RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
         if (value.Body.Length > _maxValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_maxValueBytes} are allowed.");
-        return value.Check() is { Length: > 0 } error ? new BadRequest(error) : null;
+        return value.Validate() is { } error ? new BadRequest(error.Message) : null;
     }
 
     // Rejects features above the cluster's protocol level, because an older node would drop the whole batch. Nodes

@@ -116,7 +116,7 @@ internal static class CommandCodec
         Put { Value: null } => new BadRequest("The Value of a Put must not be null. Use Delete to remove a key."),
         Put { Value.Body.Length: > RecordCodec.MaxBodyBytes and var length } =>
             new TooLarge($"The value has {length} bytes; no node accepts more than {RecordCodec.MaxBodyBytes}."),
-        Put put when put.Value.Check() is { Length: > 0 } error => new BadRequest(error),
+        Put put when put.Value.Validate() is { } error => new BadRequest(error.Message),
         Put { Context.Length: > DataContext.MaxTokenBytes } or Delete { Context.Length: > DataContext.MaxTokenBytes } =>
             new BadContext($"The context has more than {DataContext.MaxTokenBytes} bytes. Read the key again."),
         Increment { Key.IsData: true } =>

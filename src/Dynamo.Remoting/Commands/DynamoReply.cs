@@ -76,7 +76,7 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
     }
 
     private InvalidOperationException Failure() =>
-        new($"{Command.GetType().Name} of {Command.Key} failed. {Outcome.Sentence}");
+        new($"{Command.GetType().Name} of {Command.Key} failed. {Outcome.Message}");
 }
 
 /// <summary>An application's function that merges the siblings of a key into one value.</summary>
