@@ -64,24 +64,25 @@ public sealed class Acceptance(NodeId self)
     /// <summary>Returns the reason why the cluster rejects this node, or "" if it may serve requests.</summary>
     public string Refusal(Instant now)
     {
-        List<KeyValuePair<NodeId, Response>> rejections = [.. _responses.Where(static w => w.Value.IsRejection)];
+        List<KeyValuePair<NodeId, Response>> rejections = [.. _responses.Where(static r => r.Value.IsRejection)];
         if (rejections.Count == 0)
             return !GetsNoWord(now) ? ""
                 : $"{self} connects to {Names(UnresponsiveMembers(now))} but gets no response: "
                     + "another process has its name, or its advertised address is wrong.";
         var since = rejections.Min(static r => r.Value.At);
         // A member that has just started may reject until it learns the membership; the others accept within seconds.
-        if (_responses.Values.Any(w => !w.IsRejection && (w.At >= since || now - w.At < YesHolds))) return "";
+        if (_responses.Values.Any(r => !r.IsRejection && (r.At >= since || now - r.At < YesHolds))) return "";
         if (_wasAccepted && rejections.TrueForAll(static r => r.Value.IsMutual)
             && rejections.Count * 2 <= _peerCount + 1) return "";
-        var why = rejections[0].Value.Why;
-        return $"{self} is rejected by {Names(rejections.Where(r => r.Value.Why == why).Select(static r => r.Key))}: {why.TrimEnd('.')}.";
+        var why = rejections[0].Value.Reason;
+        var rejecting = rejections.Where(r => r.Value.Reason == why).Select(static r => r.Key);
+        return $"{self} is rejected by {Names(rejecting)}: {why.TrimEnd('.')}.";
     }
 
     /// <summary>Returns whether members accept connections but no response, not even a rejection, arrives.</summary>
-    /// <remarks>The responses then go to another process, whose connections this node's messages disrupt.</remarks>
+    /// <remarks>The responses then go to another process with this node's name or address.</remarks>
     public bool GetsNoWord(Instant now) =>
-        !_hasReceivedHandshake && !_responses.Values.Any(static w => w.IsRejection) && UnresponsiveMembers(now).Any();
+        !_hasReceivedHandshake && !_responses.Values.Any(static r => r.IsRejection) && UnresponsiveMembers(now).Any();
 
     private IEnumerable<NodeId> UnresponsiveMembers(Instant now) =>
         _connected.Where(c => now - c.Value >= Deafness).Select(static c => c.Key);
@@ -89,9 +90,9 @@ public sealed class Acceptance(NodeId self)
     private static string Names(IEnumerable<NodeId> nodes) => string.Join(", ", nodes);
 
     /// <summary>A member's latest acceptance (with an empty reason), or the start of its rejections.</summary>
-    private sealed record Response(Instant At, string Why, bool IsMutual)
+    private sealed record Response(Instant At, string Reason, bool IsMutual)
     {
-        public bool IsRejection => Why.Length > 0;
+        public bool IsRejection => Reason.Length > 0;
     }
 }
 

@@ -79,11 +79,14 @@ public sealed class ClockWatch
                 : Ways.SetItem(from, member.Distance.RoundTrip);
         // A slow response is too imprecise to use; the member will be queried again.
         if (roundTrip > _maxSkew / 2) return;
-        var wasSkewed = member.IsOff;
+        var wasSkewed = member.IsSkewed;
         member.Ahead = ahead + (roundTrip / 2);
-        member.IsOff = member.Ahead.Value.Duration() - (roundTrip / 2) > _maxSkew;
+        member.IsSkewed = member.Ahead.Value.Duration() - (roundTrip / 2) > _maxSkew;
         member.NextQueryRound = _round + RoundsBetweenQueries;
-        effects.Observe(new Observation.ClockCompared(from, member.Ahead.Value, member.IsOff) { IsNews = member.IsOff != wasSkewed });
+        effects.Observe(new Observation.ClockCompared(from, member.Ahead.Value, member.IsSkewed)
+        {
+            IsNews = member.IsSkewed != wasSkewed,
+        });
         UpdateVerdict();
     }
 
@@ -106,13 +109,13 @@ public sealed class ClockWatch
 
     private void UpdateVerdict()
     {
-        var all = _members.Count + 1;
+        var clusterSize = _members.Count + 1;
         List<KeyValuePair<NodeId, Member>> skewed =
-            [.. _members.Where(static m => m.Value.IsOff).OrderBy(static m => m.Value.Ahead)];
-        var inSync = _members.Values.Count(static member => member is { Ahead: not null, IsOff: false });
-        var isTrusted = !IsEnabled || (inSync + 1) * 2 > all;
+            [.. _members.Where(static m => m.Value.IsSkewed).OrderBy(static m => m.Value.Ahead)];
+        var inSync = _members.Values.Count(static member => member is { Ahead: not null, IsSkewed: false });
+        var isTrusted = !IsEnabled || (inSync + 1) * 2 > clusterSize;
         var others = isTrusted ? [] : LargestAgreeingGroup(skewed);
-        var isWrong = others.Count * 2 > all;
+        var isWrong = others.Count * 2 > clusterSize;
         // Offsets jitter with every sample, so they alone do not cause a new verdict.
         if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong
             && skewed.Select(static m => m.Key).SequenceEqual(_skewedNodes)) return;
@@ -121,7 +124,8 @@ public sealed class ClockWatch
             isWrong ? DescribeSkew(_self, -others[others.Count / 2].Value.Ahead!.Value)
             : skewed.Count == 0 ? ""
             : isTrusted ? string.Join(' ', skewed.Select(static m => DescribeSkew(m.Key, m.Value.Ahead!.Value)))
-            : $"The clocks of {string.Join(" and ", _skewedNodes.Append(_self).Order())} differ by {FormatDuration(skewed.Max(static m => m.Value.Ahead!.Value.Duration()))}.");
+            : $"The clocks of {string.Join(" and ", _skewedNodes.Append(_self).Order())} differ by "
+                + $"{FormatDuration(skewed.Max(static m => m.Value.Ahead!.Value.Duration()))}.");
     }
 
     // Returns the largest group of clocks that agree with each other; the input is sorted by offset.
@@ -138,16 +142,18 @@ public sealed class ClockWatch
     }
 
     private static string DescribeSkew(NodeId node, TimeSpan ahead) =>
-        $"{node}'s clock is {FormatDuration(ahead.Duration())} {(ahead > TimeSpan.Zero ? "ahead of" : "behind")} most members'.";
+        $"{node}'s clock is {FormatDuration(ahead.Duration())} "
+        + $"{(ahead > TimeSpan.Zero ? "ahead of" : "behind")} most members'.";
 
     private static string FormatDuration(TimeSpan span) =>
         span.TotalMinutes < 2 ? $"{span.TotalSeconds:0} s" : $"{span.TotalMinutes:0} min";
 
     private sealed class Member
     {
+        /// <summary>How far its clock is ahead of this node's; null until measured.</summary>
         public TimeSpan? Ahead { get; set; }
         public RoundTripEstimator Distance { get; } = new();
-        public bool IsOff { get; set; }
+        public bool IsSkewed { get; set; }
         public int QueryCount { get; set; }
         public long NextQueryRound { get; set; }
     }
@@ -167,64 +173,4 @@ public sealed record ClockVerdict(bool IsTrusted, bool IsWrong, string Doubt)
 
     /// <summary>The reason why the node rejects requests because of its clock, or "" if it does not.</summary>
     public string Absence => IsWrong ? Doubt : "";
-}
-
-/// <summary>An estimate of the network round-trip time to another node.</summary>
-/// <remarks>
-/// A response time includes processing delays, so the estimate is the minimum of the recent samples. Small changes are
-/// ignored, so that jitter does not shift requests back and forth between nodes.
-/// </remarks>
-internal sealed class RoundTripEstimator
-{
-    /// <summary>The number of round trips to add to a timeout; a retransmission takes more than one.</summary>
-    public const int TimeoutFactor = 4;
-
-    // The first samples are inflated by JIT compilation, so several are required.
-    private const int MinSamples = 3, MaxSamples = 10;
-    private const double Hysteresis = 1.25, EquivalenceFactor = 1.5;
-
-    // A node within Near counts as local. A time above MaxRoundTrip indicates overload rather than distance.
-    private static readonly TimeSpan Near = TimeSpan.FromMilliseconds(5), MaxRoundTrip = TimeSpan.FromMilliseconds(500);
-    private readonly Queue<TimeSpan> _samples = [];
-
-    /// <summary>The round-trip time, or zero if the node is nearby or there are too few samples.</summary>
-    public TimeSpan RoundTrip { get; private set; }
-
-    /// <summary>Whether there are enough samples.</summary>
-    public bool IsKnown => _samples.Count >= MinSamples;
-
-    /// <summary>Adds a sample; returns whether <see cref="RoundTrip"/> changed.</summary>
-    public bool AddSample(TimeSpan responseTime)
-    {
-        _samples.Enqueue(responseTime);
-        if (_samples.Count > MaxSamples) _samples.Dequeue();
-        if (!IsKnown) return false;
-        var min = _samples.Min() is var shortest && shortest < MaxRoundTrip ? shortest : MaxRoundTrip;
-        if (RoundTrip == TimeSpan.Zero ? min <= Near : min >= RoundTrip / Hysteresis && min <= RoundTrip * Hysteresis)
-            return false;
-        RoundTrip = min <= Near ? TimeSpan.Zero : min;
-        return true;
-    }
-
-    /// <summary>Returns the longest round-trip time that counts as equivalent to the given one.</summary>
-    public static TimeSpan EquivalenceLimit(TimeSpan length) => (length * EquivalenceFactor) + Near;
-
-    /// <summary>Sorts nodes nearest first; nodes at about the same distance keep their order.</summary>
-    public static void Sort<T>(Span<T> nodes, Func<T, TimeSpan> lengthOf)
-    {
-        for (var done = 0; done < nodes.Length;)
-        {
-            var min = TimeSpan.MaxValue;
-            foreach (var node in nodes[done..])
-                if (lengthOf(node) is var length && length < min) min = length;
-            var limit = EquivalenceLimit(min);
-            for (var i = done; i < nodes.Length; i++)
-            {
-                var node = nodes[i];
-                if (lengthOf(node) > limit) continue;
-                nodes[done..i].CopyTo(nodes[(done + 1)..]);
-                nodes[done++] = node;
-            }
-        }
-    }
 }

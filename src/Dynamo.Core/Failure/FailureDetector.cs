@@ -21,10 +21,10 @@ public sealed class FailureDetector
     private readonly NodeSettings _settings;
     private readonly SortedDictionary<NodeId, Peer> _peers = [];
     private ulong _pings;
-    private int _turn;
-    private bool _hasHeard;
-    private Instant _pingAt;
-    private Instant _isolatedAt = Instant.Never;
+    private int _turn; // The batch of peers to probe next, if there are more than MaxPingsPerInterval.
+    private bool _hasHeard; // Whether any peer has sent a message in the current interval.
+    private Instant _nextProbeAt;
+    private Instant _isolationCheckAt = Instant.Never;
 
     /// <summary>Creates a detector for which every peer is unreachable until a message arrives from it.</summary>
     public FailureDetector(NodeId self, IEnumerable<NodeId> members, NodeSettings settings)
@@ -35,7 +35,7 @@ public sealed class FailureDetector
     }
 
     /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
-    public Instant Deadline => Instant.Min(_pingAt, _isolatedAt);
+    public Instant Deadline => Instant.Min(_nextProbeAt, _isolationCheckAt);
 
     /// <summary>Returns the round-trip time to a peer; a distant peer has longer to respond to a probe.</summary>
     public Func<NodeId, TimeSpan> WayTo { get; init; } = static _ => TimeSpan.Zero;
@@ -87,19 +87,20 @@ public sealed class FailureDetector
     public void OnTime(Instant now, Effects effects)
     {
         CheckIsolation(now);
-        if (now < _pingAt) return;
-        _pingAt = now + _settings.PingEvery;
+        if (now < _nextProbeAt) return;
+        _nextProbeAt = now + _settings.PingEvery;
         // With a single peer, a node cannot tell which of the two is isolated.
         var mayBeIsolated = !_hasHeard && _peers.Count > 1;
         _hasHeard = false;
         if (mayBeIsolated && !HearsNobody)
-            _isolatedAt = now + (_settings.PingEvery / 2) + (_peers.Keys.Min(WayTo) * RoundTripEstimator.TimeoutFactor);
+            _isolationCheckAt = now + (_settings.PingEvery / 2)
+                + (_peers.Keys.Min(WayTo) * RoundTripEstimator.TimeoutFactor);
 
-        var rounds = Math.Max(1, (_peers.Count + MaxPingsPerInterval - 1) / MaxPingsPerInterval);
+        var batches = Math.Max(1, (_peers.Count + MaxPingsPerInterval - 1) / MaxPingsPerInterval);
         var at = 0;
         foreach (var (node, peer) in _peers)
-            if (at++ % rounds == _turn) EndInterval(node, peer, mayBeIsolated, now, effects);
-        _turn = (_turn + 1) % rounds;
+            if (at++ % batches == _turn) EndInterval(node, peer, mayBeIsolated, now, effects);
+        _turn = (_turn + 1) % batches;
 
         var misses = Math.Min(MissesUntilIsolated, _settings.SuspectAfter);
         if (IsCutOff || _peers.Count <= 1 || _peers.Values.Any(peer => peer.Missed < misses)) return;
@@ -141,8 +142,8 @@ public sealed class FailureDetector
     // After an interval without any message all peers are probed, and the nearest has half an interval to respond.
     private void CheckIsolation(Instant now)
     {
-        if (now < _isolatedAt) return;
-        _isolatedAt = Instant.Never;
+        if (now < _isolationCheckAt) return;
+        _isolationCheckAt = Instant.Never;
         if (HearsNobody || _hasHeard) return;
         HearsNobody = true;
         Revision++;

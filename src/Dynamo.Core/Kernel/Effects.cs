@@ -9,8 +9,8 @@ namespace Dynamo.Core;
 public sealed class Effects
 {
     // Cached, because every replica read and write emits one.
-    private static readonly Effect.Observe Read = new(Observation.ReplicaRead.Instance), Written =
-        new(Observation.ReplicaWritten.Instance);
+    private static readonly Effect.Observe Read = new(Observation.ReplicaRead.Instance);
+    private static readonly Effect.Observe Written = new(Observation.ReplicaWritten.Instance);
 
     private readonly List<Effect> _list = [];
 

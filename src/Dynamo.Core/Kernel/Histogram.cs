@@ -58,15 +58,7 @@ public sealed class Histogram
 public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableArray<long> Counts, double Sum)
 {
     /// <summary>The number of values.</summary>
-    public long Count
-    {
-        get
-        {
-            var count = 0L;
-            foreach (var bucket in Counts) count += bucket;
-            return count;
-        }
-    }
+    public long Count => Counts.Sum();
 
     /// <summary>The mean of the values, or 0 if there are none.</summary>
     public double Mean => Count is > 0 and var count ? Sum / count : 0;
@@ -109,94 +101,4 @@ public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableA
     /// <summary>Returns the sum of two snapshots, which must have the same bounds.</summary>
     public HistogramSnapshot Plus(HistogramSnapshot other) =>
         new(Bounds, [.. Counts.Zip(other.Counts, static (a, b) => a + b)], Sum + other.Sum);
-}
-
-/// <summary>Histograms of client requests: latency by operation and outcome, value size and sibling count.</summary>
-/// <remarks>A combination of operation and outcome is reported only after it has occurred.</remarks>
-public sealed class RequestHistograms
-{
-    // With so few interned strings, a linear search is faster than a dictionary and allocates nothing.
-    private static readonly string[] Operations = ["get", "put", "delete", "increment", "list", "find", "owner_get"];
-    private readonly Histogram?[,] _latencies = new Histogram?[Operations.Length, OutcomeNames.All.Length];
-    private readonly Histogram _siblings = new(Histogram.Numbers);
-    private readonly Histogram _read = new(Histogram.Bytes);
-    private readonly Histogram _written = new(Histogram.Bytes);
-
-    /// <summary>The number of live siblings per get that found a value.</summary>
-    public HistogramSnapshot Siblings => _siblings.Snapshot();
-
-    /// <summary>The total size in bytes of the live siblings per get that found a value.</summary>
-    public HistogramSnapshot BytesRead => _read.Snapshot();
-
-    /// <summary>The value size in bytes per acknowledged put.</summary>
-    public HistogramSnapshot BytesWritten => _written.Snapshot();
-
-    /// <summary>Returns the latencies, in seconds from a request's arrival to its outcome.</summary>
-    public ImmutableArray<RequestTimes> Took()
-    {
-        var all = ImmutableArray.CreateBuilder<RequestTimes>();
-        for (var i = 0; i < Operations.Length; i++)
-            for (var j = 0; j < OutcomeNames.All.Length; j++)
-                if (_latencies[i, j] is { } histogram)
-                    all.Add(new RequestTimes(Operations[i], OutcomeNames.All[j], histogram.Snapshot()));
-        return all.ToImmutable();
-    }
-
-    /// <summary>Records a completed request.</summary>
-    public void Record(Observation.RequestEnded ended)
-    {
-        var operation = Array.IndexOf(Operations, ended.Operation);
-        if (operation < 0) return;
-        var histogram = _latencies[operation, OutcomeNames.IndexOf(ended.Outcome)] ??= new Histogram(Histogram.Seconds);
-        histogram.Record(Math.Max(0, ended.Took.TotalSeconds));
-        if (ended is { Outcome: Found found, Operation: "get" })
-        {
-            var bytes = 0L;
-            foreach (var sibling in found.Siblings) bytes += sibling.Value?.Body.Length ?? 0;
-            _siblings.Record(found.Siblings.Length);
-            _read.Record(bytes);
-        }
-        else if (ended is { Outcome: Stored, Operation: "put" })
-        {
-            _written.Record(ended.Bytes);
-        }
-    }
-}
-
-/// <summary>The latency histogram for one operation and outcome.</summary>
-/// <param name="Operation">"get", "put", "delete", "increment", "list", "find" or "owner_get".</param>
-/// <param name="Outcome">One of <see cref="OutcomeNames.All"/>.</param>
-/// <param name="Seconds">The latencies, in seconds.</param>
-public sealed record RequestTimes(string Operation, string Outcome, HistogramSnapshot Seconds);
-
-/// <summary>The names of request outcomes, for metric labels and traces.</summary>
-public static class OutcomeNames
-{
-    /// <summary>All names, in a fixed order.</summary>
-    public static readonly ImmutableArray<string> All =
-    [
-        "found", "not_found", "stored", "listed", "unavailable", "timed_out", "too_large", "bad_context", "bad_request",
-        "overloaded", "not_ready", "other",
-    ];
-
-    /// <summary>Returns the name of an outcome.</summary>
-    public static string Of(Outcome outcome) => All[IndexOf(outcome)];
-
-    /// <summary>Returns the index of an outcome's name in <see cref="All"/>.</summary>
-    public static int IndexOf(Outcome outcome) => outcome switch
-    {
-        Found => 0,
-        NotFound or OwnerRead { Versions: 0 } => 1,
-        OwnerRead owner => owner.Shown is NotFound ? 1 : 0,
-        Stored => 2,
-        Listing or Matches => 3,
-        Unavailable => 4,
-        TimedOut => 5,
-        TooLarge => 6,
-        BadContext => 7,
-        BadRequest => 8,
-        Overloaded => 9,
-        NotReady => 10,
-        _ => 11,
-    };
 }

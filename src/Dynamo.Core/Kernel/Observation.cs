@@ -29,7 +29,7 @@ public abstract record Observation
     /// <summary>A write was forwarded to a coordinator, or to the next one after a timeout.</summary>
     public sealed record Forwarded(RequestId Request, NodeId To) : Observation;
 
-    /// <summary>A message was rejected because it had been in flight for longer than reaping allows.</summary>
+    /// <summary>A message was rejected as so old that it could resurrect a value whose tombstone is reaped.</summary>
     public sealed record Fenced(NodeId From) : Observation;
 
     /// <summary>The number of partition transfers that a ring change still needs.</summary>
@@ -64,10 +64,10 @@ public abstract record Observation
         public static readonly ReplicaWritten Instance = new();
     }
 
-    /// <summary>A replica was sent a newer record after a get [section 5].</summary>
+    /// <summary>A replica was sent a newer record after a get (section 5 of the Dynamo paper).</summary>
     public sealed record ReadRepaired(NodeId Replica, Key Key) : Observation;
 
-    /// <summary>Anti-entropy sent a record to a stale replica [section 4.7].</summary>
+    /// <summary>Anti-entropy sent a record to a stale replica (section 4.7 of the Dynamo paper).</summary>
     public sealed record ExchangeRepaired(NodeId Replica, Key Key) : Observation;
 
     /// <summary>An anti-entropy exchange ended.</summary>
@@ -94,7 +94,7 @@ public abstract record Observation
     /// <summary>A record on disk failed its checksum; it is not served and will be repaired.</summary>
     public sealed record CorruptRecord(PartitionId Partition, Key Key) : Observation;
 
-    /// <summary>The store began a new generation.</summary>
+    /// <summary>A replica that was empty or lost data took a new identity, so that it never reuses a dot.</summary>
     public sealed record GenerationBegan(PartitionId Partition, ulong Generation, string Reason) : Observation;
 
     /// <summary>A record has more siblings than the warning limit.</summary>

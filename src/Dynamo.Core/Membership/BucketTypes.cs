@@ -34,9 +34,11 @@ public static partial class BucketTypes
 
     /// <summary>Returns the types with one of them updated from the property entries.</summary>
     internal static ImmutableSortedDictionary<string, BucketType> With(
-        ImmutableSortedDictionary<string, BucketType> types, ImmutableSortedDictionary<string, PropertyEntry> properties, string type) =>
+        ImmutableSortedDictionary<string, BucketType> types,
+        ImmutableSortedDictionary<string, PropertyEntry> properties, string type) =>
         type == TypedBucket.Default || !properties.TryGetValue(TypedBucket.OfType(type), out var entry) ? types
-            : types.SetItem(type, new BucketType(type, entry.Properties ?? BucketProperties.Standard, properties.ContainsKey(TypedBucket.ActivationOf(type))));
+            : types.SetItem(type, new BucketType(type, entry.Properties ?? BucketProperties.Standard,
+                properties.ContainsKey(TypedBucket.ActivationOf(type))));
 
     /// <summary>Returns the default type, whose properties are looked up with the given function.</summary>
     internal static BucketType Default(Func<string, BucketProperties> propertiesOf) =>
@@ -82,10 +84,12 @@ public static partial class BucketTypes
         string bucket, BucketProperties? properties, RingState rings,
         ImmutableSortedDictionary<string, PropertyEntry> known)
     {
-        var dataTypeError = properties?.DataType is null ? null : DynamoError.Invalid(DataTypes.RequiresBucketTypeMessage);
+        var dataTypeError = properties?.DataType is null ? null
+            : DynamoError.Invalid(DataTypes.RequiresBucketTypeMessage);
         if (!TypedBucket.IsTyped(bucket)) return dataTypeError;
-        if (rings.RequireLevel(Level, "Bucket types cannot be created until every member runs a version that supports them")
-            is { } error) return error;
+        if (rings.RequireLevel(Level,
+            "Bucket types cannot be created until every member runs a version that supports them") is { } error)
+            return error;
         var type = TypedBucket.TypeOf(bucket);
         if (type == TypedBucket.Default)
             return rings.RequireLevel(DataTypes.Level,
@@ -99,8 +103,7 @@ public static partial class BucketTypes
         if (properties is null)
             return new(ErrorCode.Unsupported,
                 $"The bucket type {type} cannot be reset or deleted; change its properties instead.");
-        if (properties.DataType is not null && DataTypes.UnsupportedReason(rings) is { } reason)
-            return new(ErrorCode.UpgradeRequired, reason);
+        if (properties.DataType is not null && DataTypes.CheckSupported(rings) is { } unsupported) return unsupported;
         return IsActive(bucket, known) && known[bucket].Properties?.DataType != properties.DataType
             ? DynamoError.Precondition($"The data type of {type} cannot be changed after activation.") : null;
     }

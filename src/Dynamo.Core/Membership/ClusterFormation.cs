@@ -58,8 +58,8 @@ public static class ClusterFormation
         if (island.Length > 0)
             return (Step.Join, peers.Where(p => p.Reachable && p.Island == island).Min(static p => p.Node));
         var isLowest = peers.All(p => !p.Reachable || self.CompareTo(p.Node) < 0);
-        var mayBegin = waited >= Patience || peers.All(static p => p.Reachable);
-        return (belonging == Belonging.Member && isLowest && mayBegin ? Step.Found : Step.Wait, default);
+        var mayForm = waited >= Patience || peers.All(static p => p.Reachable);
+        return (belonging == Belonging.Member && isLowest && mayForm ? Step.Found : Step.Wait, default);
     }
 
     /// <summary>Returns whether a node should now leave its Akka cluster for a larger one.</summary>

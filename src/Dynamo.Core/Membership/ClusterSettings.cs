@@ -16,7 +16,8 @@ internal enum PlusInKeys
 /// <summary>Cluster-wide settings other than membership and bucket properties.</summary>
 /// <remarks>
 /// They are encoded as the properties of a bucket that cannot be named over HTTP, so that nodes of the first release
-/// gossip and store them without understanding them. <see cref="Gossip"/> chooses their initial values.
+/// gossip and store them without understanding them. The properties that carry them, such as allow_mult, have no other
+/// meaning there. <see cref="Gossip"/> chooses their initial values.
 /// </remarks>
 internal static class ClusterSettings
 {

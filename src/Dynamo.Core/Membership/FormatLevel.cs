@@ -12,7 +12,7 @@ namespace Dynamo.Core;
 /// <param name="Supported">The highest level that the sender supports.</param>
 /// <param name="Active">The active level: one that every member has announced support for.</param>
 /// <param name="WantsReply">Whether the sender requests the receiver's levels.</param>
-/// <param name="HistoryFingerprint">The <see cref="FingerprintOf"/> of the sender's history, which identifies its member set.</param>
+/// <param name="HistoryFingerprint">A hash of the sender's history, which identifies its member set.</param>
 internal readonly record struct FormatLevel(int Supported, int Active, bool WantsReply, uint HistoryFingerprint)
 {
     /// <summary>The highest level that this release supports.</summary>
@@ -21,8 +21,8 @@ internal readonly record struct FormatLevel(int Supported, int Active, bool Want
     /// <summary>Returns a 31-bit fingerprint of a membership history.</summary>
     public static uint FingerprintOf(MembershipHistory history) => (uint)(history.Digest >> 33);
 
-    public MembershipDigest ToMessage() =>
-        new("", (uint)Supported | ((ulong)Active << 16) | (WantsReply ? 1UL << 32 : 0) | ((ulong)HistoryFingerprint << 33));
+    public MembershipDigest ToMessage() => new(ClusterId: "",
+        (uint)Supported | ((ulong)Active << 16) | (WantsReply ? 1UL << 32 : 0) | ((ulong)HistoryFingerprint << 33));
 
     /// <summary>Attempts to decode an announcement; returns false for an ordinary membership digest.</summary>
     public static bool TryRead(MembershipDigest message, out FormatLevel announcement)

@@ -56,7 +56,8 @@ public sealed record Founding
         if (!NodeId.TryParse(name, out _))
             return DynamoError.Invalid("The cluster's name must have 1 to 64 letters, digits, '-', '_' or '.'.");
         if (!PartitionId.IsValidCount(partitions))
-            return DynamoError.Invalid($"The number of partitions is {partitions}; it must be a power of two, 8 to 65536.");
+            return DynamoError.Invalid(
+                $"The number of partitions is {partitions}; it must be a power of two, 8 to 65536.");
         if (targetNVal is < 1 or > BucketProperties.MaxNVal)
             return DynamoError.Invalid($"target_n_val is {targetNVal}; it must be 1 to {BucketProperties.MaxNVal}.");
         if (sorted.Length == 0) return DynamoError.Invalid("A cluster needs at least one initial member.");

@@ -73,7 +73,8 @@ public sealed class Gossip
     internal DynamoError? QueueChange(string bucket, BucketProperties? properties, RingState rings)
     {
         var error = rings.NotServingError ?? PropertyChange.Reject(bucket, properties, rings, Buckets);
-        if (error is null) Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
+        if (error is null)
+            Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
         return error;
     }
 
@@ -128,7 +129,9 @@ public sealed class Gossip
         if (_failedParts.Count > 0) Persist([], effects);
         if (_peers.IsEmpty) return;
         var peer = _peers[_random.Below(_peers.Length)];
-        effects.Send(peer, ComparesParts ? new PropertyDigests(_founding.ClusterId, [_parts.Digest], WantsReply: true) : new GossipDigest(_founding.ClusterId, Digest));
+        effects.Send(peer, ComparesParts
+            ? new PropertyDigests(_founding.ClusterId, [_parts.Digest], WantsReply: true)
+            : new GossipDigest(_founding.ClusterId, Digest));
     }
 
     private GossipState State(bool wantsReply) => new(_founding.ClusterId, Properties, wantsReply);
@@ -162,7 +165,8 @@ public sealed class Gossip
     // A change carries all properties, so the overrides are the earlier ones plus those whose value it changes.
     private PropertyOverrides OverridesOf(string bucket, BucketProperties? properties)
     {
-        if (!TypedBucket.IsTyped(bucket) || TypedBucket.IsType(bucket) || properties is null) return PropertyOverrides.All;
+        if (!TypedBucket.IsTyped(bucket) || TypedBucket.IsType(bucket) || properties is null)
+            return PropertyOverrides.All;
         var type = Properties.GetValueOrDefault(TypedBucket.OfType(TypedBucket.TypeOf(bucket)))?.Properties
             ?? BucketProperties.Standard;
         var before = Properties.GetValueOrDefault(bucket);
@@ -185,14 +189,14 @@ public sealed class Gossip
 
     // About 20 KB, small enough not to delay other messages.
     private const int EntriesPerMessage = 500;
-    private (PropertyTable Of, ulong Value) _digest;
+    private (PropertyTable Table, ulong Value) _digest;
 
     /// <summary>A 64-bit hash of the state, equal on nodes that have the same entries.</summary>
     public ulong Digest
     {
         get
         {
-            if (ReferenceEquals(_digest.Of, Buckets)) return _digest.Value;
+            if (ReferenceEquals(_digest.Table, Buckets)) return _digest.Value;
             var digest = StableHash.Of(_founding.ClusterId);
             foreach (var (bucket, entry) in Properties)
                 digest = (digest * 31) ^ StableHash.Of(bucket) ^ (entry.Lamport * 0x9E3779B97F4A7C15)
@@ -310,8 +314,8 @@ public sealed class Gossip
     // that it has none either. The first release ignores the query, so a deliberately wrong digest is sent with it:
     // every release responds to that, which distinguishes an old peer from one that is down.
     //
-    //   all other initial members are new too, or unresponsive               space, timestamp 1
-    //   a peer gossips but ignores the query, or the store has records       literal, timestamp 2, which wins
+    //   all other initial members are new too, or unresponsive               '+' is a space, timestamp 1
+    //   a peer gossips but ignores the query, or the store has records       '+' is literal, timestamp 2, which wins
     //   an administrator sets it                                             a later timestamp
 
     private const ulong NewClusterStamp = 1, ExistingClusterStamp = 2;

@@ -118,7 +118,8 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
                 ValidateWeight(member.Node, member.Weight) ?? ChangeOrigin.ValidateText("zone", member.Zone),
             Weigh weigh => ValidateWeight(weigh.Node, weigh.Weight),
             Link link when link.With.Check() is { Length: > 0 } error => DynamoError.Invalid(error),
-            Unlink unlink when ClusterLink.CheckName(unlink.Name) is { Length: > 0 } error => DynamoError.Invalid(error),
+            Unlink unlink when ClusterLink.CheckName(unlink.Name) is { Length: > 0 } error =>
+                DynamoError.Invalid(error),
             _ => null,
         };
     }

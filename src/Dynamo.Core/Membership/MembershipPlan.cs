@@ -72,18 +72,18 @@ public sealed class MembershipPlan
             ? new PlacedRing(before.Ring, before.Violations)
             : roster.NextDefinition().Place(before.Ring);
         var transition = new RingTransition(before.Ring, ring, founding.TargetNVal);
-        var nodes = PlanTable.Nodes(before.Ring, ring, changes);
-        var replicas = PlanTable.ReplicaMoves(transition, changes, sizeOf);
+        var nodes = PlanDetails.Nodes(before.Ring, ring, changes);
+        var replicas = PlanDetails.ReplicaMoves(transition, changes, sizeOf);
         return new MembershipPlan(history.Digest, before, transition)
         {
             Changes = changes,
             Ignored = ignored,
             Nodes = nodes,
-            OwnerMoves = PlanTable.OwnerMoves(before.Ring, ring),
+            OwnerMoves = PlanDetails.OwnerMoves(before.Ring, ring),
             ReplicaMoves = replicas,
             ToMove = ReplicaMove.SizeOf(replicas),
             Violations = violations,
-            Warnings = PlanTable.Warnings(transition, nodes, replicas, changes, ignored, isReachable),
+            Warnings = PlanDetails.Warnings(transition, nodes, replicas, changes, ignored, isReachable),
         };
     }
 
@@ -102,7 +102,8 @@ public sealed class MembershipPlan
     }
 
     /// <summary>Like <see cref="TryCommit"/>, but returns a typed error.</summary>
-    internal DynamoError? CreateCommit(MembershipHistory history, ulong lamport, NodeId author, out MembershipCommit commit)
+    internal DynamoError? CreateCommit(
+        MembershipHistory history, ulong lamport, NodeId author, out MembershipCommit commit)
     {
         commit = null!;
         if (BasedOn != history.Digest)
@@ -112,14 +113,15 @@ public sealed class MembershipPlan
             return DynamoError.Precondition(
                 Ignored.IsEmpty ? "Nothing is staged." : "None of the staged changes would have an effect any more.");
         if (lamport <= history.Lamport)
-            return DynamoError.Invalid($"The Lamport time {lamport} is not above {history.Lamport}, the highest in the history.");
+            return DynamoError.Invalid(
+                $"The Lamport time {lamport} is not above {history.Lamport}, the highest in the history.");
         // Leave out the ignored changes: after a merge they could take effect although the plan did not show them.
         return MembershipCommit.Create(lamport, author, BasedOn, Changes, out commit);
     }
 }
 
 /// <summary>Builds the tables and warnings of a <see cref="MembershipPlan"/> from the old and new rings.</summary>
-internal static class PlanTable
+internal static class PlanDetails
 {
     public static ImmutableArray<PlannedNode> Nodes(Ring before, Ring after, ImmutableArray<MembershipChange> changes)
     {
@@ -189,7 +191,8 @@ internal static class PlanTable
 
     public static ImmutableArray<string> Warnings(
         RingTransition transition, ImmutableArray<PlannedNode> nodes, ImmutableArray<ReplicaMove> replicas,
-        ImmutableArray<MembershipChange> changes, ImmutableArray<IgnoredChange> ignored, Func<NodeId, bool>? isReachable)
+        ImmutableArray<MembershipChange> changes, ImmutableArray<IgnoredChange> ignored,
+        Func<NodeId, bool>? isReachable)
     {
         var warnings = ImmutableArray.CreateBuilder<string>();
         var members = transition.To.Members;

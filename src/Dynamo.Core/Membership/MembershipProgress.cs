@@ -5,14 +5,14 @@ namespace Dynamo.Core;
 /// <summary>Queries over a history and the members' statuses, which decide when a ring change may advance.</summary>
 internal sealed class MembershipProgress
 {
-    private readonly ImmutableSortedDictionary<NodeId, Standing> _standings;
+    private readonly ImmutableSortedDictionary<NodeId, Standing> _statuses;
     private readonly MembershipFold _fold;
     private readonly ImmutableArray<RingVersion> _versions;
     private readonly ImmutableArray<MembershipStep> _steps;
 
-    public MembershipProgress(MembershipHistory history, ImmutableSortedDictionary<NodeId, Standing> standings)
+    public MembershipProgress(MembershipHistory history, ImmutableSortedDictionary<NodeId, Standing> statuses)
     {
-        _standings = standings;
+        _statuses = statuses;
         _fold = history.Fold();
         _versions = _fold.Versions;
         _steps = [.. _fold.Steps.Where(static step => step.IsEffective)];
@@ -27,8 +27,8 @@ internal sealed class MembershipProgress
     /// <remarks>Later ones count too, or a dead node would block the changes before its own removal.</remarks>
     public ImmutableArray<NodeId> DeclaredDeadFrom(int version) =>
     [
-        .. _steps[(version - 1)..].SelectMany(static step => step.Commit.Changes).Select(static change => change.DeadNode)
-            .Where(static node => !node.IsNone).Distinct().Order(),
+        .. _steps[(version - 1)..].SelectMany(static step => step.Commit.Changes)
+            .Select(static change => change.DeadNode).Where(static node => !node.IsNone).Distinct().Order(),
     ];
 
     /// <summary>Returns the members of a version and of its predecessor, except those declared dead.</summary>
@@ -41,7 +41,7 @@ internal sealed class MembershipProgress
 
     /// <summary>Returns whether all of a node's writes go to this version or a later one.</summary>
     public bool HasAcked(NodeId node, int version) =>
-        _standings.TryGetValue(node, out var standing) && IndexOf(standing.Acked) >= version;
+        _statuses.TryGetValue(node, out var status) && IndexOf(status.Acked) >= version;
 
     /// <summary>Returns the next version in which a node is a member, which must exist.</summary>
     public int NextVersionWith(NodeId node, int version)
@@ -53,13 +53,13 @@ internal sealed class MembershipProgress
 
     /// <summary>Returns whether a node has received its new partitions for a version, or has moved past it.</summary>
     public bool HasConfirmed(NodeId node, int version, NValSet nVals) =>
-        _standings.TryGetValue(node, out var standing)
-        && (IndexOf(standing.Switched) >= version
-            || (IndexOf(standing.Confirmed) >= version && standing.NVals.Covers(nVals)));
+        _statuses.TryGetValue(node, out var status)
+        && (IndexOf(status.Switched) >= version
+            || (IndexOf(status.Confirmed) >= version && status.NVals.Covers(nVals)));
 
     /// <summary>Returns whether a node has stopped writing to all rings before this version.</summary>
     public bool HasSettled(NodeId node, int version) =>
-        _standings.TryGetValue(node, out var standing) && IndexOf(standing.Settled) >= version;
+        _statuses.TryGetValue(node, out var status) && IndexOf(status.Settled) >= version;
 
     /// <summary>Returns the version that last removed a node, or 0 if it is a member or never was one.</summary>
     public int LeftAt(NodeId node, int version)
@@ -72,7 +72,7 @@ internal sealed class MembershipProgress
 
     /// <summary>Returns whether a node that left at a version has handed over all its data.</summary>
     public bool HasDeparted(NodeId node, int leftAt) =>
-        _standings.TryGetValue(node, out var standing) && IndexOf(standing.Departed) >= leftAt;
+        _statuses.TryGetValue(node, out var status) && IndexOf(status.Departed) >= leftAt;
 
     /// <summary>Returns the nodes that have left gracefully up to a version and still hold data.</summary>
     public ImmutableArray<NodeId> LeavingAt(int version)
@@ -88,7 +88,7 @@ internal sealed class MembershipProgress
 
     /// <summary>Returns whether a node reads from this version or a later one.</summary>
     public bool HasSwitched(NodeId node, int version) =>
-        _standings.TryGetValue(node, out var standing) && IndexOf(standing.Switched) >= version;
+        _statuses.TryGetValue(node, out var status) && IndexOf(status.Switched) >= version;
 
     /// <summary>Returns the nodes that gain a replica in a version, except those declared dead.</summary>
     public IEnumerable<NodeId> ReceivingNodes(int version, NValSet nVals)
@@ -104,44 +104,4 @@ internal sealed class MembershipProgress
 
         return receivers;
     }
-}
-
-/// <summary>A member's status: its progress through ring changes, written only by that node and gossiped.</summary>
-/// <remarks>
-/// Each phase holds a ring's <see cref="RingVersion.Digest"/>, or 0 for the initial ring. A node announces a status
-/// only once it is durable, so that a restart cannot undo it, and once all requests started before it have ended.
-/// </remarks>
-/// <param name="Node">The node.</param>
-/// <param name="Stamp">A sequence number that increases with each change; the higher one wins.</param>
-/// <param name="Acked">The latest ring that the node writes to.</param>
-/// <param name="Confirmed">The latest ring for which it has received all its new partitions, or 0.</param>
-/// <param name="Switched">The latest ring that it reads from.</param>
-/// <param name="Settled">The latest ring that it writes to exclusively.</param>
-/// <param name="Departed">The ring in which it left, once it has handed over all its data; 0 until then.</param>
-/// <param name="NVals">
-/// The n_vals that it knew of, whose replicas must move before the new ring is read. An n_val introduced later needs
-/// no transfer, because its keys are written to both rings from the start.
-/// </param>
-public sealed record Standing(
-    NodeId Node, ulong Stamp, ulong Acked, ulong Confirmed, ulong Switched, ulong Settled, ulong Departed,
-    NValSet NVals)
-{
-    /// <summary>Appends the binary form.</summary>
-    public void Write(WireWriter to)
-    {
-        to.Text(Node.Name);
-        to.Number(Stamp);
-        to.Fixed64(Acked);
-        to.Fixed64(Confirmed);
-        to.Fixed64(Switched);
-        to.Fixed64(Settled);
-        to.Fixed64(Departed);
-        NVals.Write(to);
-    }
-
-    /// <summary>Reads the form written by <see cref="Write"/>.</summary>
-    public static Standing Read(ref WireReader from) =>
-        new(
-            from.Node(), from.Number(), from.Fixed64(), from.Fixed64(), from.Fixed64(), from.Fixed64(), from.Fixed64(),
-            NValSet.Read(ref from));
 }

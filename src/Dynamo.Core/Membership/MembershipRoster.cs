@@ -43,7 +43,9 @@ internal sealed class MembershipRoster
                 if (_members.ContainsKey(member.Node))
                     return new(ErrorCode.AlreadyExists, $"{member.Node} is already a member.");
                 if (_members.Count >= _founding.PartitionCount)
-                    return new(ErrorCode.LimitExceeded, $"{member.Node} cannot join: {_founding.PartitionCount} partitions are too few for another member.");
+                    return new(ErrorCode.LimitExceeded,
+                        $"{member.Node} cannot join: {_founding.PartitionCount} partitions are too few "
+                        + "for another member.");
                 _members = _members.Add(member.Node, member);
                 _leavers.Remove(member.Node);
                 _sharesChanged = true;
@@ -66,10 +68,12 @@ internal sealed class MembershipRoster
                 return null;
             case MembershipChange.Link { With: var with }:
                 if (with.ClusterId == _founding.ClusterId)
-                    return DynamoError.Precondition($"{with.Name} has the same bootstrap configuration as this cluster, so the two cannot "
+                    return DynamoError.Precondition(
+                        $"{with.Name} has the same bootstrap configuration as this cluster, so the two cannot "
                         + "be told apart: create one of them with a different name.");
                 if (Link is { } linked && linked.Id != with.Id)
-                    return new(ErrorCode.ClusterIsLinked, $"{with.Name} cannot be linked: this cluster is already linked with {linked.Name}, "
+                    return new(ErrorCode.ClusterIsLinked,
+                        $"{with.Name} cannot be linked: this cluster is already linked with {linked.Name}, "
                         + "and can have only one link.");
                 if (with.Equals(Link))
                     return new(ErrorCode.AlreadyExists, $"{with.Name} is already linked with this cluster.");

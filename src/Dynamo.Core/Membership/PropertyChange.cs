@@ -9,17 +9,14 @@ internal static class PropertyChange
     private const int RwLevel = 1;
 
     /// <summary>Returns why the properties (null for a reset) cannot be set, or null if they can.</summary>
-    public static DynamoError? Reject(string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
-        CheckTtl(properties, rings) ?? CheckReplicate(bucket, properties, rings, known)
-            ?? ClusterSettings.Reject(bucket, rings)
+    public static DynamoError? Reject(
+        string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
+        (properties?.Ttl is null ? null : Expiry.CheckSupported(rings))
+            ?? CheckReplicate(bucket, properties, rings, known) ?? ClusterSettings.Reject(bucket, rings)
             ?? CheckRw(properties, rings) ?? BucketTypes.Reject(bucket, properties, rings, known.Entries);
 
     /// <summary>Returns whether a rejection is permanent, so that a retry cannot succeed.</summary>
     public static bool IsFinal(string error) => error.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
-
-    private static DynamoError? CheckTtl(BucketProperties? properties, RingState rings) =>
-        properties?.Ttl is null ? null : rings.RequireLevel(
-            Expiry.Level, "A time to live cannot be set until every member runs a version that supports it");
 
     // The remote cluster may hold values that were deleted here while the bucket was not replicated.
     private static DynamoError? CheckReplicate(
@@ -32,7 +29,8 @@ internal static class PropertyChange
             return null;
         var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.InheritedBy(bucket));
         return !after.Replicate ? null : new(ErrorCode.ClusterIsLinked,
-            $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. {RemoveLinkFirst}");
+            $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. "
+            + RemoveLinkFirst);
     }
 
     private static DynamoError? CheckRw(BucketProperties? properties, RingState rings) =>

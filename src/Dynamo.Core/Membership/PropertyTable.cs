@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 /// <remarks>Updates are incremental, because an application may have a bucket per tenant.</remarks>
 internal sealed class PropertyTable
 {
-    private readonly BucketProperties _defaults;
+    private readonly BucketProperties _untypedDefaults;
 
     // The number of buckets with each n_val.
     private readonly int[] _bucketsPerNVal;
@@ -14,11 +14,12 @@ internal sealed class PropertyTable
     private TreeChangeLog _treeChanges = new(new object(), [], 0);
 
     private PropertyTable(
-        ImmutableSortedDictionary<string, PropertyEntry> entries, ImmutableSortedDictionary<string, BucketType> types, int[] bucketsPerNVal)
+        ImmutableSortedDictionary<string, PropertyEntry> entries, ImmutableSortedDictionary<string, BucketType> types,
+        int[] bucketsPerNVal)
     {
         (Entries, Types, _bucketsPerNVal) = (entries, types, bucketsPerNVal);
         // Untyped buckets inherit from the default type, if that has been changed.
-        _defaults = entries.GetValueOrDefault(TypedBucket.OfType(TypedBucket.Default))?.Properties
+        _untypedDefaults = entries.GetValueOrDefault(TypedBucket.OfType(TypedBucket.Default))?.Properties
             ?? BucketProperties.Standard;
         NVals = NValSet.Of(BucketProperties.Standard.NVal);
         for (var n = 1; n < bucketsPerNVal.Length; n++)
@@ -76,7 +77,7 @@ internal sealed class PropertyTable
 
     /// <summary>Returns the properties that a bucket inherits from its type.</summary>
     public BucketProperties InheritedBy(string bucket) =>
-        !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _defaults
+        !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _untypedDefaults
         : Entries.GetValueOrDefault(TypedBucket.TypePart(bucket).ToString())?.Properties ?? BucketProperties.Standard;
 
     // The most recent buckets whose Merkle tree changed. Tables derived from the same original share a Lineage.
@@ -91,9 +92,9 @@ internal sealed class PropertyTable
         {
             var count = Total - earlier.Total;
             if (!ReferenceEquals(Lineage, earlier.Lineage) || count < 0 || count > Recent.Length) return null;
-            var moved = Recent[^(int)count..];
+            var changed = Recent[^(int)count..];
             // A change to a type affects all of its buckets.
-            return moved.Any(TypedBucket.IsType) ? null : moved;
+            return changed.Any(TypedBucket.IsType) ? null : changed;
         }
     }
 }
@@ -158,7 +159,8 @@ internal sealed class PropertyParts
     }
 
     private static ulong DigestOf(ulong name, PropertyEntry entry) =>
-        VersionsHash.Mix(name ^ VersionsHash.Mix(WireCodec.DigestOf(entry) ^ VersionsHash.Mix(entry.Lamport ^ StableHash.Of(entry.Author.Name))));
+        VersionsHash.Mix(name ^ VersionsHash.Mix(WireCodec.DigestOf(entry)
+            ^ VersionsHash.Mix(entry.Lamport ^ StableHash.Of(entry.Author.Name))));
 }
 
 /// <summary>The properties that a typed bucket overrides. It inherits the others, including later changes.</summary>
@@ -188,12 +190,20 @@ internal static class Inheritance
 {
     /// <summary>Returns the properties whose values differ.</summary>
     public static PropertyOverrides Differing(BucketProperties x, BucketProperties y) =>
-        (x.NVal != y.NVal ? PropertyOverrides.NVal : 0) | (x.R != y.R ? PropertyOverrides.R : 0) | (x.W != y.W ? PropertyOverrides.W : 0)
-        | (x.PR != y.PR ? PropertyOverrides.PR : 0) | (x.PW != y.PW ? PropertyOverrides.PW : 0) | (x.DW != y.DW ? PropertyOverrides.DW : 0)
-        | (x.NotFoundOk != y.NotFoundOk ? PropertyOverrides.NotFoundOk : 0) | (x.BasicQuorum != y.BasicQuorum ? PropertyOverrides.BasicQuorum : 0)
-        | (x.AllowMult != y.AllowMult ? PropertyOverrides.AllowMult : 0) | (x.LastWriteWins != y.LastWriteWins ? PropertyOverrides.LastWriteWins : 0)
-        | (x.Ttl != y.Ttl ? PropertyOverrides.Ttl : 0) | (x.RW != y.RW ? PropertyOverrides.RW : 0)
-        | (x.DataType != y.DataType ? PropertyOverrides.DataType : 0) | (x.Replicate != y.Replicate ? PropertyOverrides.Replicate : 0);
+        (x.NVal != y.NVal ? PropertyOverrides.NVal : 0)
+        | (x.R != y.R ? PropertyOverrides.R : 0)
+        | (x.W != y.W ? PropertyOverrides.W : 0)
+        | (x.PR != y.PR ? PropertyOverrides.PR : 0)
+        | (x.PW != y.PW ? PropertyOverrides.PW : 0)
+        | (x.DW != y.DW ? PropertyOverrides.DW : 0)
+        | (x.NotFoundOk != y.NotFoundOk ? PropertyOverrides.NotFoundOk : 0)
+        | (x.BasicQuorum != y.BasicQuorum ? PropertyOverrides.BasicQuorum : 0)
+        | (x.AllowMult != y.AllowMult ? PropertyOverrides.AllowMult : 0)
+        | (x.LastWriteWins != y.LastWriteWins ? PropertyOverrides.LastWriteWins : 0)
+        | (x.Ttl != y.Ttl ? PropertyOverrides.Ttl : 0)
+        | (x.RW != y.RW ? PropertyOverrides.RW : 0)
+        | (x.DataType != y.DataType ? PropertyOverrides.DataType : 0)
+        | (x.Replicate != y.Replicate ? PropertyOverrides.Replicate : 0);
 
     /// <summary>Returns the effective properties of a bucket, whose entry is null if it has none.</summary>
     public static BucketProperties Of(PropertyEntry? bucket, BucketProperties type)

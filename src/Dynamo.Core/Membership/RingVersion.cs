@@ -11,17 +11,17 @@ namespace Dynamo.Core;
 public sealed class RingVersion : IEquatable<RingVersion>
 {
     private readonly RingVersion? _before;
-    private readonly RingDefinition _recipe;
+    private readonly RingDefinition _definition;
 
     // A single reference, so a race is harmless: both threads compute the same ring.
     private PlacedRing? _placed;
 
-    internal RingVersion(ulong digest, RingVersion? before, RingDefinition recipe)
+    internal RingVersion(ulong digest, RingVersion? before, RingDefinition definition)
     {
         Number = before is null ? 0 : before.Number + 1;
         Digest = digest;
         _before = before;
-        _recipe = recipe;
+        _definition = definition;
     }
 
     /// <summary>The number of effective commits up to this version; 0 for the initial ring.</summary>
@@ -31,13 +31,13 @@ public sealed class RingVersion : IEquatable<RingVersion>
     public ulong Digest { get; }
 
     /// <summary>The members, sorted by name. Allocates a new array, but does not run placement.</summary>
-    public ImmutableArray<RingMember> Members => [.. _recipe.Members.Values];
+    public ImmutableArray<RingMember> Members => [.. _definition.Members.Values];
 
     /// <summary>Returns whether a node is a member, without running placement.</summary>
-    public bool HasMember(NodeId node) => _recipe.Members.ContainsKey(node);
+    public bool HasMember(NodeId node) => _definition.Members.ContainsKey(node);
 
     /// <summary>The linked remote cluster as of this version, or null.</summary>
-    public ClusterLink? Link => _recipe.Link;
+    public ClusterLink? Link => _definition.Link;
 
     /// <summary>The members and partition owners, computed on first access.</summary>
     public Ring Ring => Place().Ring;
@@ -70,7 +70,7 @@ public sealed class RingVersion : IEquatable<RingVersion>
         var missing = new Stack<RingVersion>();
         for (var at = this; at is { _placed: null }; at = at._before) missing.Push(at);
         while (missing.TryPop(out var version))
-            version._placed ??= version._recipe.Place(version._before?._placed!.Ring);
+            version._placed ??= version._definition.Place(version._before?._placed!.Ring);
         return _placed!;
     }
 }
@@ -90,102 +90,4 @@ public sealed record MembershipStep(
 {
     /// <summary>Whether any of its changes had an effect.</summary>
     public bool IsEffective => Ignored.Length < Commit.Changes.Length;
-}
-
-/// <summary>A snapshot of one ring version's partition owners, which saves computing all earlier rings.</summary>
-/// <remarks>
-/// A node stores its settled ring next to the history and sends it to peers that may lack it, so a restart or a late
-/// join computes only the pending rings.
-/// <para>
-/// The snapshot is trusted without being recomputed: it is derived from the history that its digest identifies, and a
-/// malicious peer could equally forge commits. A checksum detects corruption. It never goes stale, because
-/// <see cref="Membership"/> rejects any history that changes a settled ring.
-/// </para>
-/// </remarks>
-public sealed class RingOwners
-{
-    private const byte Version = 1;
-    private const int MaxMessageBytes = 1024;
-    private readonly ImmutableArray<ushort> _owners;
-    private readonly ImmutableArray<PlacementViolation> _violations;
-
-    private RingOwners(ulong digest, ImmutableArray<ushort> owners, ImmutableArray<PlacementViolation> violations)
-    {
-        Digest = digest;
-        _owners = owners;
-        _violations = violations;
-    }
-
-    /// <summary>The version's <see cref="RingVersion.Digest"/>; the members are looked up in the history.</summary>
-    public ulong Digest { get; }
-
-    /// <summary>Returns the snapshot of a version, running placement if necessary.</summary>
-    public static RingOwners Of(RingVersion version) =>
-        new(version.Digest, version.Ring.OwnerIndexes, version.Violations);
-
-    /// <summary>Installs the ring in its version; returns false if the history has no matching version.</summary>
-    /// <param name="history">The history. A version whose owners are already computed keeps them.</param>
-    public bool AdoptInto(MembershipHistory history)
-    {
-        if (history.Founding.PartitionCount != _owners.Length || history.Fold().Find(Digest) is not { } version)
-            return false;
-        if (version.IsPlaced) return true;
-        var members = version.Members;
-        foreach (var owner in _owners)
-            if (owner >= members.Length) return false;
-        version.Adopt(new PlacedRing(new Ring(members, [.. _owners.Select(owner => members[owner].Node)]), _violations));
-        return true;
-    }
-
-    /// <summary>Appends the binary form: version 1, digest, owners (member indexes), violations, checksum.</summary>
-    public void Write(WireWriter to)
-    {
-        var start = to.Length;
-        to.Byte(Version);
-        to.Fixed64(Digest);
-        to.Count(_owners.Length);
-        foreach (var owner in _owners) to.Count(owner);
-        to.Count(_violations.Length);
-        foreach (var violation in _violations)
-        {
-            to.Byte((byte)violation.Demand);
-            to.Text(violation.Node.Name);
-            to.Signed(violation.Wanted);
-            to.Signed(violation.Got);
-            to.Count(violation.Partitions);
-            to.Text(violation.Sentence);
-        }
-
-        to.Fixed64(StableHash.Of(to.Written[start..]));
-    }
-
-    /// <summary>Reads the form written by <see cref="Write"/>; returns null if it is invalid or corrupt.</summary>
-    public static RingOwners? Read(ref WireReader from)
-    {
-        var rest = from;
-        var start = from.Position;
-        if (from.Byte() != Version) from.Fail("The ring snapshot has an unsupported format version.");
-        var digest = from.Fixed64();
-        var count = from.Count(PartitionId.MaxCount);
-        if (!from.HasRoomFor(count, 1)) return null;
-        if (!PartitionId.IsValidCount(count)) from.Fail("The ring snapshot has an invalid number of partitions.");
-        var owners = ImmutableArray.CreateBuilder<ushort>(count);
-        for (var i = 0; i < count && !from.Failed; i++) owners.Add((ushort)from.Count(ushort.MaxValue));
-        var violations = ImmutableArray.CreateBuilder<PlacementViolation>();
-        for (var left = from.Count(WireCodec.MaxListed); left > 0 && !from.Failed; left--)
-        {
-            var demand = (PlacementDemand)from.Byte();
-            if (!Enum.IsDefined(demand)) from.Fail("The ring snapshot has an unknown placement goal.");
-            violations.Add(new PlacementViolation(
-                demand, from.Node(), (int)from.Signed(), (int)from.Signed(), from.Count(PartitionId.MaxCount),
-                from.Text(MaxMessageBytes)));
-        }
-
-        var length = from.Position - start;
-        if (from.Failed) return null;
-        if (from.Fixed64() == StableHash.Of(rest.Raw(length)) && !from.Failed)
-            return new RingOwners(digest, owners.MoveToImmutable(), violations.ToImmutable());
-        from.Fail("The ring snapshot is corrupt.");
-        return null;
-    }
 }

@@ -80,9 +80,10 @@ public sealed class StagedChanges
             MembershipChange.Replace { HandsOver: false, Old: var old } when isReachable => DynamoError.Precondition(
                 $"{old} is reachable, but cannot hand over its data until every node runs this version: "
                 + $"upgrade them first, or force the replacement and lose the data stored only on {old}."),
-            MembershipChange.Link { With: var with } when ClusterLink.WasLinked(history, with) => DynamoError.Precondition(
-                $"The cluster was linked with {with.Name} before. Keys deleted on one side since then will reappear, "
-                + "unless one cluster has been emptied. Force the link if one has, or if you accept that."),
+            MembershipChange.Link { With: var with } when ClusterLink.WasLinked(history, with) =>
+                DynamoError.Precondition($"The cluster was linked with {with.Name} before. "
+                    + "Keys deleted on one side since then will reappear, unless one cluster has been emptied. "
+                    + "Force the link if one has, or if you accept that."),
             _ => null,
         };
 }

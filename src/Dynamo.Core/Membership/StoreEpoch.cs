@@ -12,56 +12,70 @@ namespace Dynamo.Core;
 internal sealed class StoreEpoch
 {
     private readonly NodeId _self;
-
-    // Null while the store is empty and has no epoch.
-    private ulong? _startCommit;
+    private readonly RetriedWrite _write;
+    private Phase _phase;
 
     /// <summary>Loads the epoch. A store with rows but no recorded epoch belongs to the initial one.</summary>
-    public StoreEpoch(NodeId self, INodeStore store)
+    public StoreEpoch(NodeId self, INodeStore store, MembershipWrites writes)
     {
-        _self = self;
+        (_self, _write) = (self, new RetriedWrite(writes));
         var reader = new WireReader(store.Cell(Membership.StayCell) is { } cell ? cell.Span : default);
         var startCommit = reader.Fixed64();
-        if (!reader.Failed) _startCommit = startCommit;
-        else if (store.Partitions().Count > 0 || store.HintOwners().Count > 0) _startCommit = 0;
+        if (!reader.Failed) (_phase, StartCommit) = (Phase.Started, startCommit);
+        else if (store.Partitions().Count > 0 || store.HintOwners().Count > 0) _phase = Phase.Started;
     }
 
-    /// <summary>The hash of the commit that started the epoch, or 0 for an initial member.</summary>
-    public ulong StartCommit => _startCommit ?? 0;
+    private enum Phase { NotStarted, Started, Wiping }
+
+    /// <summary>The hash of the commit that started the epoch; 0 for an initial member or a new store.</summary>
+    public ulong StartCommit { get; private set; }
 
     /// <summary>Whether the store has never held data.</summary>
-    public bool IsNew => _startCommit is null;
+    public bool IsNew => _phase == Phase.NotStarted;
 
     /// <summary>Returns whether, as of the settled ring version, the node has left and is rejoining.</summary>
     public bool HasEnded(MembershipFold fold, int settled)
     {
-        if (_startCommit is not { } startCommit) return false;
+        if (IsNew) return false;
         var events = fold.JoinsAndDeparturesOf(_self).ToList();
         // The starting commit may not have arrived yet, or may have been lost with the node that made it.
-        if (startCommit != 0 && !events.Exists(entry => entry.Commit == startCommit))
+        if (StartCommit != 0 && !events.Exists(entry => entry.Commit == StartCommit))
             return CurrentEpoch(fold, settled) != 0;
-        var (inEpoch, isOver, rejoins) = (startCommit == 0, false, false);
+        var (inEpoch, hasLeft, rejoins) = (StartCommit == 0, false, false);
         foreach (var (version, isJoin, commit) in events)
         {
-            inEpoch |= isJoin && commit == startCommit;
+            inEpoch |= isJoin && commit == StartCommit;
             // The node keeps handing over until it has settled on a ring without itself.
-            if (inEpoch && !isJoin && version <= settled) isOver = true;
-            rejoins |= isOver && isJoin;
+            if (inEpoch && !isJoin && version <= settled) hasLeft = true;
+            rejoins |= hasLeft && isJoin;
         }
 
-        return isOver && rejoins;
+        return hasLeft && rejoins;
     }
 
-    /// <summary>Returns the change that records the store's first epoch, or null if it already has one.</summary>
-    public StoreChange? Begin(MembershipFold fold, int settled)
+    /// <summary>Records the store's first epoch, unless it already has one.</summary>
+    public void Begin(MembershipFold fold, int settled, Effects effects)
     {
-        if (_startCommit is not null) return null;
-        _startCommit = CurrentEpoch(fold, settled);
-        return Change(_startCommit.Value);
+        if (!IsNew) return;
+        (_phase, StartCommit) = (Phase.Started, CurrentEpoch(fold, settled));
+        _write.Start(Change(StartCommit), effects);
     }
 
-    /// <summary>Returns the change that records the new epoch in a wiped store.</summary>
-    public StoreChange Next(MembershipFold fold, int settled) => Change(CurrentEpoch(fold, settled));
+    /// <summary>Returns the change that records the new epoch in the wiped store; null after the first call.</summary>
+    public StoreChange? BeginWipe(MembershipFold fold, int settled)
+    {
+        if (_phase == Phase.Wiping) return null;
+        _phase = Phase.Wiping;
+        return Change(CurrentEpoch(fold, settled));
+    }
+
+    public void OnWritten(WriteId id, WriteResult result) => _write.OnWritten(id, result);
+
+    /// <summary>Repeats a failed write.</summary>
+    public void OnGossipRound(Effects effects)
+    {
+        if (_write.IsDue) _write.Start(Change(StartCommit), effects);
+    }
 
     // The node's epoch as of the settled ring, or else its next one.
     private ulong CurrentEpoch(MembershipFold fold, int settled)
@@ -76,8 +90,7 @@ internal sealed class StoreEpoch
         return current ?? 0;
     }
 
-    /// <summary>Returns the change that records an epoch.</summary>
-    public static StoreChange Change(ulong commit)
+    private static StoreChange.PutCell Change(ulong commit)
     {
         var writer = new WireWriter();
         writer.Fixed64(commit);

@@ -79,9 +79,9 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
         if (bucket is not [>= DataBucket.MarkByte, ..])
             return TryCreate(Encoding.UTF8.GetString(bucket), name, out key, out _);
         key = null!;
-        // A name that ends with the marker denotes a bucket type, which has no keys.
-        if (bucket[^1] == TypedBucket.MarkByte || InternedName.OfBucket(bucket) is not { } known || !IsValidName(bucket, name))
-            return false;
+        // A bucket that ends with TypedBucket's marker byte denotes a bucket type, which has no keys.
+        if (bucket[^1] == TypedBucket.MarkByte || InternedName.OfBucket(bucket) is not { } known
+            || !IsValidName(bucket, name)) return false;
         if (bucket[0] != DataBucket.MarkByte) return CreateInValidBucket(known.Utf8, known.Text, name, out key) is null;
         key = OfRow(known, name);
         return name.Length <= MaxNameBytes;
@@ -116,7 +116,8 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
         key = null!;
         if (name.Length == 0) return DynamoError.Invalid("The key is empty; a key has 1 to 4096 bytes.");
         if (name.Length > MaxNameBytes)
-            return new(ErrorCode.LimitExceeded, $"The key has {name.Length} bytes; at most {MaxNameBytes} are allowed.");
+            return new(ErrorCode.LimitExceeded,
+                $"The key has {name.Length} bytes; at most {MaxNameBytes} are allowed.");
         key = Recent.Find(utf8, name, out var hash) ?? Recent.Add(new Key(bucket, utf8, name.ToArray()), hash);
         return null;
     }
@@ -208,7 +209,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     // Keys of data types (CRDTs). A CRDT is stored as many rows, one per set element or map field. The rows share the
     // position of the plain key with the same name, and are adjacent in key order:
     //
-    //   length of the key (2 bytes)   key   DataPath         5 alice | 2 0 | 64 4 milk
+    //   length of the key (2 bytes)   key   encoded DataPath
     //
     // A request addresses the whole CRDT, or a part of it, by the path prefix that its rows share.
 
@@ -302,7 +303,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
             : new Key(bucket.Text, bucket.Utf8, name.ToArray());
     }
 
-    // carts/alice: map/set tags/new
+    // Formats a CRDT key with its path, such as "carts/alice: map/set tags/new".
     private string Describe() => $"{ToPlain()}{(DataPath.TryRead(Path, out var path) ? $": {path}" : "")}";
 
     private Key ToData()

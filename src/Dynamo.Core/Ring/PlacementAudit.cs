@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>Scores a placement against the goals in <see cref="PlacementDemand"/>.</summary>
+/// <remarks>A window is N consecutive partitions, where N is the replication factor.</remarks>
 internal static class PlacementAudit
 {
     /// <summary>The cost of a placement, compared field by field; lower is better.</summary>
@@ -25,20 +26,21 @@ internal static class PlacementAudit
     public static Score Measure(PlacementProblem problem, PlacementShares shares, int[] owners)
     {
         var board = new PlacementBoard(problem, owners);
-        int clashes = 0, missingZones = 0, shareError = 0;
+        int conflicts = 0, missingZones = 0, shareError = 0;
         var wanted = Math.Min(problem.N, problem.ZoneCount);
         for (var p = 0; p < problem.Q; p++)
         {
-            clashes += board.NodeConflicts(p, owners[p]);
-            if (wanted > 1 && problem.ConflictDistance > 0) missingZones += wanted - ZonesInWindow(problem, owners, p, wanted);
+            conflicts += board.NodeConflicts(p, owners[p]);
+            if (wanted > 1 && problem.ConflictDistance > 0)
+                missingZones += wanted - ZonesInWindow(problem, owners, p, wanted);
         }
 
         for (var i = 0; i < problem.Nodes.Length; i++)
             shareError += Math.Max(0, Math.Max(shares.Floor[i] - board.Count(i), board.Count(i) - shares.Ceiling[i]));
         int moved = Moved(problem, owners), excess = Math.Max(0, moved - MaxMoves(MinMoves(problem, owners)));
         return problem.EnforcesZones
-            ? new Score(clashes, missingZones, shareError, excess, 0, moved)
-            : new Score(clashes, 0, shareError, excess, missingZones, moved);
+            ? new Score(conflicts, missingZones, shareError, excess, 0, moved)
+            : new Score(conflicts, 0, shareError, excess, missingZones, moved);
     }
 
     /// <summary>Counts the partitions whose owner changes; 0 for a new cluster.</summary>
@@ -60,7 +62,7 @@ internal static class PlacementAudit
     }
 
     /// <summary>Returns the allowed number of moves: the minimum plus 5%, or plus 2 if that is more.</summary>
-    public static int MaxMoves(int growth) => growth + Math.Max(2, growth / 20);
+    public static int MaxMoves(int minMoves) => minMoves + Math.Max(2, minMoves / 20);
 
     /// <summary>Returns a lower bound of <see cref="Score.Spread"/>: a partition is in only N windows.</summary>
     public static int MinSpread(PlacementProblem problem, int[] owners)
@@ -90,9 +92,9 @@ internal static class PlacementAudit
     public static ImmutableArray<PlacementViolation> Violations(PlacementProblem problem, int[] owners)
     {
         var found = ImmutableArray.CreateBuilder<PlacementViolation>();
-        AddNodes(problem, owners, found);
-        AddZones(problem, owners, found);
-        AddShares(problem, owners, found);
+        AddNodeViolations(problem, owners, found);
+        AddZoneViolations(problem, owners, found);
+        AddShareViolations(problem, owners, found);
         int moved = Moved(problem, owners), growth = MinMoves(problem, owners), maxMoves = MaxMoves(growth);
         if (moved > maxMoves)
             found.Add(new(PlacementDemand.Movement, default, maxMoves, moved, moved,
@@ -100,7 +102,7 @@ internal static class PlacementAudit
         return found.ToImmutable();
     }
 
-    private static void AddNodes(
+    private static void AddNodeViolations(
         PlacementProblem problem, int[] owners, ImmutableArray<PlacementViolation>.Builder found)
     {
         int n = problem.N, nodes = problem.Nodes.Length;
@@ -128,7 +130,7 @@ internal static class PlacementAudit
 
     private static string Nodes(int count) => count == 1 ? "1 node" : $"{count} nodes";
 
-    private static void AddZones(
+    private static void AddZoneViolations(
         PlacementProblem problem, int[] owners, ImmutableArray<PlacementViolation>.Builder found)
     {
         int n = Math.Min(problem.N, problem.Nodes.Length), wanted = Math.Min(n, problem.ZoneCount);
@@ -150,21 +152,21 @@ internal static class PlacementAudit
     /// <summary>Counts the distinct zones in the preference list of a partition.</summary>
     private static int PreferenceZones(PlacementProblem problem, int[] owners, int first, int[] nodes)
     {
-        int have = 0, zones = 0;
-        for (var i = 0; i < problem.Q && have < nodes.Length; i++)
+        int nodeCount = 0, zones = 0;
+        for (var i = 0; i < problem.Q && nodeCount < nodes.Length; i++)
         {
             var node = owners[problem.Wrap(first + i)];
-            if (Array.IndexOf(nodes, node, 0, have) >= 0) continue;
+            if (Array.IndexOf(nodes, node, 0, nodeCount) >= 0) continue;
             var isNew = true;
-            for (var j = 0; j < have && isNew; j++) isNew = problem.ZoneOf[nodes[j]] != problem.ZoneOf[node];
+            for (var j = 0; j < nodeCount && isNew; j++) isNew = problem.ZoneOf[nodes[j]] != problem.ZoneOf[node];
             if (isNew) zones++;
-            nodes[have++] = node;
+            nodes[nodeCount++] = node;
         }
 
         return zones;
     }
 
-    private static void AddShares(
+    private static void AddShareViolations(
         PlacementProblem problem, int[] owners, ImmutableArray<PlacementViolation>.Builder found)
     {
         var counts = new int[problem.Nodes.Length];

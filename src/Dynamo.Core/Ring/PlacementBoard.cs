@@ -3,7 +3,7 @@ namespace Dynamo.Core;
 /// <summary>A mutable, possibly incomplete assignment of partitions, with checks for conflicts.</summary>
 /// <remarks>
 /// With N = 3, partition p has two neighbours on each side. Assigning p conflicts with a neighbour that has the same
-/// owner or, if zones are enforced, an owner in the same zone.
+/// owner or, if zones are enforced, an owner in the same zone. A window is N consecutive partitions.
 /// <code>
 ///    ... p-3 | p-2  p-1  [p]  p+1  p+2 | p+3 ...
 /// </code>
@@ -78,14 +78,14 @@ internal sealed class PlacementBoard
     /// <summary>Counts the neighbours of <paramref name="p"/> that the node owns.</summary>
     public int NodeConflicts(int p, int node)
     {
-        var clashes = 0;
+        var conflicts = 0;
         for (var d = 1; d <= _problem.ConflictDistance; d++)
         {
-            if (_owners[_problem.Wrap(p + d)] == node) clashes++;
-            if (_owners[_problem.Wrap(p - d)] == node) clashes++;
+            if (_owners[_problem.Wrap(p + d)] == node) conflicts++;
+            if (_owners[_problem.Wrap(p - d)] == node) conflicts++;
         }
 
-        return clashes;
+        return conflicts;
     }
 
     /// <summary>Counts the windows that would lose a zone if the node owned <paramref name="p"/>.</summary>

@@ -17,6 +17,7 @@ internal sealed class PlacementRepair
     // The budget of conflict checks for all searches together: about a second.
     private const long MaxConflictChecks = 24_000_000;
 
+    // Markers in the search tree: a partition at which a chain starts, and one that has not been reached.
     private const int Start = -1, Unseen = -2;
 
     private readonly PlacementProblem _problem;
@@ -30,15 +31,14 @@ internal sealed class PlacementRepair
         _problem = problem;
         _shares = shares;
         _board = new PlacementBoard(problem, owners);
-        _groupTargets = new int[problem.GroupCount];
-        for (var i = 0; i < shares.Target.Length; i++) _groupTargets[problem.GroupOf(i)] += shares.Target[i];
+        _groupTargets = problem.SumByGroup(shares.Target);
     }
 
     /// <summary>Repairs the previous placement. Partitions that no node fits stay vacant.</summary>
-    public static PlacementBoard Run(PlacementProblem problem, PlacementShares shares, bool spread)
+    public static PlacementBoard Run(PlacementProblem problem, PlacementShares shares, bool spreadsZones)
     {
         var repair = new PlacementRepair(problem, shares, problem.Previous);
-        repair._board.SpreadsZones = spread;
+        repair._board.SpreadsZones = spreadsZones;
         repair.VacateConflicts();
         repair.FillVacant();
         repair.Balance(BalanceMode.Target);
@@ -106,7 +106,7 @@ internal sealed class PlacementRepair
             if (!IsBelowShare(best, BalanceMode.Target)) receivers.Remove(best);
         }
 
-        // The largest deficit goes first. A large group takes runs of rows before single partitions.
+        // The largest deficit goes first. A large group first takes runs of every Nth partition (PlacementRuns).
         foreach (var node in receivers.OrderBy(Surplus))
         {
             if (IsDense(node)) Take(node, PlacementRuns.Length(_problem, _groupTargets[_problem.GroupOf(node)]));
@@ -134,6 +134,7 @@ internal sealed class PlacementRepair
         }
     }
 
+    // Whether the node's group owns more than a third of the most that a group may own.
     private bool IsDense(int node) => _groupTargets[_problem.GroupOf(node)] * 3L > _problem.Cap;
 
     /// <summary>Returns the owner one row (N partitions) earlier if its run may extend to p, or -1.</summary>
@@ -170,13 +171,7 @@ internal sealed class PlacementRepair
         }
     }
 
-    private List<int> Owned(int node)
-    {
-        var owned = new List<int>();
-        for (var p = 0; p < _problem.Q; p++)
-            if (_board[p] == node) owned.Add(p);
-        return owned;
-    }
+    private List<int> Owned(int node) => [.. Enumerable.Range(0, _problem.Q).Where(p => _board[p] == node)];
 
     /// <summary>Finds and applies the shortest chain of moves from a vacancy to a node below its share.</summary>
     /// <remarks>A 0-1 breadth-first search: moving a partition that has already moved costs nothing.</remarks>
@@ -186,9 +181,10 @@ internal sealed class PlacementRepair
             .Where(i => onlyReceiver >= 0 ? i == onlyReceiver : IsBelowShare(i, mode)).ToList();
         if (receivers.Count == 0 || _conflictChecks > MaxConflictChecks) return false;
         _conflictChecks += _problem.Q;
-        var from = new int[_problem.Q];
+        var parents = new int[_problem.Q];
         var done = new bool[_problem.Q];
-        Array.Fill(from, Unseen);
+        Array.Fill(parents, Unseen);
+        // Each node's partitions as a linked list: owned[node] is the first, and next[p] the one after p.
         var next = new int[_problem.Q];
         var owned = new int[_problem.Nodes.Length];
         Array.Fill(owned, -1);
@@ -222,7 +218,7 @@ internal sealed class PlacementRepair
             _conflictChecks += receivers.Count + movers.Count;
             foreach (var receiver in receivers)
                 if (_board[p] != receiver && _board.FindConflict(p, receiver) == PlacementBoard.Free
-                    && Apply(from, p, receiver))
+                    && Apply(parents, p, receiver))
                     return true;
             for (var m = movers.Count - 1; m >= 0; m--)
             {
@@ -245,8 +241,8 @@ internal sealed class PlacementRepair
 
         void Visit(int p, int parent)
         {
-            if (from[p] != Unseen) return;
-            from[p] = parent;
+            if (parents[p] != Unseen) return;
+            parents[p] = parent;
             (HasMoved(p) ? frontier : nextFrontier).Add(p);
         }
 
@@ -254,10 +250,10 @@ internal sealed class PlacementRepair
     }
 
     /// <summary>Applies a chain of moves, or rolls it back if its steps conflict with each other.</summary>
-    private bool Apply(int[] from, int end, int receiver)
+    private bool Apply(int[] parents, int end, int receiver)
     {
         var chain = new List<int>();
-        for (var p = end; p >= 0; p = from[p]) chain.Add(p);
+        for (var p = end; p >= 0; p = parents[p]) chain.Add(p);
         var owners = chain.ConvertAll(p => _board[p]);
         foreach (var p in chain) _board.Put(p, PlacementProblem.Vacant);
         for (var i = 0; i < chain.Count; i++)
@@ -274,102 +270,5 @@ internal sealed class PlacementRepair
         }
 
         return true;
-    }
-}
-
-/// <summary>Chooses the least disruptive placement strategy that meets the goals.</summary>
-/// <remarks>It tries a repair, which nearly always suffices, then simulated annealing, then a fresh start.</remarks>
-internal static class PlacementStrategy
-{
-    // More vacancies than this mean that the ring is too constrained for runs; filling by columns always works.
-    private const int MaxVacancies = 32;
-
-    public static int[] Assign(PlacementProblem problem, PlacementShares shares)
-    {
-        var best = Repair(problem, shares, true);
-        var score = PlacementAudit.Measure(problem, shares, best);
-        if (IsGood(problem, score, best)) return best;
-        if (!problem.EnforcesZones && problem.ZoneCount > 1)
-        {
-            Consider(Repair(problem, shares, false));
-            if (IsGood(problem, score, best)) return best;
-        }
-
-        // Start cool, which is enough to reduce movement, and raise the temperature while conflicts remain.
-        var start = best;
-        var steps = Math.Min(150_000, 20_000 + 1000 * problem.Q);
-        foreach (var temperature in new[] { 0.7, 2.0, 5 })
-        {
-            Consider(PlacementAnneal.Improve(problem, shares, start, steps, temperature));
-            if (IsGood(problem, score, best) || problem.Q > 64 && temperature > 1 && score.MeetsGoalsExceptMovement) break;
-        }
-
-        if (IsGood(problem, score, best) || IsCloseToCappedShares(problem, shares, score)) return best;
-        Consider(Fresh(problem, shares));
-        return best;
-
-        void Consider(int[] owners)
-        {
-            var other = PlacementAudit.Measure(problem, shares, owners);
-            if (other.CompareTo(score) >= 0) return;
-            score = other;
-            best = owners;
-        }
-    }
-
-    private static int[] Repair(PlacementProblem problem, PlacementShares shares, bool spread)
-    {
-        var board = PlacementRepair.Run(problem, shares, spread);
-        FillAtLowestCost(problem, shares, board);
-        return board.Owners;
-    }
-
-    private static bool IsGood(PlacementProblem problem, PlacementAudit.Score score, int[] owners)
-    {
-        if (!score.MeetsGoalsExceptMovement || score.Excess > 0) return false;
-        // On a small ring, even one avoidable move is worth a search.
-        if (problem.Q <= 64 && score.Moved > PlacementAudit.MinMoves(problem, owners)) return false;
-        return score.Spread <= 2 + PlacementAudit.MinSpread(problem, owners) * 5 / 4;
-    }
-
-    /// <summary>Returns whether capped shares are met closely enough not to justify a fresh placement.</summary>
-    private static bool IsCloseToCappedShares(
-        PlacementProblem problem, PlacementShares shares, PlacementAudit.Score score) =>
-        shares.AreCapped && score.Conflicts == 0 && score.ZonesLost == 0 && score.Shares <= Math.Max(2, problem.Q / 64);
-
-    /// <summary>Assigns each remaining vacancy to the node with the lowest cost.</summary>
-    private static void FillAtLowestCost(PlacementProblem problem, PlacementShares shares, PlacementBoard board)
-    {
-        for (var p = 0; p < problem.Q; p++)
-        {
-            if (board[p] >= 0) continue;
-            long minCost = long.MaxValue;
-            var best = 0;
-            for (var i = 0; i < problem.Nodes.Length; i++)
-            {
-                long cost = board.Count(i) < shares.Target[i] ? 0 : 1;
-                cost += 2L * board.ZoneLoss(p, i) + 64L * board.NodeConflicts(p, i);
-                if (cost >= minCost) continue;
-                minCost = cost;
-                best = i;
-            }
-
-            board.Put(p, best);
-        }
-    }
-
-    /// <summary>Computes a placement from scratch: in runs if a group is large, else in shuffled columns.</summary>
-    public static int[] Fresh(PlacementProblem problem, PlacementShares shares)
-    {
-        var columns = PlacementFill.Shuffle(problem, PlacementFill.Assign(problem, shares.Target), shares.Target);
-        if (!PlacementFill.HasDense(problem, shares.Target)) return columns;
-        var runs = PlacementRuns.Assign(problem, shares.Target);
-        if (runs.Count(node => node < 0) > MaxVacancies) return columns;
-        runs = PlacementRepair.Finish(problem, shares, runs).Owners;
-        if (Array.IndexOf(runs, PlacementProblem.Vacant) >= 0) return columns;
-        runs = PlacementFill.Shuffle(problem, runs, shares.Target);
-        var better = PlacementAudit.Measure(problem, shares, runs)
-            .CompareTo(PlacementAudit.Measure(problem, shares, columns));
-        return better <= 0 ? runs : columns;
     }
 }

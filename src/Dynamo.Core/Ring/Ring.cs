@@ -62,20 +62,7 @@ public sealed class Ring
     public NodeId OwnerOf(PartitionId partition) => _nodes[_owners[partition.Index]];
 
     /// <summary>Returns a node's index in <see cref="Nodes"/>, or -1 if it is not a member.</summary>
-    public int IndexOf(NodeId node)
-    {
-        int low = 0, high = _nodes.Length - 1;
-        while (low <= high)
-        {
-            var middle = (low + high) >>> 1;
-            var order = _nodes[middle].CompareTo(node);
-            if (order == 0) return middle;
-            if (order < 0) low = middle + 1;
-            else high = middle - 1;
-        }
-
-        return -1;
-    }
+    public int IndexOf(NodeId node) => Math.Max(-1, Nodes.BinarySearch(node));
 
     /// <summary>Fills in the preference list of a partition: distinct nodes in ring order, primaries first.</summary>
     /// <param name="partition">The key's partition.</param>
@@ -107,11 +94,7 @@ public sealed class Ring
     }
 
     /// <summary>Returns the number of partitions that a node owns.</summary>
-    public int Share(NodeId node)
-    {
-        var index = IndexOf(node);
-        return index < 0 ? 0 : _shares[index];
-    }
+    public int Share(NodeId node) => IndexOf(node) is >= 0 and var index ? _shares[index] : 0;
 }
 
 /// <summary>A member of the ring, with the attributes that placement uses.</summary>

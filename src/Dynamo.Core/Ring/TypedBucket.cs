@@ -48,7 +48,8 @@ public static partial class TypedBucket
         name = OfType(type) + bucket;
         var bytes = Encoding.UTF8.GetByteCount(type) + Encoding.UTF8.GetByteCount(bucket);
         return bytes <= maxBytes ? null
-            : new(ErrorCode.LimitExceeded, $"The bucket and its type have {bytes} bytes; at most {maxBytes} are allowed.");
+            : new(ErrorCode.LimitExceeded,
+                $"The bucket and its type have {bytes} bytes; at most {maxBytes} are allowed.");
     }
 
     /// <summary>Encodes a type and a bucket as one name, throwing if either is invalid.</summary>
@@ -70,7 +71,8 @@ public static partial class TypedBucket
 
     /// <summary>Formats an encoded name for display: <c>carts</c> or <c>kv/carts</c>.</summary>
     public static string Show(string name) =>
-        DataBucket.Is(name) ? Show(DataBucket.WithoutMarker(name)) : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
+        DataBucket.Is(name) ? Show(DataBucket.WithoutMarker(name))
+        : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
 
     /// <summary>Returns the name of the property entry whose presence marks a type as active.</summary>
     public static string ActivationOf(string type) => $"{OfType(type)}{Mark}";
@@ -95,7 +97,8 @@ public static partial class TypedBucket
         if (!IsTyped(name)) return Encoding.UTF8.GetBytes(name);
         var type = TypePart(name)[1..^1];
         var rest = name.AsSpan(type.Length + 2);
-        var bytes = new byte[2 + Encoding.UTF8.GetByteCount(type) + (rest is [Mark] ? 1 : Encoding.UTF8.GetByteCount(rest))];
+        var restBytes = rest is [Mark] ? 1 : Encoding.UTF8.GetByteCount(rest);
+        var bytes = new byte[2 + Encoding.UTF8.GetByteCount(type) + restBytes];
         bytes.AsSpan().Fill(MarkByte);
         var bucketStart = 2 + Encoding.UTF8.GetBytes(type, bytes.AsSpan(1));
         if (rest is not [Mark]) Encoding.UTF8.GetBytes(rest, bytes.AsSpan(bucketStart));
@@ -109,7 +112,8 @@ public static partial class TypedBucket
     /// <summary>Decodes the bytes of a typed or CRDT bucket name; returns null if they are neither.</summary>
     internal static string? Read(ReadOnlySpan<byte> utf8)
     {
-        if (utf8 is [DataBucket.MarkByte, _, ..]) return ReadBare(utf8[1..]) is { } bare ? DataBucket.Of(bare) : null;
+        if (utf8 is [DataBucket.MarkByte, _, ..])
+            return ReadWithoutDataMarker(utf8[1..]) is { } inner ? DataBucket.Of(inner) : null;
         if (utf8 is not [MarkByte, ..] || utf8[1..].IndexOf(MarkByte) is not (> 0 and <= MaxTypeBytes and var length))
             return null;
         var type = utf8.Slice(1, length);
@@ -120,6 +124,6 @@ public static partial class TypedBucket
         return Utf8Encoding.IsValid(rest) ? name + Encoding.UTF8.GetString(rest) : null;
     }
 
-    private static string? ReadBare(ReadOnlySpan<byte> utf8) =>
+    private static string? ReadWithoutDataMarker(ReadOnlySpan<byte> utf8) =>
         utf8[0] == MarkByte ? Read(utf8) : Utf8Encoding.IsValid(utf8) ? Encoding.UTF8.GetString(utf8) : null;
 }

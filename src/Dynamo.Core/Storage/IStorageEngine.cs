@@ -72,8 +72,8 @@ public readonly record struct StoreCounts(long Records, long Tombstones, int Par
 /// <param name="DiskBytes">The size of the store's files, including the write-ahead log.</param>
 /// <param name="FreeBytes">The free disk space, or null if there is no disk or it is unknown.</param>
 public sealed record StoreMeasures(
-    HistogramSnapshot CommitSeconds, HistogramSnapshot BatchWrites, long QueuedWrites, long QueuedBytes, long FailedTransactions,
-    long DiskBytes, long? FreeBytes)
+    HistogramSnapshot CommitSeconds, HistogramSnapshot BatchWrites, long QueuedWrites, long QueuedBytes,
+    long FailedTransactions, long DiskBytes, long? FreeBytes)
 {
     /// <summary>The number of record reads served from the row cache.</summary>
     public long RowCacheHits { get; init; }

@@ -154,7 +154,7 @@ public class BucketTypesTests
         Assert.Contains("cannot be reset or deleted", cluster.SetProperties(First, TypedBucket.OfType("kv"), null).Sentence, StringComparison.Ordinal);
         var known = cluster.Machine(First).View!.BucketTypes;
         Assert.Equal("kv is already an active bucket type.", BucketTypes.RefuseNew("kv", known));
-        Assert.Equal("default is already an active bucket type.", BucketTypes.RefuseNew("default", known));
+        Assert.Equal(ErrorCode.AlreadyExists, BucketTypes.ValidateNew("default", known)?.Code);
         Assert.Equal("", BucketTypes.RefuseNew("other", known));
     }
 

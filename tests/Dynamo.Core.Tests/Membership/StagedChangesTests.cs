@@ -47,6 +47,19 @@ public class StagedChangesTests
     public void Invalid_changes_are_rejected(string members, string staged, string change, string message) =>
         Assert.Equal(message, Stage(members, staged, change));
 
+    [Theory]
+    [InlineData("a b c", "join c", nameof(ErrorCode.AlreadyExists))]
+    [InlineData("a b c", "leave x", nameof(ErrorCode.NotFound))]
+    [InlineData("a b c", "weight a 0", nameof(ErrorCode.InvalidArgument))]
+    [InlineData("a b c", "remove c", nameof(ErrorCode.FailedPrecondition))]
+    [InlineData("a", "leave a", nameof(ErrorCode.FailedPrecondition))]
+    [InlineData("a b c d e f g h", "join i", nameof(ErrorCode.LimitExceeded))]
+    public void A_rejection_has_an_error_code(string members, string change, string code)
+    {
+        var error = new StagedChanges().Stage(Change(change), History(members, q: 8), isReachable: true, force: false);
+        Assert.Equal(code, error?.Code.ToString());
+    }
+
     [Fact]
     public void Overlong_strings_are_rejected()
     {

@@ -50,10 +50,10 @@ public class KeyTests
     [Fact]
     public void Limits_count_bytes_not_characters()
     {
-        Assert.Equal("", Key.CheckBucket(new string('é', 127)));
-        Assert.Equal("The bucket has 256 bytes; at most 255 are allowed.", Key.CheckBucket(new string('é', 128)));
-        Assert.Equal("The bucket is empty; a bucket has 1 to 255 bytes.", Key.CheckBucket(null));
-        Assert.Equal("The bucket is not valid UTF-8 text.", Key.CheckBucket("\uD800"));
+        Assert.Null(Key.ValidateBucket(new string('é', 127)));
+        Assert.Equal(ErrorCode.LimitExceeded, Key.ValidateBucket(new string('é', 128))?.Code);
+        Assert.Equal(ErrorCode.InvalidArgument, Key.ValidateBucket(null)?.Code);
+        Assert.Equal(ErrorCode.InvalidArgument, Key.ValidateBucket("\uD800")?.Code);
     }
 
     [Fact]

@@ -77,12 +77,12 @@ public class TypedBucketTests
     [Fact]
     public void Type_and_bucket_fit_into_a_buckets_length()
     {
-        Assert.Equal("The type is not valid UTF-8 text.", TypedBucket.CheckType("a\uD800"));
-        Assert.Equal("The type has 65 bytes; at most 64 are allowed.", TypedBucket.CheckType(new string('t', 65)));
-        Assert.Equal("", TypedBucket.TryName("kv", new string('b', 251), out var longest));
+        Assert.Equal(ErrorCode.InvalidArgument, TypedBucket.ValidateType("a\uD800")?.Code);
+        Assert.Equal(ErrorCode.LimitExceeded, TypedBucket.ValidateType(new string('t', 65))?.Code);
+        Assert.Null(TypedBucket.Encode("kv", new string('b', 251), out var longest));
         Assert.Equal(255, TypedBucket.Utf8(longest).Length);
-        Assert.Equal("The bucket and its type have 254 bytes; at most 253 are allowed.", TypedBucket.TryName("kv", new string('b', 252), out _));
-        Assert.Equal("", TypedBucket.TryName("default", new string('b', 255), out _));
+        Assert.Equal(ErrorCode.LimitExceeded, TypedBucket.Encode("kv", new string('b', 252), out _)?.Code);
+        Assert.Null(TypedBucket.Encode("default", new string('b', 255), out _));
     }
 
     private static Key? ReadKey(byte[] key)

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The last known status of every member, and the publication of this node's own.</summary>
+/// <remarks>
+/// A change to this node's status passes three stages: <see cref="Own"/>, then <see cref="Durable"/>, then
+/// <see cref="Published"/>, which is gossiped. <see cref="Standing"/> gives the reasons.
+/// </remarks>
+internal sealed class MemberStatuses(Standing own, ImmutableSortedDictionary<NodeId, Standing> others)
+{
+    // All requests that started under a status older than this stamp have ended. No request survives a restart.
+    private ulong _drainedStamp = own.Stamp;
+
+    /// <summary>This node's latest status.</summary>
+    public Standing Own { get; private set; } = own;
+
+    /// <summary>This node's latest status that is stored.</summary>
+    public Standing Durable { get; private set; } = own;
+
+    /// <summary>The status that each node, including this one, has announced.</summary>
+    public ImmutableSortedDictionary<NodeId, Standing> Published { get; private set; } = others.SetItem(own.Node, own);
+
+    /// <summary>Replaces this node's status and increments its stamp; returns false if nothing changes.</summary>
+    public bool UpdateOwn(Standing status)
+    {
+        if (status == Own) return false;
+        Own = status with { Stamp = Own.Stamp + 1 };
+        return true;
+    }
+
+    public void OnDurable(Standing status) => Durable = status.Stamp > Durable.Stamp ? status : Durable;
+
+    public void OnRequestsEnded(ulong stamp) => _drainedStamp = Math.Max(_drainedStamp, stamp);
+
+    /// <summary>Publishes the durable status if it is new and all requests started before it have ended.</summary>
+    public bool TryPublish()
+    {
+        if (Durable.Stamp > _drainedStamp || Published[Own.Node].Stamp >= Durable.Stamp) return false;
+        Published = Published.SetItem(Own.Node, Durable);
+        return true;
+    }
+
+    /// <summary>Merges gossiped statuses, of which the higher stamp wins; returns whether any was new.</summary>
+    public bool Merge(IEnumerable<Standing> received)
+    {
+        var before = Published;
+        foreach (var status in received)
+        {
+            var known = status.Node == Own.Node ? Own : Published.GetValueOrDefault(status.Node);
+            if (known?.Stamp >= status.Stamp) continue;
+            Published = Published.SetItem(status.Node, status);
+            // After a disk loss, recover our own published status: other nodes rely on it.
+            if (status.Node == Own.Node) Own = Durable = status;
+        }
+
+        return !ReferenceEquals(before, Published);
+    }
+
+    /// <summary>Returns a hash of a history and the published statuses, equal on nodes that agree on both.</summary>
+    public ulong DigestWith(MembershipHistory history) => Published.Values.Aggregate(history.Digest,
+        static (digest, s) => (digest * 31) ^ StableHash.Of(s.Node.Name) ^ (s.Stamp * 0x9E3779B97F4A7C15));
+}
+
+/// <summary>A member's status: its progress through ring changes, written only by that node and gossiped.</summary>
+/// <remarks>
+/// Each phase holds a ring's <see cref="RingVersion.Digest"/>, or 0 for the initial ring. A node announces a status
+/// only once it is durable, so that a restart cannot undo it, and once all requests started before it have ended.
+/// </remarks>
+/// <param name="Node">The node.</param>
+/// <param name="Stamp">A sequence number that increases with each change; the higher one wins.</param>
+/// <param name="Acked">The latest ring that the node writes to.</param>
+/// <param name="Confirmed">The latest ring for which it has received all its new partitions, or 0.</param>
+/// <param name="Switched">The latest ring that it reads from.</param>
+/// <param name="Settled">The latest ring that it writes to exclusively.</param>
+/// <param name="Departed">The ring in which it left, once it has handed over all its data; 0 until then.</param>
+/// <param name="NVals">
+/// The n_vals that it knew of, whose replicas must move before the new ring is read. An n_val introduced later needs
+/// no transfer, because its keys are written to both rings from the start.
+/// </param>
+public sealed record Standing(
+    NodeId Node, ulong Stamp, ulong Acked, ulong Confirmed, ulong Switched, ulong Settled, ulong Departed,
+    NValSet NVals)
+{
+    /// <summary>Appends the binary form.</summary>
+    public void Write(WireWriter to)
+    {
+        to.Text(Node.Name);
+        to.Number(Stamp);
+        to.Fixed64(Acked);
+        to.Fixed64(Confirmed);
+        to.Fixed64(Switched);
+        to.Fixed64(Settled);
+        to.Fixed64(Departed);
+        NVals.Write(to);
+    }
+
+    /// <summary>Reads the form written by <see cref="Write"/>.</summary>
+    public static Standing Read(ref WireReader from) =>
+        new(
+            from.Node(), from.Number(), from.Fixed64(), from.Fixed64(), from.Fixed64(), from.Fixed64(), from.Fixed64(),
+            NValSet.Read(ref from));
+}

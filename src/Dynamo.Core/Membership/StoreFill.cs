@@ -1,0 +1,38 @@
+namespace Dynamo.Core;
+
+/// <summary>Tracks whether the store may lack data that other owners have (<see cref="RingState.IsUnfilled"/>).</summary>
+/// <remarks>
+/// A store that starts empty is marked "unfilled" before any other write. It is "filled" after an anti-entropy exchange
+/// with every other owner or, on a joining node, when all transfers are complete. A store without the mark counts as
+/// unfilled even if it has rows: an earlier release may have started it empty, or it is a restored backup.
+/// </remarks>
+internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
+{
+    private static readonly byte[] UnfilledMark = [1];
+    private readonly RetriedWrite _write = new(writes);
+
+    public bool IsUnfilled { get; private set; } = Membership.IsUnfilled(store);
+
+    /// <summary>Returns the store change that records the state.</summary>
+    public static StoreChange.PutCell Change(bool isUnfilled) =>
+        new(Membership.UnfilledMetadataName, isUnfilled ? UnfilledMark : ReadOnlyMemory<byte>.Empty);
+
+    public void Persist(Effects effects) => _write.Start(Change(IsUnfilled), effects);
+
+    /// <summary>Marks the store as filled.</summary>
+    /// <remarks>After a restart, "filled" implies a known protocol level, so the write waits until it is known.</remarks>
+    public void MarkFilled(bool knowsLevel, Effects effects)
+    {
+        IsUnfilled = false;
+        if (knowsLevel) Persist(effects);
+        else _write.IsDue = true;
+    }
+
+    public void OnWritten(WriteId id, WriteResult result) => _write.OnWritten(id, result);
+
+    /// <summary>Issues a write that failed or was deferred.</summary>
+    public void OnGossipRound(bool knowsLevel, Effects effects)
+    {
+        if (_write.IsDue && (IsUnfilled || knowsLevel)) Persist(effects);
+    }
+}
