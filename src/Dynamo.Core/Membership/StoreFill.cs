@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>Tracks whether the store may lack data that other owners have (<see cref="RingState.IsUnfilled"/>).</summary>
+/// <summary>Tracks whether the store may lack other owners' data (<see cref="RingState.IsUnfilled"/>).</summary>
 /// <remarks>
 /// A store that starts empty is marked "unfilled" before any other write. It is "filled" after an anti-entropy exchange
 /// with every other owner or, on a joining node, when all transfers are complete. A store without the mark counts as
@@ -20,7 +20,7 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
     public void Persist(Effects effects) => _write.Start(Change(IsUnfilled), effects);
 
     /// <summary>Marks the store as filled.</summary>
-    /// <remarks>After a restart, "filled" implies a known protocol level, so the write waits until it is known.</remarks>
+    /// <remarks>After a restart, "filled" implies a known protocol level, so the write waits for the level.</remarks>
     public void MarkFilled(bool knowsLevel, Effects effects)
     {
         IsUnfilled = false;
