@@ -52,3 +52,17 @@ public static partial class Expiry
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static readonly TimeSpan Longest = MaxTtl;
 }
+
+public sealed partial class OwnerReader
+{
+    /// <summary>Handles the replica's response without applying expiry.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void OnReply(ReplicaGetReply reply, ContextCodec contexts) => OnReply(reply, contexts, default);
+}
+
+public sealed partial record ReadResult
+{
+    /// <summary>Returns the client's outcome without applying expiry.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Outcome ToOutcome(Key key, ContextCodec contexts) => ToOutcome(key, contexts, default);
+}

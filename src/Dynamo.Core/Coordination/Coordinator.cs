@@ -336,7 +336,7 @@ public sealed class Coordinator : INodeMachine
     private Outcome? Validate(ClientRequest request)
     {
         if (View is null) return new NotReady("The node has not loaded its cluster membership yet.");
-        if (View.Rings is { Absence: { Length: > 0 } absence }) return new NotReady(absence);
+        if (View.Rings?.NotServingError is { } notServing) return new NotReady(notServing.Message);
         if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");

@@ -38,10 +38,6 @@ public static partial class Expiry
         _ => null,
     };
 
-    /// <summary>Returns an error message if the properties set a TTL that the cluster cannot support yet.</summary>
-    internal static string? Reject(BucketProperties? properties, RingState? rings) =>
-        properties?.Ttl is null ? null : CheckSupported(rings)?.Message;
-
     /// <summary>Returns the effective TTL of a put, or null if the value does not expire.</summary>
     internal static TimeSpan? TtlOf(PutRequest put, BucketProperties bucket) =>
         put.Value is null ? null : put.Options.Ttl ?? bucket.Ttl;

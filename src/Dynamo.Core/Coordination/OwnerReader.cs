@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 /// N owners on the settled ring. During a membership change it rejects the read, and the client uses a coordinator,
 /// although the old ring would still be safe. The owner encodes the context, since the checksum needs the cluster key.
 /// </remarks>
-public sealed class OwnerReader
+public sealed partial class OwnerReader
 {
     private readonly OwnerReadRequest _request;
     private readonly ReadQuorum _quorum;
@@ -59,9 +59,6 @@ public sealed class OwnerReader
         else if (!owners.Contains(view.SelfIndex)) refusal = new Unavailable(QuorumKind.R, quorum.R, 0);
         return refusal is null ? new OwnerReader(request, quorum, bucket.IsLastWriteWins, view.Self, partition, deadline) : null;
     }
-
-    /// <summary>Handles the replica's response without applying expiry.</summary>
-    public void OnReply(ReplicaGetReply reply, ContextCodec contexts) => OnReply(reply, contexts, default);
 
     /// <summary>Handles the replica's response, hiding values that have expired.</summary>
     public void OnReply(ReplicaGetReply reply, ContextCodec contexts, Instant now)

@@ -5,13 +5,10 @@ namespace Dynamo.Core;
 /// <param name="Merged">The merge of all records that the replicas returned.</param>
 /// <param name="LastWriteWins">Whether the reader sees the latest version alone.</param>
 /// <param name="Fastest">The owner that responded first, or <c>default</c> if a fallback did.</param>
-public sealed record ReadResult(Outcome? Failure, Record Merged, bool LastWriteWins, NodeId Fastest)
+public sealed partial record ReadResult(Outcome? Failure, Record Merged, bool LastWriteWins, NodeId Fastest)
 {
     /// <inheritdoc cref="Found.IsWithoutOwners"/>
     public bool IsWithoutOwners { get; init; }
-
-    /// <summary>Returns the client's outcome without applying expiry.</summary>
-    public Outcome ToOutcome(Key key, ContextCodec contexts) => ToOutcome(key, contexts, default);
 
     /// <summary>Returns the client's outcome, hiding values that have expired.</summary>
     public Outcome ToOutcome(Key key, ContextCodec contexts, Instant now) => Failure ?? ToSuccess(key, contexts, now) switch

@@ -37,7 +37,7 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     private DynamoError? Validate()
     {
         if (IndexField.Validate(Range.Field) is { } error) return error;
-        if (Key.CheckBucket(Range.Bucket) is { Length: > 0 } bucket && !TypedBucket.IsTyped(Range.Bucket)) return DynamoError.Invalid(bucket);
+        if (!TypedBucket.IsTyped(Range.Bucket) && Key.ValidateBucket(Range.Bucket) is { } invalid) return invalid;
         if (Limit is < 1 or > MaxPageSize) return DynamoError.Invalid($"The page size must be 1 to {MaxPageSize}.");
         if (Range.From.Length > MaxTermBytes || Range.To.Length > MaxTermBytes)
             return new DynamoError(ErrorCode.LimitExceeded, $"A term must not exceed {MaxTermBytes} bytes.");

@@ -100,7 +100,7 @@ public sealed class Restoration
     {
         Deadline = now + RetryInterval;
         // The owners are unknown while the ring is changing or this node has not learned it yet.
-        if (_view is not { SelfIndex: >= 0, Other: null } || _view.Rings is { IsAsking: true } or { Absence.Length: > 0 }) return;
+        if (_view is not { SelfIndex: >= 0, Other: null } || _view.Rings is { IsAsking: true } or { NotServingError: not null }) return;
         try
         {
             while (!IsOver && _pendingChecks.Count == 0 && _pendingPuts.Count == 0)
