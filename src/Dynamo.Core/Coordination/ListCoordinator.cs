@@ -211,8 +211,8 @@ public sealed partial class ListCoordinator
         }
 
         foreach (var group in _groups.Take(MaxActiveGroups).Where(static group => !group.HasKeys))
-        foreach (var node in group.NodesToQuery.Where(node => !_pending.ContainsKey(node)))
-            Ask(node, group, group.PageOf(node, _id, _request.Bucket), now, effects);
+            foreach (var node in group.NodesToQuery.Where(node => !_pending.ContainsKey(node)))
+                Ask(node, group, group.PageOf(node, _id, _request.Bucket), now, effects);
         if (!_hasDemand && _pending.Count == 0 && _unreadSince == Instant.Never) _unreadSince = now;
     }
 

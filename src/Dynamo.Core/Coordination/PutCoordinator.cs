@@ -130,7 +130,8 @@ public sealed class PutCoordinator
             _id, _targets.Partition, _request.Key, _context.Vector, _request.Value, _lastWriteWins,
             _localOwner == _self ? default : _localOwner, _context.Timestamp, _increment)
         {
-            Ttl = Ttl, Update = Update,
+            Ttl = Ttl,
+            Update = Update,
         });
     }
 
