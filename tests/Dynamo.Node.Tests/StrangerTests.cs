@@ -1,4 +1,5 @@
 using System.Net;
+using Dynamo.Prerequisites;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -9,10 +10,9 @@ namespace Dynamo.Node.Tests;
 /// </summary>
 public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTestBase(output, new NodeProcesses(nodes: 3, more: 5), 3)
 {
-    [Fact]
+    [UnixFact]
     public async Task Foreign_nodes_are_rejected_with_a_reason_and_a_gracefully_stopped_node_stays_a_member()
     {
-        if (OperatingSystem.IsWindows()) return;
         await using var load = new HttpLoad("load", 50, Nodes.Urls([0, 1, 2]), "r=2&w=2");
         load.Start(workers: 2);
         await AwaitKeysWritten(load);

@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Dynamo.Platform;
+using Dynamo.Prerequisites;
 
 namespace Dynamo.Node.Tests;
 
@@ -76,7 +77,7 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.True(await IsAccepted(_nodes.RemotePort(0), null));
     }
 
-    [Fact]
+    [UnixFact("bash")]
     public async Task A_node_serves_HTTPS_with_the_sample_configuration_and_rejects_plain_HTTP()
     {
         _nodes.Start(0);
@@ -88,7 +89,6 @@ public sealed class TlsTests : IAsyncLifetime
         using var untrusting = new HttpClient(new SocketsHttpHandler { SslOptions = Trusting("others") });
         await Assert.ThrowsAsync<HttpRequestException>(() => untrusting.GetStringAsync($"{https}/ping"));
         await Assert.ThrowsAsync<HttpRequestException>(() => _http.GetStringAsync($"{_nodes.Url(0)}/ping"));
-        if (!OperatingSystem.IsLinux()) return;
         // The container's health check must detect HTTP or HTTPS on its own.
         Assert.Equal(0, await IsHealthy());
         await _nodes.Kill(0);

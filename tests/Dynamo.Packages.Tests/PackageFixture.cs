@@ -95,8 +95,10 @@ public sealed class PackageFixture : IAsyncLifetime
         var (archive, sources) = (Path.Combine(Folder, "released.zip"), Path.Combine(Folder, "released"));
         await Run("git", "-C", Checkout, "archive", "--format=zip", "-o", archive, ReleaseFactAttribute.Commit);
         await ZipFile.ExtractToDirectoryAsync(archive, sources);
-        // Advisories published since that release must not fail the build.
-        await Run("dotnet", "build", Path.Combine(sources, "src", "Dynamo.Node"), "-c", "Release", "-v:quiet", "-nologo", "-p:NuGetAudit=false");
+        // Advisories and analyzer rules published since that release must not fail the build.
+        await Run(
+            "dotnet", "build", Path.Combine(sources, "src", "Dynamo.Node"), "-c", "Release", "-v:quiet", "-nologo",
+            "-p:NuGetAudit=false", "-p:RunAnalyzers=false");
         return Path.Combine(sources, "src", "Dynamo.Node", "bin", "Release", "net10.0", "Dynamo.Node.dll");
     }
 

@@ -14,10 +14,9 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    [Fact]
+    [UnixFact]
     public async Task It_has_the_installation_files_and_its_programs_run_through_symlinks()
     {
-        if (OperatingSystem.IsWindows()) return;
         foreach (var file in (string[])["INSTALL.md", "LICENSE", "config/production.conf", "config/dynamo.env", "config/prometheus-alerts.yml", "docs/operations/security.md"])
             Assert.True(File.Exists(Path.Combine(_installed, file)), file);
         Assert.Contains("](docs/operations/security.md)", await File.ReadAllTextAsync(Path.Combine(_installed, "INSTALL.md")), StringComparison.Ordinal);
@@ -38,7 +37,7 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_systemd_unit_is_valid_and_its_stop_timeout_exceeds_the_drain_timeout()
+    public async Task The_systemd_units_stop_timeout_exceeds_the_drain_timeout()
     {
         var unit = Path.Combine(_installed, "config", "dynamo.service");
         var text = await File.ReadAllTextAsync(unit);
@@ -48,13 +47,19 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
         var drain = reference.Single(static line => line.Contains("drain-timeout = ", StringComparison.Ordinal)).Split('=')[1].Trim().TrimEnd('s');
         Assert.InRange(Number(settings["TimeoutStopSec"]), int.Parse(drain, CultureInfo.InvariantCulture) + 30, 120);
         Assert.InRange(Number(settings["LimitNOFILE"]), 4096, int.MaxValue);
-        if (!File.Exists("/usr/bin/systemd-analyze")) return;
+
+        static int Number(IEnumerable<string> values) => int.Parse(Assert.Single(values), CultureInfo.InvariantCulture);
+    }
+
+    [UnixFact("systemd-analyze")]
+    public async Task The_systemd_unit_is_valid()
+    {
+        var unit = Path.Combine(_installed, "config", "dynamo.service");
+        var text = await File.ReadAllTextAsync(unit);
         await File.WriteAllTextAsync(unit, text.Replace("/opt/dynamo", _installed, StringComparison.Ordinal));
         using var analyze = Process.Start(new ProcessStartInfo("systemd-analyze", ["verify", unit]) { RedirectStandardError = true })!;
         var errors = await analyze.StandardError.ReadToEndAsync();
         await analyze.WaitForExitAsync();
         Assert.Equal(("", 0), (errors, analyze.ExitCode));
-
-        static int Number(IEnumerable<string> values) => int.Parse(Assert.Single(values), CultureInfo.InvariantCulture);
     }
 }

@@ -2,8 +2,9 @@ using Dynamo.Build;
 
 const string Usage = """
     Usage:
-      ./build.sh test [--filter EXPRESSION]
+      ./build.sh test [--quick] [--filter EXPRESSION]
           Builds everything and runs every test. EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring.
+          --quick leaves out slow tests, such as those that start node processes or a browser.
           Tests are reported as skipped if their Akka.NET packages are unavailable, as are the console's tests if
           Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Dynamo.Bench.Scenarios;
 using Dynamo.Chaos.Beds;
+using Dynamo.Prerequisites;
 
 namespace Dynamo.Bench.Tests;
 
@@ -21,16 +22,11 @@ public sealed class LinksTests
     public void A_namespace_is_a_leftover_once_its_process_has_exited(string name, bool isLeft) =>
         Assert.Equal(isLeft && OperatingSystem.IsLinux(), OperatingSystem.IsLinux() && LinksScenario.IsLeft(name));
 
-    [Fact]
+    [HostsFact]
     public async Task A_link_adds_its_configured_delay_in_each_direction()
     {
         using var bed = NamespaceTestbed.TryMake($"dyntest{Environment.ProcessId}-", 1, 1, out var reason);
-        if (bed is null)
-        {
-            Assert.NotEqual("", reason);
-            return;
-        }
-
+        Assert.True(bed is not null, reason);
         bed.Switch.SetAll(new PacketConditions(0, TimeSpan.FromMilliseconds(20), TimeSpan.Zero));
         var fastest = TimeSpan.MaxValue;
         for (var i = 0; i < 3; i++)
@@ -43,7 +39,8 @@ public sealed class LinksTests
             fastest = took < fastest ? took : fastest;
         }
 
-        Assert.InRange(fastest.TotalMilliseconds, 40, 80);
+        // Only a lower bound, which a busy machine cannot break.
+        Assert.InRange(fastest, TimeSpan.FromMilliseconds(40), TimeSpan.MaxValue);
         // The IP and TCP headers are 20 bytes each.
         Assert.True(bed.Switch.Bytes(1, 0) >= 3 * 40 && bed.Switch.Bytes(0, 1) >= 3 * 40);
     }

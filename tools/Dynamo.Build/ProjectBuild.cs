@@ -1,0 +1,61 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace Dynamo.Build;
+
+/// <summary>Builds projects of the checkout with one run of the SDK each, and reads why it failed.</summary>
+internal static partial class ProjectBuild
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+
+    private static readonly string[] QuietOptions = ["-c", Repository.Configuration, "-v:quiet", "-tl:off", "-nologo"];
+
+    /// <summary>Restores and builds the whole solution.</summary>
+    public static DotNetRun Solution(CompilerServer compiler) =>
+        DotNet.Run(Limit, ["build", Repository.Solution, .. QuietOptions, .. compiler.Options]);
+
+    /// <summary>Restores and builds one project.</summary>
+    public static DotNetRun One(Project project, CompilerServer compiler) =>
+        DotNet.Run(Limit, ["build", project.Path, .. QuietOptions, .. compiler.Options]);
+
+    /// <summary>Restores and builds programs in one run of the SDK, and reports the progress.</summary>
+    /// <remarks>
+    /// Analyzers take half of the build time and are skipped. The next build that runs them compiles everything again.
+    /// </remarks>
+    public static DotNetRun Programs(IEnumerable<string> projects, BuildProgress progress)
+    {
+        var filter = Path.Combine(Repository.Artifacts("build"), $"programs-{Environment.ProcessId}.slnf");
+        var solution = new JsonObject
+        {
+            ["path"] = Repository.Solution,
+            ["projects"] = new JsonArray([.. projects.Select(static path => JsonValue.Create(path.Replace('/', '\\')))]),
+        };
+        File.WriteAllText(filter, new JsonObject { ["solution"] = solution }.ToJsonString());
+        try
+        {
+            return DotNet.Run(
+                Limit, progress.OnLine,
+                "build", filter, "-c", Repository.Configuration, "-p:RunAnalyzers=false", "-v:minimal", "-tl:off", "-nologo");
+        }
+        finally
+        {
+            File.Delete(filter);
+        }
+    }
+
+    /// <summary>
+    /// The packages of Akka's multi-node test kit that no package feed holds; empty unless a build failed for that reason alone.
+    /// </summary>
+    public static IReadOnlyList<string> MissingPackages(DotNetRun build)
+    {
+        if (build.Succeeded) return [];
+        var missing = build.Errors().Select(static line => MissingPackage().Match(line).Groups["package"].Value).ToList();
+        return missing.TrueForAll(IsMultiNodePackage) ? [.. missing.Distinct().Order(StringComparer.Ordinal)] : [];
+    }
+
+    private static bool IsMultiNodePackage(string package) => package is "Akka.MultiNode.TestAdapter" or "Akka.Remote.TestKit";
+
+    // Only NU1101: a version that does not exist (NU1102) is this repository's mistake, not a feed's.
+    [GeneratedRegex(@" : error NU1101: Unable to find package (?<package>[\w.-]+?)\. ")]
+    private static partial Regex MissingPackage();
+}
