@@ -114,16 +114,16 @@ public sealed record AkkaSettings
     // No serializer remains that instantiates a type named by the sender, or lets a sender control a node's actors.
     private const string ClosedSerializers = """
         akka.actor.serializers {
-          json = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          proto = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          daemon-create = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          reliable-delivery = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          akka-system-msg = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          akka-persistence-message = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          akka-persistence-snapshot = "Dynamo.Client.RefusingSerializer, Dynamo.Client"
-          akka-misc = "Dynamo.Client.AkkaMiscMessages, Dynamo.Client"
-          akka-containers = "Dynamo.Client.AkkaSelections, Dynamo.Client"
-          akka-pubsub = "Dynamo.Client.AkkaPublications, Dynamo.Client"
+          json = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          proto = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          daemon-create = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          reliable-delivery = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          akka-system-msg = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          akka-persistence-message = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          akka-persistence-snapshot = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          akka-misc = "Dynamo.Client.AkkaMiscMessages, Dynamo.Remoting"
+          akka-containers = "Dynamo.Client.AkkaSelections, Dynamo.Remoting"
+          akka-pubsub = "Dynamo.Client.AkkaPublications, Dynamo.Remoting"
           akka-cluster = "Dynamo.Actors.AkkaClusterMessages, Dynamo.Actors"
         }
         """;
