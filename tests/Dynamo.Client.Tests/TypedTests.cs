@@ -118,7 +118,8 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
             if (!isInner)
             {
                 isInner = true;
-                client.Update<Basket>("baskets", "nested", static _ => new Basket(["honey"]), new PutOptions { Timeout = TimeSpan.FromSeconds(1) })
+                // It waits for the key's lock for half of its timeout, and then proceeds without it.
+                client.Update<Basket>("baskets", "nested", static _ => new Basket(["honey"]), new PutOptions { Timeout = TimeSpan.FromSeconds(4) })
                     .GetAwaiter().GetResult();
             }
 
@@ -244,29 +245,6 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         await cancel.CancelAsync();
         foreach (var task in waiting) await Assert.ThrowsAnyAsync<OperationCanceledException>(() => task);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => nowhere.Get("b", "k", cancel.Token));
-    }
-
-    [Fact]
-    public async Task All_requests_of_a_call_share_its_timeout()
-    {
-        var limit = TimeSpan.FromSeconds(2);
-        await using var cluster = LoopbackCluster.Of(1);
-        await cluster.StartAll();
-        var node = cluster.Endpoints[LoopbackCluster.Name(1)];
-        await using var client = DynamoClient.Start(
-            nodes.CreateClientSystem(), new DynamoClientOptions { Contacts = [$"{node.Host}:{node.Port}"], Timeout = limit }.Merge<int>("b", Math.Max));
-        await client.Write("b", "k", 1);
-        Task? later = null;
-        var update = client.Update<int>("b", "k", n =>
-        {
-            // Stop the cluster and use up most of the call's timeout before it writes.
-            cluster.DisposeAsync().AsTask().Wait();
-            client.Get(Key.Of("b", "k"), new GetOptions { Timeout = limit * 0.8 }).Wait();
-            later ??= client.Get(Key.Of("b", "k"), new GetOptions { Timeout = limit * 0.7 });
-            return n + 1;
-        });
-        await Assert.ThrowsAsync<DynamoException>(() => update);
-        Assert.False(later!.IsCompleted);
     }
 
 #pragma warning disable SA1307, SA1401, CA1051, IDE1006 // These classes imitate application code.

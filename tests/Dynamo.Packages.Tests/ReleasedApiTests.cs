@@ -3,6 +3,7 @@ using Dynamo.Build;
 namespace Dynamo.Packages.Tests;
 
 /// <summary>Checks the public API of the build against the assemblies of every release.</summary>
+[Trait("Speed", "Slow")]
 public class ReleasedApiTests
 {
     [ReleasedAssembliesFact]

@@ -9,7 +9,7 @@ using Dynamo.Storage;
 namespace Dynamo.Client.Tests;
 
 /// <summary>The client against a node that accepts only Akka.Remote connections, as earlier versions do.</summary>
-public sealed class AkkaAloneTests
+public sealed class StockTransportTests
 {
     [Theory]
     [InlineData("127.0.0.1")]

@@ -5,7 +5,7 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>A client in the actor system of a node.</summary>
-public sealed class InnerWayTests
+public sealed class LocalNodeClientTests
 {
     [Fact]
     public async Task The_local_node_coordinates_all_requests_and_replicates_them_to_the_others()

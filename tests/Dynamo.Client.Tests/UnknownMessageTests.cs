@@ -4,7 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>Messages outside the client protocol are dropped in both directions.</summary>
-public sealed class StrangersTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
+public sealed class UnknownMessageTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     public sealed record Foreign(string Text);
 

@@ -7,7 +7,7 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>Client shutdown, and a cluster that is replaced by another at the same address.</summary>
-public sealed class LeavingTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
+public sealed class ClientShutdownTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     [Fact]
     public async Task Disposing_a_client_produces_no_dead_letters()
