@@ -23,14 +23,14 @@ public sealed class ConfigFuzzTests
 
     // Akka's parser loops forever on the first five inputs. Resolving the others exhausts the stack or the memory.
     [Theory]
-    [InlineData("a = [=]", "= cannot stand in a text without quotes")]
-    [InlineData("a = [b: c]", ": cannot stand in a text without quotes")]
-    [InlineData("a = [{ x = 1 }, =]", "= cannot stand in a text without quotes")]
-    [InlineData("a = [${x]", "${...} must name a setting or a variable")]
+    [InlineData("a = [=]", "= is not allowed in an unquoted string")]
+    [InlineData("a = [b: c]", ": is not allowed in an unquoted string")]
+    [InlineData("a = [{ x = 1 }, =]", "= is not allowed in an unquoted string")]
+    [InlineData("a = [${x]", "${...} must contain only the name of a setting or variable")]
     [InlineData("a = [\\", "[ is never closed")]
     [InlineData("a = ${a}", "there is no")]
-    [InlineData("a = ${b}\nb = [1, { c = ${a} }]", "leads back to itself")]
-    [InlineData("a { b = ${a} }", "leads back to itself")]
+    [InlineData("a = ${b}\nb = [1, { c = ${a} }]", "is a circular reference")]
+    [InlineData("a { b = ${a} }", "is a circular reference")]
     public void Input_that_would_hang_the_parser_is_rejected_with_an_error(string text, string expected)
     {
         var errors = new List<string>();
@@ -49,7 +49,7 @@ public sealed class ConfigFuzzTests
             var reader = new HoconReader(errors);
             reader.Add(new HoconSource("x.conf", first + "\n" + string.Concat(Enumerable.Range(1, 60).Select(static i => $"a{i} = ${{a{i - 1}}}${{a{i - 1}}}\n"))));
             Assert.Null(reader.ToConfig());
-            Assert.Contains("this grows too long", errors[0], StringComparison.Ordinal);
+            Assert.Contains("too long after substitution", errors[0], StringComparison.Ordinal);
         }
     }
 

@@ -69,15 +69,15 @@ public sealed class ConfigTests : IDisposable
     [InlineData("http://0.0.0.0:8098")]
     [InlineData("http://db1.example.org/?a=b")]
     public void An_invalid_HTTP_URL_is_rejected(string url) =>
-        Assert.Equal([$"dynamo.http.url is \"{url}\"; it must be an address such as https://db1.example.org:8098, of at most 400 characters."], Errors($"dynamo.http.url=\"{url}\""));
+        Assert.Equal([$"dynamo.http.url is \"{url}\"; it must be a URL such as https://db1.example.org:8098, of at most 400 characters."], Errors($"dynamo.http.url=\"{url}\""));
 
     [Theory]
-    [InlineData("dynamo.node.name=node9", "dynamo.node.name is \"node9\", which is none of dynamo.cluster.members; a node that is to join them later needs dynamo.node.address.")]
+    [InlineData("dynamo.node.name=node9", "dynamo.node.name is \"node9\", which is not in dynamo.cluster.members; a node that joins later needs dynamo.node.address.")]
     [InlineData("dynamo.node.contacts=[\"127.0.0.1:9009\"]", "dynamo.node.contacts has the entry \"127.0.0.1:9009\"; it must be of the form name@host:port.")]
-    [InlineData("dynamo.node.address=\"127.0.0.1:9009\"", "dynamo.node.address is set, and node1 is one of dynamo.cluster.members, which says where it is.")]
-    [InlineData("dynamo.node.nmae=node1", "dynamo.node.nmae is not a setting; 'dynamo doctor --reference' lists all there are.")]
-    [InlineData("dynamo.http=8098", "dynamo.http must be a group of settings.")]
-    [InlineData("dynamo.http.port=65536", "dynamo.http.port is \"65536\"; it must be a whole number from 0 to 65535.")]
+    [InlineData("dynamo.node.address=\"127.0.0.1:9009\"", "dynamo.node.address must not be set, because node1 is listed in dynamo.cluster.members.")]
+    [InlineData("dynamo.node.nmae=node1", "dynamo.node.nmae is not a setting; 'dynamo doctor --reference' lists all settings.")]
+    [InlineData("dynamo.http=8098", "dynamo.http must be an object.")]
+    [InlineData("dynamo.http.port=65536", "dynamo.http.port is \"65536\"; it must be an integer from 0 to 65535.")]
     [InlineData("dynamo.storage.row-cache=-1", "dynamo.storage.row-cache is \"-1\"; it must be auto or a size such as 512KiB or 1MiB, from 0 to 64GiB.")]
     [InlineData("dynamo.requests.timeout=5parsecs", "dynamo.requests.timeout is \"5parsecs\"; it must be a duration such as 500ms or 10s, from 1ms to 1h.")]
     [InlineData("dynamo.requests.timeout=\u1c55s", "dynamo.requests.timeout is \"\u1c55s\"; it must be a duration such as 500ms or 10s, from 1ms to 1h.")]
@@ -85,20 +85,20 @@ public sealed class ConfigTests : IDisposable
     [InlineData("dynamo.requests.timeout=2h", "dynamo.requests.timeout is \"2h\"; it must be a duration such as 500ms or 10s, from 1ms to 1h.")]
     [InlineData("dynamo.anti-entropy.round=500ms", "dynamo.anti-entropy.round is \"500ms\"; it must be off or a duration such as 500ms or 10s, from 1s to 365d.")]
     [InlineData("dynamo.anti-entropy.after-return=off", "dynamo.anti-entropy.after-return is \"off\"; it must be a duration such as 500ms or 10s, from 0s to 1h.")]
-    [InlineData("dynamo.anti-entropy.window=0", "dynamo.anti-entropy.window is \"0\"; it must be a whole number from 1 to 10000.")]
+    [InlineData("dynamo.anti-entropy.window=0", "dynamo.anti-entropy.window is \"0\"; it must be an integer from 1 to 10000.")]
     [InlineData("dynamo.requests.max-value-bytes=17MiB", "dynamo.requests.max-value-bytes is \"17MiB\"; it must be a size such as 512KiB or 1MiB, from 1 byte to 16MiB.")]
     [InlineData("dynamo.storage.engine=rocks", "dynamo.storage.engine is \"rocks\"; it must be sqlite, buffered, memory or akka-persistence.")]
     [InlineData("dynamo.storage.engine=\"rocks", "dynamo.storage.engine is \"\"rocks\"; it must be sqlite, buffered, memory or akka-persistence.")]
     [InlineData("dynamo.storage.engine=\"rocks\"", "dynamo.storage.engine is \"rocks\"; it must be sqlite, buffered, memory or akka-persistence.")]
     [InlineData("dynamo.node.rehearsal=perhaps", "dynamo.node.rehearsal is \"perhaps\"; it must be on or off.")]
     [InlineData("dynamo.remote.tls.enabled=maybe", "dynamo.remote.tls.enabled is \"maybe\"; it must be on or off.")]
-    [InlineData("dynamo.remote.tls.enabled=on", "dynamo.remote.tls.certificate is not set, and TLS is enabled.")]
+    [InlineData("dynamo.remote.tls.enabled=on", "dynamo.remote.tls.certificate must be set when TLS is enabled.")]
     [InlineData("dynamo.cluster.partitions=100", "dynamo.cluster.partitions is 100; it must be a power of two, 8 to 65536.")]
     [InlineData("dynamo.cluster.members=[\"node1\"]", "dynamo.cluster.members has the entry \"node1\"; it must be of the form name@host:port.")]
     [InlineData("dynamo.cluster.members=[\"node1@h:0\"]", "dynamo.cluster.members has the entry \"node1@h:0\"; the port must be 1 to 65535.")]
-    [InlineData("dynamo.cluster.members=[]", "dynamo.cluster.members is empty; it must name the first members, such as [\"node1@127.0.0.1:9001\"].")]
-    [InlineData("dynamo.cluster.members=[{name=node1, host=h, port=1, wieght=2}]", "dynamo.cluster.members has an entry with wieght, which is not a setting; there are name, host, port, weight, zone.")]
-    [InlineData("dynamo.siblings.max-record-bytes=1KiB", "dynamo.siblings.max-record-bytes is below dynamo.requests.max-value-bytes, so that the largest value could not be put.")]
+    [InlineData("dynamo.cluster.members=[]", "dynamo.cluster.members is empty; it must list the initial members, such as [\"node1@127.0.0.1:9001\"].")]
+    [InlineData("dynamo.cluster.members=[{name=node1, host=h, port=1, wieght=2}]", "dynamo.cluster.members has an entry with wieght, which is not a setting; the valid fields are name, host, port, weight, zone.")]
+    [InlineData("dynamo.siblings.max-record-bytes=1KiB", "dynamo.siblings.max-record-bytes must be at least dynamo.requests.max-value-bytes.")]
     [InlineData("nonsense", "-D nonsense is not of the form key=value.")]
     public void An_invalid_setting_produces_one_error_that_names_it(string assignment, string expected) =>
         Assert.Equal([expected], Errors(assignment));
@@ -137,6 +137,14 @@ public sealed class ConfigTests : IDisposable
             },
             settings);
         Assert.Equal(TimeSpan.FromHours(2), Load("dynamo.anti-entropy.round=2h").Node.Settings.SyncEvery);
+    }
+
+    [Fact]
+    public void A_cluster_section_that_is_not_an_object_is_the_only_error_in_a_file_too()
+    {
+        var file = Write("node.conf", "dynamo { node.name = node1, cluster = 3 }");
+        var errors = Assert.Throws<ConfigException>(() => NodeConfig.Load(file, [])).Errors;
+        Assert.Contains("dynamo.cluster must be an object.", Assert.Single(errors), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -181,7 +189,7 @@ public sealed class ConfigTests : IDisposable
     [Theory]
     [InlineData("dynamo {", "line 1, column 8: { is never closed.")]
     [InlineData("a = 1\ndynamo.x = ]", "line 2, column 12: ] ")]
-    [InlineData("dynamo.x = \"y", "line 1, column 12: a text in quotes is never closed.")]
+    [InlineData("dynamo.x = \"y", "line 1, column 12: a quoted string is never closed.")]
     [InlineData("include \"no-such.conf\"", "no-such.conf cannot be read")]
     public void A_malformed_file_is_rejected_with_the_line_number(string text, string part)
     {
@@ -211,7 +219,7 @@ public sealed class ConfigTests : IDisposable
     {
         var config = Load("akka.actor.provider=nonsense");
         var fault = Assert.Throws<ConfigException>(() => config.Akka.CreateSystem(config.Hocon));
-        Assert.StartsWith("The settings below akka cannot be used: ", Assert.Single(fault.Errors), StringComparison.Ordinal);
+        Assert.StartsWith("The akka section is invalid: ", Assert.Single(fault.Errors), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -237,7 +245,7 @@ public sealed class ConfigTests : IDisposable
 
         Load($"{group}.enabled=on", $"{group}.certificate={good}", $"{group}.password=");
         Load($"{group}.certificate=no-such-file");
-        Assert.Equal($"{group}.certificate is not set, and TLS is enabled.", Assert.Single(Errors($"{group}.enabled=on")));
+        Assert.Equal($"{group}.certificate must be set when TLS is enabled.", Assert.Single(Errors($"{group}.enabled=on")));
     }
 
     [Fact]
@@ -247,7 +255,7 @@ public sealed class ConfigTests : IDisposable
         Assert.Equal("", Load("dynamo.remote.bind-host=\"::1\"").Exposure());
         Assert.Contains("without TLS", Load("dynamo.remote.bind-host=0.0.0.0").Exposure(), StringComparison.Ordinal);
         string[] tls = ["dynamo.remote.bind-host=0.0.0.0", "dynamo.remote.tls.enabled=on", $"dynamo.remote.tls.certificate={Certificate("good", DateTimeOffset.UtcNow)}"];
-        Assert.Contains("to whoever connects", Load(tls).Exposure(), StringComparison.Ordinal);
+        Assert.Contains("does not verify client certificates", Load(tls).Exposure(), StringComparison.Ordinal);
         Assert.Equal("", Load([.. tls, "dynamo.remote.tls.verify-dialled=on", "dynamo.remote.tls.verify-callers=on"]).Exposure());
         Assert.Contains("verify-callers", Assert.Single(Errors([.. tls, "dynamo.remote.tls.verify-callers=on"])), StringComparison.Ordinal);
     }

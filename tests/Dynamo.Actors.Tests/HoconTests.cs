@@ -57,7 +57,7 @@ public sealed class HoconTests : IDisposable
     [InlineData("y = 6\rx = 5\rz = 7", "5")]
     public void Strings_are_parsed_as_written(string text, string? x)
     {
-        if (x is null) Assert.Contains("} closes nothing", Assert.Single(Errors(text)), StringComparison.Ordinal);
+        if (x is null) Assert.Contains("} has no matching {", Assert.Single(Errors(text)), StringComparison.Ordinal);
         else Assert.Equal(x, Read(text).GetValue("x").Values[0].GetString());
     }
 
@@ -104,20 +104,20 @@ public sealed class HoconTests : IDisposable
 
     [Theory]
     [InlineData("a {\n  b = 1\n", "x.conf, line 1, column 3: { is never closed.\n    a {\n      ^")]
-    [InlineData("a = 1\n  ]", "x.conf, line 2, column 3: ] stands where a setting's name belongs.\n      ]\n      ^")]
-    [InlineData("a = 1\r\nb = \"c\r\n", "x.conf, line 2, column 5: a text in quotes is never closed.\n    b = \"c\n        ^")]
-    [InlineData("a = \"data\\dir\"", "x.conf, line 1, column 10: \\d means nothing; a backslash in quotes is written \\\\, and / does for it in a path.\n    a = \"data\\dir\"\n             ^")]
-    [InlineData("a = b c = d", "x.conf, line 1, column 9: = cannot stand in a text without quotes.\n    a = b c = d\n            ^")]
+    [InlineData("a = 1\n  ]", "x.conf, line 2, column 3: expected a setting name, but found ].\n      ]\n      ^")]
+    [InlineData("a = 1\r\nb = \"c\r\n", "x.conf, line 2, column 5: a quoted string is never closed.\n    b = \"c\n        ^")]
+    [InlineData("a = \"data\\dir\"", "x.conf, line 1, column 10: \\d is not a valid escape sequence; write \\\\, or / in a path.\n    a = \"data\\dir\"\n             ^")]
+    [InlineData("a = b c = d", "x.conf, line 1, column 9: = is not allowed in an unquoted string.\n    a = b c = d\n            ^")]
     [InlineData("a =\nb = 1", "x.conf, line 1, column 4: a value is missing.\n    a =\n       ^")]
-    [InlineData("a = http://b", "x.conf, line 1, column 10: // begins a comment; an address with // needs quotes.\n    a = http://b\n             ^")]
-    [InlineData("a b", "x.conf, line 1, column 1: = or { is missing behind a b.\n    a b\n    ^")]
+    [InlineData("a = http://b", "x.conf, line 1, column 10: // starts a comment; put the URL in quotes.\n    a = http://b\n             ^")]
+    [InlineData("a b", "x.conf, line 1, column 1: expected = or { after a b.\n    a b\n    ^")]
     [InlineData("a = 1 /* b", "x.conf, line 1, column 7: /* is never closed.\n    a = 1 /* b\n          ^")]
-    [InlineData("a = \u201cb\u201d", "x.conf, line 1, column 5: \u201c is no quotation mark here; \" is.\n    a = \u201cb\u201d\n        ^")]
+    [InlineData("a = \u201cb\u201d", "x.conf, line 1, column 5: \u201c is not a valid quotation mark; use \".\n    a = \u201cb\u201d\n        ^")]
     [InlineData("a = ${b.c}", "x.conf, line 1, column 5: there is no setting b.c.\n    a = ${b.c}\n        ^")]
     [InlineData("a = x ${NO_SUCH_VARIABLE}", "x.conf, line 1, column 7: the environment variable NO_SUCH_VARIABLE is not set.\n    a = x ${NO_SUCH_VARIABLE}\n          ^")]
-    [InlineData("include url(\"http://x\")", "x.conf, line 1, column 9: url(…) cannot be included; a file can.\n    include url(\"http://x\")\n            ^")]
-    [InlineData("a = x [1]", "x.conf, line 1, column 1: texts, lists and groups cannot be joined; is a text to be in quotes?\n    a = x [1]\n    ^")]
-    [InlineData("token = s3cret = 1", "x.conf, line 1, column 16: = cannot stand in a text without quotes.")]
+    [InlineData("include url(\"http://x\")", "x.conf, line 1, column 9: url(…) is not supported; only files can be included.\n    include url(\"http://x\")\n            ^")]
+    [InlineData("a = x [1]", "x.conf, line 1, column 1: strings, lists and objects cannot be mixed in one value; quote the string.\n    a = x [1]\n    ^")]
+    [InlineData("token = s3cret = 1", "x.conf, line 1, column 16: = is not allowed in an unquoted string.")]
     public void A_syntax_error_is_reported_with_its_position(string text, string error) => Assert.Equal(error, Assert.Single(Errors(text)));
 
     [Fact]
@@ -127,8 +127,8 @@ public sealed class HoconTests : IDisposable
         var errors = Assert.Throws<ConfigException>(() => NodeConfig.Load(path, [])).Errors;
         Assert.Equal(
         [
-            $"{path}, line 4, column 10: dynamo.http.prot is not a setting; 'dynamo doctor --reference' lists all there are.\n      http {{ prot = 1 }}\n             ^",
-            $"{path}, line 5, column 3: dynamo.http.port is \"x\"; it must be a whole number from 0 to 65535.\n      http.port = x\n      ^",
+            $"{path}, line 4, column 10: dynamo.http.prot is not a setting; 'dynamo doctor --reference' lists all settings.\n      http {{ prot = 1 }}\n             ^",
+            $"{path}, line 5, column 3: dynamo.http.port is \"x\"; it must be an integer from 0 to 65535.\n      http.port = x\n      ^",
         ], errors);
     }
 
@@ -139,7 +139,7 @@ public sealed class HoconTests : IDisposable
         foreach (var encoding in (Encoding[])[new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode, new UnicodeEncoding(false, false), Encoding.UTF32])
             Assert.Equal("/d\u00e4ta", NodeConfig.Load(Write("x.conf", [.. encoding.GetPreamble(), .. encoding.GetBytes(text)]), []).Storage!.Folder);
         var error = Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(Write("x.conf", Encoding.Latin1.GetBytes(text)), [])).Errors);
-        Assert.Contains("line 3, column 25: this is not UTF-8", error, StringComparison.Ordinal);
+        Assert.Contains("line 3, column 25: invalid UTF-8", error, StringComparison.Ordinal);
         Assert.Equal("x", NodeConfig.Load(Write("x.conf", Encoding.Latin1.GetBytes("# gr\u00fc\u00dfe\r\n" + text.Replace("/d\u00e4ta", "x", StringComparison.Ordinal))), []).Storage!.Folder);
     }
 
@@ -147,13 +147,13 @@ public sealed class HoconTests : IDisposable
     public void Input_that_is_too_large_or_too_deeply_nested_is_rejected()
     {
         var long_ = Write("long.conf", Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("a = 1\n", 200_000))));
-        Assert.Equal($"The configuration file {long_} is too long: all together may have 512 KiB.", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(long_, [])).Errors));
+        Assert.Equal($"The configuration file {long_} is too long: all files together are limited to 512 KiB.", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(long_, [])).Errors));
         foreach (var text in (string[])[string.Concat(Enumerable.Repeat("a {", 1000)), "a = " + new string('[', 1000), string.Concat(Enumerable.Repeat("a.", 1000)) + "a = 1"])
-            Assert.Contains("are more than 100 deep", Assert.Single(Errors(text)), StringComparison.Ordinal);
-        Assert.Contains("from one to the next too often", Errors(string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"a{i}=${{a{i + 1}}}\n")))[0], StringComparison.Ordinal);
+            Assert.Contains("are nested more than 100 deep", Assert.Single(Errors(text)), StringComparison.Ordinal);
+        Assert.Contains("nests too many substitutions", Errors(string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"a{i}=${{a{i + 1}}}\n")))[0], StringComparison.Ordinal);
         Assert.Equal(HoconReader.MaxErrors, Errors(string.Concat(Enumerable.Range(0, 30_000).Select(static i => $"a{i}=${{X}}\n"))).Count);
         var recursive = Write("circle.conf", "include \"circle.conf\""u8.ToArray());
-        Assert.Contains("files include each other more than 16 deep", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(recursive, [])).Errors), StringComparison.Ordinal);
+        Assert.Contains("includes are nested more than 16 deep", Assert.Single(Assert.Throws<ConfigException>(() => NodeConfig.Load(recursive, [])).Errors), StringComparison.Ordinal);
     }
 
     private static Config Read(string text)

@@ -181,7 +181,7 @@ public sealed class LinkedClustersTests
     [InlineData("", "fra1", "sixteen characters", "dynamo.link.name is \"\"")]
     [InlineData("far", "fra1", "short", "dynamo.link.key has 5 characters")]
     [InlineData("far", "fra1:port", "sixteen characters", "dynamo.link.nodes has \"fra1:port\"")]
-    [InlineData("far", "http://fra1:8098", "sixteen characters", "dynamo.link.nodes must say where")]
+    [InlineData("far", "http://fra1:8098", "sixteen characters", "dynamo.link.nodes must include the Akka.Remote address")]
     public void Invalid_link_settings_are_rejected(string name, string node, string key, string expected) => Assert.Contains(
         expected,
         Assert.Single(Assert.Throws<ConfigException>(

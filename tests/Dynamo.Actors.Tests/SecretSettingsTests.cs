@@ -26,9 +26,9 @@ public sealed class SecretSettingsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("s3cret", "no group of settings")]
-    [InlineData("{ name = shop, token = s3cret }", "may must be read, write or administer")]
-    [InlineData("{ name = shop, token = s3cret, may = everything }", "may must be read, write or administer")]
+    [InlineData("s3cret", "not an object")]
+    [InlineData("{ name = shop, token = s3cret }", "'may' must be read, write or administer")]
+    [InlineData("{ name = shop, token = s3cret, may = everything }", "'may' must be read, write or administer")]
     [InlineData("{ token = s3cret, may = read }", "without a name")]
     [InlineData("{ name = shop, may = read }", "either a token or a token-file")]
     [InlineData("{ name = shop, may = read, token = s3cret, token-file = f }", "either a token or a token-file")]

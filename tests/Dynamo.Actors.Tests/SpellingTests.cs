@@ -75,7 +75,7 @@ public sealed class SpellingTests : IDisposable
         Assert.Equal(folder, Load($"dynamo.storage.folder={given}").Storage!.Folder);
         Environment.SetEnvironmentVariable(_variable, null);
         if (given != text && text[0] != '/')
-            Assert.Contains("which is no variable that is set", Assert.Single(Errors($"dynamo.storage.folder={given}")), StringComparison.Ordinal);
+            Assert.Contains("but that variable is not set", Assert.Single(Errors($"dynamo.storage.folder={given}")), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class SpellingTests : IDisposable
 
     [Fact]
     public void A_path_that_contains_a_tab_is_rejected() =>
-        Assert.Contains("write \\\\ or / in a path", Assert.Single(Errors("dynamo.storage.folder=\"data\\temp\"")), StringComparison.Ordinal);
+        Assert.Contains("write \\\\ or /.", Assert.Single(Errors("dynamo.storage.folder=\"data\\temp\"")), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("node1@127.0.0.1:9001")]

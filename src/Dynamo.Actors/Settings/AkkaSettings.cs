@@ -59,7 +59,7 @@ public sealed record AkkaSettings
     public Config ToConfig(Config? user = null)
     {
         var config = ConfigurationFactory.ParseString(Mandatory());
-        if (user is not null && !user.IsEmpty) config = ConfigurationFactory.ParseString(Trusted(user)).WithFallback(config).WithFallback(user);
+        if (user is not null && !user.IsEmpty) config = ConfigurationFactory.ParseString(TrustedPaths(user)).WithFallback(config).WithFallback(user);
         return config
             .WithFallback(ConfigurationFactory.ParseString(FailureDetectorDefaults()))
             .WithFallback(ConfigurationFactory.ParseString(ClientProtocol.Hocon))
@@ -82,19 +82,19 @@ public sealed record AkkaSettings
         {
             throw new PortException(socket.SocketErrorCode == SocketError.AddressAlreadyInUse
                 ? $"Port {Port} on {Host} is in use by another process."
-                : $"Port {Port} on {(BindHost.Length == 0 ? Host : BindHost)} cannot be listened on: {socket.Message}."
+                : $"Port {Port} on {(BindHost.Length == 0 ? Host : BindHost)} cannot be bound: {socket.Message}."
                     + (socket.SocketErrorCode == SocketError.AddressNotAvailable
-                        ? " That address is none of this machine's: dynamo.remote.bind-host says where to listen, 0.0.0.0 for everywhere." : ""));
+                        ? " That is not a local address; set dynamo.remote.bind-host to one, or to 0.0.0.0 for all." : ""));
         }
         catch (Exception fault)
         {
             // Twice: the base of an AggregateException may be a TargetInvocationException that wraps the cause.
-            throw new ConfigException([$"The settings below akka cannot be used: {fault.GetBaseException().GetBaseException().Message}"]);
+            throw new ConfigException([$"The akka section is invalid: {fault.GetBaseException().GetBaseException().Message}"]);
         }
     }
 
     // The paths of an application in this actor system are added to the node's own and do not replace them.
-    private static string Trusted(Config user)
+    private static string TrustedPaths(Config user)
     {
         const string setting = "akka.remote.trusted-selection-paths";
         var theirs = user.GetStringList(setting, []);

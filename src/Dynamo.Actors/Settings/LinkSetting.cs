@@ -13,24 +13,25 @@ namespace Dynamo.Actors;
 /// <param name="Id">The link id, derived from the key that both clusters share.</param>
 internal sealed record LinkSetting(string Name, string Address, ulong Id)
 {
-    private const string OfName = "dynamo.link.name", OfNodes = "dynamo.link.nodes", OfKey = "dynamo.link.key";
-    private const int ShortestKey = 16;
+    private const string NameSetting = "dynamo.link.name", NodesSetting = "dynamo.link.nodes", KeySetting = "dynamo.link.key";
+    private const int MinKeyLength = 16;
 
     /// <summary>Reads the settings; returns null if no link is configured or a setting is invalid.</summary>
     public static LinkSetting? Read(SettingsReader reader, List<string> errors)
     {
-        var (name, key) = (reader.Text(OfName), SecretLines.Unquoted(reader.Secret(OfKey).Trim()));
-        List<string> nodes = [.. reader.Entries(OfNodes).Select(static entry => entry.GetString()?.Trim() ?? "")];
+        var (name, key) = (reader.Text(NameSetting), SecretLines.Unquoted(reader.Secret(KeySetting).Trim()));
+        List<string> nodes = [.. reader.Entries(NodesSetting).Select(static entry => entry.GetString()?.Trim() ?? "")];
         if (name.Length == 0 && key.Length == 0 && nodes.Count == 0) return null;
         var before = errors.Count;
-        if (ClusterLink.CheckName(name) is { Length: > 0 } wrong) errors.Add($"{OfName} is \"{name}\". {wrong}");
-        if (key.Length < ShortestKey) errors.Add($"{OfKey} has {key.Length} characters; it needs {ShortestKey} or more, the same in both clusters.");
+        if (ClusterLink.CheckName(name) is { Length: > 0 } error) errors.Add($"{NameSetting} is \"{name}\". {error}");
+        if (key.Length < MinKeyLength) errors.Add($"{KeySetting} has {key.Length} characters; it must have at least {MinKeyLength} and be the same in both clusters.");
         foreach (var node in nodes.Where(static node => Contact.Parse(node) is null && !IsHttp(node)))
-            errors.Add($"{OfNodes} has \"{UrlCredentials.Mask(node)}\", which is neither where a node listens, such as fra1:9001, nor where it serves HTTP.");
+            errors.Add($"{NodesSetting} has \"{UrlCredentials.Mask(node)}\", which is neither host:port, such as fra1:9001, nor an HTTP URL.");
         if (errors.Count == before && nodes.TrueForAll(IsHttp))
-            errors.Add($"{OfNodes} must say where a node of the other cluster listens for nodes, such as [\"fra1:9001\"].");
+            errors.Add($"{NodesSetting} must include the Akka.Remote address of a remote node, such as [\"fra1:9001\"].");
         var address = string.Join(',', nodes.Select(WithoutCredentials));
-        if (address.Length > ClusterLink.MaxAddressBytes) errors.Add($"{OfNodes} is too long; a few nodes are enough, they tell of the others.");
+        if (address.Length > ClusterLink.MaxAddressBytes) errors.Add($"{NodesSetting} is too long; list only a few nodes, and the others are discovered.");
+        // The lowest bit is set so that the id is never 0.
         var id = BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"link {key}"))) | 1;
         return errors.Count == before ? new LinkSetting(name, address, id) : null;
     }

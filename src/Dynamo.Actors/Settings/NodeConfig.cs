@@ -105,13 +105,13 @@ public sealed record NodeConfig
     /// <remarks>HttpOptions.Warning is the equivalent for HTTP.</remarks>
     public string Exposure()
     {
-        var listens = Akka.BindHost.Length > 0 ? Akka.BindHost : Akka.Host;
-        return IsLoopback(listens) || (Akka.TlsCertificate.Length > 0 && Akka.TlsVerifiesCallers) ? ""
-            : Akka.TlsCertificate.Length == 0
-                ? $"Akka.Remote listens on {listens} without TLS: whoever reaches port {Akka.Port} can read and write everything, "
-                    + "and whoever is on the way can read along."
-                : $"Akka.Remote listens on {listens} with TLS and to whoever connects: set dynamo.remote.tls.verify-callers, "
-                    + $"or let only nodes and their clients reach port {Akka.Port}.";
+        var host = Akka.BindHost.Length > 0 ? Akka.BindHost : Akka.Host;
+        if (IsLoopback(host) || (Akka.TlsCertificate.Length > 0 && Akka.TlsVerifiesCallers)) return "";
+        return Akka.TlsCertificate.Length == 0
+            ? $"Akka.Remote listens on {host} without TLS: anyone who can reach port {Akka.Port} can read and write "
+                + "all data, and traffic is not encrypted."
+            : $"Akka.Remote listens on {host} with TLS, but does not verify client certificates: turn on "
+                + $"dynamo.remote.tls.verify-callers, or allow only nodes and their clients to reach port {Akka.Port}.";
     }
 
     /// <summary>Returns the HTTP URL that this node advertises to other nodes and, through them, to clients.</summary>
@@ -134,21 +134,21 @@ public sealed record NodeConfig
         var address = reader.Text("dynamo.node.address");
         var self = members.Find(m => m.Member.Node.Name == name);
         if (self is not null && address.Length > 0)
-            errors.Add($"dynamo.node.address is set, and {name} is one of dynamo.cluster.members, which says where it is.");
+            errors.Add($"dynamo.node.address must not be set, because {name} is listed in dynamo.cluster.members.");
         else if (address.Length > 0 && name.Length > 0) self = MemberSetting.OfJoining(name, address, errors);
         // If the member list itself is invalid, do not also report members as missing.
-        if (errors.Count == before && members.Count == 0 && !errors.Contains("dynamo.cluster must be a group of settings."))
+        if (errors.Count == before && members.Count == 0 && !reader.IsInInvalidSection("dynamo.cluster.members"))
             errors.Add(
-                "dynamo.cluster.members is empty; it must name the first members, such as [\"node1@127.0.0.1:9001\"].");
+                "dynamo.cluster.members is empty; it must list the initial members, such as [\"node1@127.0.0.1:9001\"].");
         else if (errors.Count == before && self is null && name.Length > 0)
             errors.Add(
-                $"dynamo.node.name is \"{name}\", which is none of dynamo.cluster.members; a node that is to join them later "
+                $"dynamo.node.name is \"{name}\", which is not in dynamo.cluster.members; a node that joins later "
                 + "needs dynamo.node.address.");
         List<MemberSetting> contacts = [.. reader.Entries("dynamo.node.contacts")
             .Select(entry => MemberSetting.Read(entry, errors, "dynamo.node.contacts")).OfType<MemberSetting>()];
         var partitions = reader.Number("dynamo.cluster.partitions", PartitionId.MinCount, PartitionId.MaxCount);
         var target = reader.Number("dynamo.cluster.target-n-val", 1, BucketProperties.MaxNVal);
-        var founding = Found(reader, (int)partitions, (int)target, members, errors);
+        var founding = ReadBootstrapConfiguration(reader, (int)partitions, (int)target, members, errors);
         var engine = reader.Choice("dynamo.storage.engine", "sqlite", "buffered", "memory", "akka-persistence");
         var persistence = PersistenceSetting.Read(reader, isSelected: engine == "akka-persistence", errors);
         var memory = engine == "memory";
@@ -219,13 +219,13 @@ public sealed record NodeConfig
         var key = SecretLines.Unquoted(reader.Secret("dynamo.cluster.key").Trim());
         var file = reader.File("dynamo.cluster.key-file");
         if (file.Length == 0) return ([key], "");
-        if (key.Length > 0) errors.Add("dynamo.cluster.key and dynamo.cluster.key-file are both set; one of them says what the key is.");
-        if (ReloadableFile<string[]>.Open(file, SecretLines.Keys, out var error) is { } held) return (held.Current, file);
+        if (key.Length > 0) errors.Add("dynamo.cluster.key and dynamo.cluster.key-file are both set; remove one.");
+        if (ReloadableFile<string[]>.Open(file, SecretLines.Keys, out var error) is { } keyFile) return (keyFile.Current, file);
         errors.Add($"dynamo.cluster.key-file is \"{file}\", which {error}.");
         return ([key], "");
     }
 
-    private static Founding? Found(
+    private static Founding? ReadBootstrapConfiguration(
         SettingsReader reader, int partitions, int target, List<MemberSetting> members, List<string> errors)
     {
         var name = reader.Required("dynamo.cluster.name");
@@ -234,7 +234,7 @@ public sealed record NodeConfig
         if (errors.Count > 0) return null;
         var ring = members.Select(static m => m.Member);
         if (Founding.TryCreate(name, partitions, target, ring, out var founding, out var error)) return founding;
-        errors.Add($"dynamo.cluster cannot be used: {error}");
+        errors.Add($"dynamo.cluster is invalid: {error}");
         return null;
     }
 
@@ -264,7 +264,7 @@ public sealed record NodeConfig
         var bindHost = reader.Text("dynamo.remote.bind-host");
         var certificate = ReadCertificate(reader, "dynamo.remote.tls", errors);
         var (dialled, callers) = (reader.Switch("dynamo.remote.tls.verify-dialled"), reader.Switch("dynamo.remote.tls.verify-callers"));
-        if (callers && !dialled) errors.Add("dynamo.remote.tls.verify-callers is on, which needs verify-dialled to be on as well.");
+        if (callers && !dialled) errors.Add("dynamo.remote.tls.verify-callers requires verify-dialled to be on.");
         if (self is null) return null;
         return new AkkaSettings
         {
@@ -284,8 +284,8 @@ public sealed record NodeConfig
     {
         var file = reader.File($"{group}.certificate");
         if (!reader.Switch($"{group}.enabled")) return "";
-        if (file.Length == 0) errors.Add($"{group}.certificate is not set, and TLS is enabled.");
-        else if (CertificateFile.Read(file, reader.Secret($"{group}.password"), DateTimeOffset.UtcNow, out var error) is { } good) good.Dispose();
+        if (file.Length == 0) errors.Add($"{group}.certificate must be set when TLS is enabled.");
+        else if (CertificateFile.Read(file, reader.Secret($"{group}.password"), DateTimeOffset.UtcNow, out var error) is { } loaded) loaded.Dispose();
         else errors.Add($"{group}.certificate is \"{file}\", which {error}.");
         return file;
     }
@@ -332,7 +332,7 @@ public sealed record NodeConfig
         };
         if (settings.MaxRecordBytes < settings.MaxValueBytes)
             errors.Add(
-                "dynamo.siblings.max-record-bytes is below dynamo.requests.max-value-bytes, so that the largest value could not be put.");
+                "dynamo.siblings.max-record-bytes must be at least dynamo.requests.max-value-bytes.");
         return settings;
     }
 }
@@ -351,7 +351,7 @@ internal static class Resource
     public static string Text(string name)
     {
         using var stream = typeof(Resource).Assembly.GetManifestResourceStream(name)
-            ?? throw new InvalidOperationException($"The assembly lacks its {name}.");
+            ?? throw new InvalidOperationException($"The embedded resource {name} is missing.");
         using var reader = new StreamReader(stream);
         return reader.ReadToEnd();
     }

@@ -12,7 +12,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
 {
     private const string Key = "dynamo.http.tokens", FileKey = "dynamo.http.token-file";
     private static readonly string[] Fields = ["name", "token", "token-file", "may"];
-    private static readonly string[] Rights = ["read", "write", "administer"];
+    private static readonly string[] Permissions = ["read", "write", "administer"];
 
     /// <summary>Returns the name and permission, never the token.</summary>
     public override string ToString() => $"{Name} may {May}";
@@ -29,10 +29,10 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
         var file = reader.File(FileKey);
         List<TokenSetting> others = [.. reader.Entries(Key).SelectMany(entry => Read(entry, reader, errors))];
         if (file.Length == 0) return (token.Length == 0 ? null : token, "", others);
-        if (token.Length > 0) errors.Add($"dynamo.http.token and {FileKey} are both set; one of them says what the token is.");
-        var held = ReadFile(FileKey, file, reader, errors, out var stays);
-        if (stays) return (held.FirstOrDefault(), file, others);
-        return (held.FirstOrDefault(), "", [.. held.Skip(1).Select(static one => new TokenSetting("", "administer", one, "")), .. others]);
+        if (token.Length > 0) errors.Add($"dynamo.http.token and {FileKey} are both set; remove one.");
+        var tokens = ReadFile(FileKey, file, reader, errors, out var isWatched);
+        if (isWatched) return (tokens.FirstOrDefault(), file, others);
+        return (tokens.FirstOrDefault(), "", [.. tokens.Skip(1).Select(static one => new TokenSetting("", "administer", one, "")), .. others]);
     }
 
     private static IEnumerable<TokenSetting> Read(HoconValue entry, SettingsReader reader, List<string> errors)
@@ -40,41 +40,42 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
         // The entry is not quoted in the error, because it may be a token.
         if (!entry.IsObject())
         {
-            errors.Add($"{Key} has an entry that is no group of settings, such as {{ name = shop, token = ${{SHOP_TOKEN}}, may = write }}.");
+            errors.Add($"{Key} has an entry that is not an object such as {{ name = shop, token = ${{SHOP_TOKEN}}, may = write }}.");
             return [];
         }
 
         var group = entry.GetObject().Items;
         var (name, token, may) = (Field("name"), Field("token"), Field("may").ToLowerInvariant());
-        var shown = $"{Key} has the entry \"{name}\"";
+        var prefix = $"{Key} has the entry \"{name}\"";
         var before = errors.Count;
         foreach (var field in group.Keys.Except(Fields))
-            errors.Add($"{shown} with {field}, which is not a setting; there are {string.Join(", ", Fields)}.");
+            errors.Add($"{prefix} with {field}, which is not a setting; the valid fields are {string.Join(", ", Fields)}.");
         if (name.Length == 0) errors.Add($"{Key} has an entry without a name.");
-        if (!Rights.Contains(may)) errors.Add($"{shown}; may must be read, write or administer.");
+        if (!Permissions.Contains(may)) errors.Add($"{prefix}; its field 'may' must be read, write or administer.");
         var written = Field("token-file");
-        var file = PathSetting.Read(written, (group.GetValueOrDefault("token-file") as Setting)?.Quoted ?? written, out var wrong);
-        if (wrong.Length > 0) errors.Add($"{shown}; its token-file {wrong}");
-        else if (file.Length == 0 == (token.Length == 0)) errors.Add($"{shown}; it must have either a token or a token-file.");
+        var unexpanded = (group.GetValueOrDefault("token-file") as Setting)?.Unexpanded ?? written;
+        if (PathSetting.Expand(written, unexpanded, out var file) is { } error)
+            errors.Add($"{prefix}; its token-file {error.Message}");
+        else if (file.Length == 0 == (token.Length == 0)) errors.Add($"{prefix}; it must have either a token or a token-file.");
         if (errors.Count > before) return [];
         if (file.Length == 0) return [new TokenSetting(name, may, token, "")];
-        var held = ReadFile($"The token-file of \"{name}\" in {Key}", file, reader, errors, out var stays);
-        return stays ? [new TokenSetting(name, may, "", file)] : held.Select(one => new TokenSetting(name, may, one, ""));
+        var tokens = ReadFile($"The token-file of \"{name}\" in {Key}", file, reader, errors, out var isWatched);
+        return isWatched ? [new TokenSetting(name, may, "", file)] : tokens.Select(one => new TokenSetting(name, may, one, ""));
 
         string Field(string field) => group.TryGetValue(field, out var value) ? (value.GetString() ?? "").Trim() : "";
     }
 
     // A pipe can be read only once, so its tokens are treated as values and the file is not watched.
     private static string[] ReadFile(
-        string setting, string file, SettingsReader reader, List<string> errors, out bool stays)
+        string setting, string file, SettingsReader reader, List<string> errors, out bool isWatched)
     {
-        stays = false;
+        isWatched = false;
         try
         {
             using var stream = System.IO.File.OpenRead(file);
-            using var saved = new MemoryStream();
-            stream.CopyTo(saved);
-            var parsed = TokenFile.Parse(saved.ToArray(), out var error);
+            using var content = new MemoryStream();
+            stream.CopyTo(content);
+            var parsed = TokenFile.Parse(content.ToArray(), out var error);
             var isPipe = !stream.CanSeek;
             // A pipe leaves no file to watch, so without a token the node would run with authentication off.
             if (parsed is { Tokens: [] } && isPipe)
@@ -83,7 +84,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
             }
             else if (parsed is not null)
             {
-                stays = !isPipe;
+                isWatched = !isPipe;
                 reader.TokenFileWarnings.AddRange(
                     parsed.Warnings(file).Select(message => new TokenFileWarning(file, message, isPipe)));
                 return parsed.Tokens;
