@@ -182,12 +182,12 @@ internal static class UsageErrors
 /// <param name="name">The command's name.</param>
 /// <param name="summary">A one-line description, also shown in the parent's help.</param>
 /// <param name="details">The text shown after the options.</param>
-/// <param name="asksNodes">Whether the command contacts a node. If not, its help omits the connection options.</param>
-internal sealed class DocumentedCommand(string name, string summary, string details, bool asksNodes = true) : Command(name, summary)
+/// <param name="contactsNodes">Whether the command contacts a node. If not, its help omits the connection options.</param>
+internal sealed class DocumentedCommand(string name, string summary, string details, bool contactsNodes = true) : Command(name, summary)
 {
     public string Details { get; } = details;
 
-    public bool ContactsNodes { get; } = asksNodes;
+    public bool ContactsNodes { get; } = contactsNodes;
 }
 
 /// <summary>Prints the standard help, followed by the command's details and examples.</summary>

@@ -8,31 +8,31 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
     public const string HelpText = """
         dynamo-node [--config FILE] [-D key=value]... [--check]: one node of a Dynamo cluster.
 
-          --config FILE   a HOCON file (FILE alone will do); config/node.conf explains the settings that every node needs
+          --config FILE   a HOCON file (--config may be omitted); config/node.conf explains the settings that every node needs
           -D key=value    one setting, such as -D dynamo.node.name=node1; overrides the file
           --check         validate the configuration and exit
           --json          with --check: print the parsed configuration as JSON
           --reference     print every setting with its unit, range and default
 
         Exits with 0 after SIGTERM or Ctrl-C, once in-flight requests have completed (a second signal exits immediately),
-         2: wrong configuration, 3: port in use, 4: the data directory or the SQLite library cannot be used.
+         2: invalid configuration, 3: port in use, 4: the data directory or the SQLite library cannot be used.
         """;
 
     /// <summary>The text printed when the program is started without any configuration.</summary>
     public const string FirstSteps = """
-        A node has to be told its name and its cluster. To begin with:
+        A node must be configured with its name and its cluster. To get started:
 
           dynamo up                               a whole cluster on this machine; from a checkout: ./build.sh up
           dynamo-node --config config/node.conf   one node; the file explains the settings that every node needs
           dynamo-node --help                      all options
 
-        In a checkout dynamo-node is: dotnet run --project src/Dynamo.Node --
+        In a checkout, run dynamo-node as: dotnet run --project src/Dynamo.Node --
         """;
 
-    /// <summary>Parses the arguments; returns null and sets <paramref name="error"/> if they are invalid.</summary>
-    public static CommandLine? Parse(string[] args, out string error)
+    /// <summary>Parses the arguments.</summary>
+    /// <exception cref="ConfigException">An argument is invalid.</exception>
+    public static CommandLine Parse(string[] args)
     {
-        error = "";
         string? config = null;
         var assignments = new List<string>();
         var (check, json, reference, help) = (false, false, false, false);
@@ -42,21 +42,16 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
             else if (args[i] is "--json") json = true;
             else if (args[i] is "--reference") reference = true;
             else if (args[i] is "--help" or "-h" or "-?") help = true;
-            else if (args[i] is "--config" or "-D" && i + 1 == args.Length)
-            {
-                error = args[i] == "-D" ? "-D needs a setting, such as -D dynamo.node.name=node1." : "--config needs a file, such as --config config/node.conf.";
-                return null;
-            }
+            else if (args[i] is "--config" && i + 1 == args.Length)
+                throw new ConfigException(["--config needs a file, such as --config config/node.conf."]);
+            else if (args[i] is "-D" && i + 1 == args.Length)
+                throw new ConfigException(["-D needs a setting, such as -D dynamo.node.name=node1."]);
             else if (args[i] is "--config") config = args[++i];
             else if (args[i].StartsWith("--config=", StringComparison.Ordinal)) config = args[i]["--config=".Length..];
             else if (args[i] is "-D") assignments.Add(args[++i]);
             else if (args[i].StartsWith("-D", StringComparison.Ordinal)) assignments.Add(args[i][2..]);
             else if (config is null && args[i] is [not '-', ..] && File.Exists(args[i])) config = args[i];
-            else
-            {
-                error = $"{HoconSource.WithoutSecret(args[i])} is not a valid argument; see --help.";
-                return null;
-            }
+            else throw new ConfigException([$"{HoconSource.WithoutSecret(args[i])} is not a valid argument; see --help."]);
         }
 
         return new CommandLine(config, assignments, check, json, reference, help);

@@ -23,8 +23,10 @@ public sealed class HostedNode : IAsyncDisposable
     private readonly Action<NodeEvent>? _log;
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NodeStorage _storage;
-    private SqliteEngine? _backup;
-    private BackupJob? _backups;
+
+    // The backup that 'dynamo restore' put in the data directory, until the node has read it.
+    private SqliteEngine? _restoreSource;
+    private BackupJob? _backupJob;
     private ActorSystem? _system;
     private DynamoHttp? _http;
     private DynamoRiak? _riak;
@@ -94,20 +96,20 @@ public sealed class HostedNode : IAsyncDisposable
         // Stop the listeners first so that no requests arrive, and the store last, after its writers.
         if (_riak is not null) await _riak.DisposeAsync().ConfigureAwait(false);
         if (_http is not null) await _http.DisposeAsync().ConfigureAwait(false);
-        _backups?.Dispose();
+        _backupJob?.Dispose();
         await StopActors().ConfigureAwait(false);
-        _backup?.Dispose();
+        _restoreSource?.Dispose();
         _storage.Dispose();
     }
 
     private async Task Start()
     {
         await _storage.Open().ConfigureAwait(false);
-        _backup = _config.Storage is null ? null : RestoredFolder.Open(_config.Storage.Folder);
-        _backups = _storage.CreateBackupJob();
+        _restoreSource = _config.Storage is null ? null : RestoredFolder.Open(_config.Storage.Folder);
+        _backupJob = _storage.CreateBackupJob();
         Actors = await StartActors().ConfigureAwait(false);
         foreach (var logged in _storage.Events) Actors.Say(logged);
-        var port = new NodePort(Actors, _backups);
+        var port = new NodePort(Actors, _backupJob);
         var options = new HttpOptions
         {
             Host = _config.HttpHost,
@@ -138,6 +140,7 @@ public sealed class HostedNode : IAsyncDisposable
             yield return new AccessToken(token.Name, Enum.Parse<Right>(token.May, ignoreCase: true)) { Token = token.Token, File = token.File };
     }
 
+    // Runs until the node stops. Whenever the actors request it (StartsOver), restarts them with an empty store.
     private async Task Supervise(NodePort port)
     {
         while (await Task.WhenAny(_stop.Task, Actors.ActorSystem.WhenTerminated, Actors.StartsOver, _storage.Lost).ConfigureAwait(false)
@@ -160,9 +163,9 @@ public sealed class HostedNode : IAsyncDisposable
     private async Task<DynamoSystem> StartActors()
     {
         _system = _config.Akka.CreateSystem(_config.Hocon);
-        if (_log is { } log) _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new EventTap(log)), "dynamo-log"), typeof(LogEvent));
-        var started = await DynamoSystem.StartAsync(_system, _config.Node, _storage.Engine, _backup).ConfigureAwait(false);
-        if (_backup is not null) _ = started.Restored.ContinueWith(_ => Discard(), TaskScheduler.Default);
+        if (_log is { } log) _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new LogForwarder(log)), "dynamo-log"), typeof(LogEvent));
+        var started = await DynamoSystem.StartAsync(_system, _config.Node, _storage.Engine, _restoreSource).ConfigureAwait(false);
+        if (_restoreSource is not null) _ = started.Restored.ContinueWith(_ => DiscardRestoreSource(), TaskScheduler.Default);
         return started;
     }
 
@@ -172,24 +175,24 @@ public sealed class HostedNode : IAsyncDisposable
         _system = null;
     }
 
-    private void Discard()
+    private void DiscardRestoreSource()
     {
-        if (Interlocked.Exchange(ref _backup, null) is { } read) RestoredFolder.Discard(Path.GetDirectoryName(read.Folder)!, read);
+        if (Interlocked.Exchange(ref _restoreSource, null) is { } read) RestoredFolder.Discard(Path.GetDirectoryName(read.Folder)!, read);
     }
 }
 
 /// <summary>Forwards the node's events and Akka's errors to a callback.</summary>
-internal sealed class EventTap : ReceiveActor
+internal sealed class LogForwarder : ReceiveActor
 {
     private readonly Action<NodeEvent> _log;
 
-    public EventTap(Action<NodeEvent> log)
+    public LogForwarder(Action<NodeEvent> log)
     {
         _log = log;
-        Receive<LogEvent>(Pass);
+        Receive<LogEvent>(Forward);
     }
 
-    private void Pass(LogEvent line)
+    private void Forward(LogEvent line)
     {
         if (line.Message is NodeEvent nodeEvent) _log(nodeEvent);
         else if (line.LogLevel() == LogLevel.ErrorLevel && !LineLogger.IsOfConnections(line))

@@ -15,18 +15,18 @@ var signalDebounce = TimeSpan.FromSeconds(1);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 
-if (CommandLine.Parse(args, out var error) is not { } command) return Fail(invalidConfig, error);
-if (command.Help) return Print(CommandLine.HelpText);
-if (command.Reference) return Print(NodeConfig.Reference.TrimEnd());
-if (command is { Config: null, Assignments.Count: 0 }) return Fail(invalidConfig, CommandLine.FirstSteps);
 try
 {
+    var command = CommandLine.Parse(args);
+    if (command.Help) return Print(CommandLine.HelpText);
+    if (command.Reference) return Print(NodeConfig.Reference.TrimEnd());
+    if (command is { Config: null, Assignments.Count: 0 }) return Fail(invalidConfig, CommandLine.FirstSteps);
     var config = NodeConfig.Load(command.Config, command.Assignments);
     var (self, founding) = (config.Node.Self, config.Node.Founding);
     if (command.Check)
         return Print(command.Json
             ? CheckReport.Of(config)
-            : $"The configuration is good: {self} of {founding.Members.Length}, cluster {founding.ClusterId}.");
+            : $"The configuration is valid: {self}, cluster {founding.ClusterId}, {founding.Members.Length} initial member(s).");
     // Fail on a missing SQLite library before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     await using var node = await HostedNode.StartAsync(config);

@@ -128,16 +128,16 @@ public sealed class BenchPartsTests
     [Fact]
     public void Load_phases_are_parsed()
     {
-        var phases = BenchPhaseParser.Parse("2000:10,8000.5:60,2000", 30, 5, out var error);
-        Assert.Equal("", error);
+        var phases = BenchPhaseParser.Parse("2000:10,8000.5:60,2000", 30, 5);
         (double, double, bool)[] expected = [(2000, 5, true), (2000, 10, false), (8000.5, 60, false), (2000, 30, false)];
         Assert.Equal(
             expected,
             phases.Select(static s => (s.Rate, s.Length.TotalSeconds, s.IsWarmUp)));
         foreach (var text in (string[])["", "x", "0", "-1", "1:", "1:0", "1:x", "1,,2", "2000000", "1:2:3"])
         {
-            Assert.Empty(BenchPhaseParser.Parse(text, 30, 5, out error));
-            Assert.Contains("is not a rate", error);
+            var failure = Assert.Throws<CommandFailure>(() => BenchPhaseParser.Parse(text, 30, 5));
+            Assert.Equal(ExitCode.Usage, failure.ExitCode);
+            Assert.Contains("is not a rate", failure.Message);
         }
     }
 
@@ -162,9 +162,9 @@ public sealed class BenchPartsTests
         {
             private bool _isUsed;
 
-            public ValueTask<BenchOutcome> Get(long key) => Put(key, asRead: false);
+            public ValueTask<BenchOutcome> Get(long key) => Put(key, withContext: false);
 
-            public async ValueTask<BenchOutcome> Put(long key, bool asRead)
+            public async ValueTask<BenchOutcome> Put(long key, bool withContext)
             {
                 if (!_isUsed) Interlocked.Increment(ref target._used);
                 _isUsed = true;

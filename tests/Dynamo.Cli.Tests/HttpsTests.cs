@@ -54,7 +54,7 @@ public sealed class HttpsTests : IDisposable
         // Accepts TCP connections but never completes a TLS handshake.
         using var busy = new TcpListener(IPAddress.Loopback, 0);
         busy.Start();
-        using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), connectLimit: TimeSpan.FromMilliseconds(50));
+        using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), connectTimeout: TimeSpan.FromMilliseconds(50));
         var failure = await Assert.ThrowsAsync<CommandFailure>(() => node.Json("/admin/node", CancellationToken.None));
         Assert.StartsWith($"Could not connect to https://{busy.LocalEndpoint} within 0.1 seconds", failure.Message, StringComparison.Ordinal);
     }

@@ -12,7 +12,7 @@ namespace Dynamo.Cli.Backup;
 /// <summary>Downloads a node's backup, transferring only the chunks that changed since the last one.</summary>
 /// <param name="folder">The local directory that holds the backups of all nodes.</param>
 /// <param name="rate">The node's maximum read rate in bytes per second; null for its default.</param>
-/// <param name="force">Whether a node that is refilling is backed up anyway.</param>
+/// <param name="force">Whether to back up a node that is still refilling after losing its data.</param>
 internal sealed class BackupDownloader(string folder, long? rate, bool force)
 {
     private const string Path = "/admin/backup/image";

@@ -18,13 +18,10 @@ internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
     private long _startedAt;
     private volatile bool _timedOut;
 
-    /// <inheritdoc/>
     public abstract ValueTask<BenchOutcome> Get(long key);
 
-    /// <inheritdoc/>
-    public abstract ValueTask<BenchOutcome> Put(long key, bool asRead);
+    public abstract ValueTask<BenchOutcome> Put(long key, bool withContext);
 
-    /// <inheritdoc/>
     public void TimeOutIfStartedBefore(long before)
     {
         var startedAt = Volatile.Read(ref _startedAt);
@@ -33,7 +30,6 @@ internal abstract class SocketConnection(EndPoint endpoint) : IBenchConnection
         _socket?.Dispose();
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _socket?.Dispose();
 
     /// <summary>Sends a request and reads its response.</summary>
@@ -90,17 +86,15 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, strin
     private byte[] _in = new byte[16 * 1024];
     private byte[] _context = [];
 
-    /// <inheritdoc/>
     public override ValueTask<BenchOutcome> Get(long key)
     {
         var length = Write(0, $"GET /buckets/{target.Bucket}/keys/{key:d10} HTTP/1.1\r\n{head}Accept: */*\r\n\r\n");
         return RoundTrip(_out.AsMemory(0, length), keepContext: true);
     }
 
-    /// <inheritdoc/>
-    public override ValueTask<BenchOutcome> Put(long key, bool asRead)
+    public override ValueTask<BenchOutcome> Put(long key, bool withContext)
     {
-        if (!asRead) _context = [];
+        if (!withContext) _context = [];
         var need = 1024 + _context.Length + _value.Length;
         if (_out.Length < need) _out = new byte[need];
         var length = Write(0, $"PUT /buckets/{target.Bucket}/keys/{key:d10} HTTP/1.1\r\n{head}");
@@ -118,7 +112,6 @@ internal sealed class HttpConnection(HttpTarget target, EndPoint endpoint, strin
 
     private int Write(int at, string text) => at + Encoding.ASCII.GetBytes(text, 0, text.Length, _out, at);
 
-    /// <inheritdoc/>
     protected override async ValueTask<BenchOutcome> Receive(Socket socket, bool keepContext)
     {
         var (filled, end) = (0, -1);
@@ -204,19 +197,16 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint endpoint, strin
     private byte[] _out = new byte[1024 + target.Value.Length], _in = new byte[16 * 1024];
     private ByteString _context = ByteString.Empty;
 
-    /// <inheritdoc/>
     public override ValueTask<BenchOutcome> Get(long key) =>
         RoundTrip(Frame(MessageCodes.Get, new RpbGetReq { Bucket = _bucket, Key = Name(key) }), keepContext: true);
 
-    /// <inheritdoc/>
-    public override ValueTask<BenchOutcome> Put(long key, bool asRead)
+    public override ValueTask<BenchOutcome> Put(long key, bool withContext)
     {
         var put = new RpbPutReq { Bucket = _bucket, Key = Name(key), Content = new RpbContent { Value = _value } };
-        if (asRead && _context.Length > 0) put.Vclock = _context;
+        if (withContext && _context.Length > 0) put.Vclock = _context;
         return RoundTrip(Frame(MessageCodes.Put, put), keepContext: false);
     }
 
-    /// <inheritdoc/>
     protected override async ValueTask<BenchOutcome> Receive(Socket socket, bool keepContext)
     {
         var filled = 0;
@@ -249,7 +239,6 @@ internal sealed class RiakConnection(HttpTarget target, EndPoint endpoint, strin
         }
     }
 
-    /// <inheritdoc/>
     protected override async ValueTask Handshake(Socket socket)
     {
         if (token is null) return;

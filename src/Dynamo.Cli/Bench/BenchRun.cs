@@ -148,7 +148,7 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
 
             var isExpired = Stopwatch.GetElapsedTime(arrival.At) > plan.Timeout;
             var outcome = isExpired ? BenchOutcome.TimedOut : await worker.Run(connection);
-            Record(arrival.Stretch, arrival.At, outcome);
+            Record(arrival.Phase, arrival.At, outcome);
             if (outcome == BenchOutcome.Failed) await Task.Delay(10, cancel);
         }
     }
@@ -167,7 +167,7 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
     private static long Ticks(TimeSpan span) => (long)(span.TotalSeconds * Stopwatch.Frequency);
 
     // A scheduled operation: its start time as a Stopwatch timestamp, and its phase.
-    private readonly record struct Arrival(long At, BenchPhase Stretch);
+    private readonly record struct Arrival(long At, BenchPhase Phase);
 
     // Generates one connection's operations, from a fixed seed so that runs are repeatable.
     private sealed class Worker(BenchPlan plan, int number)
@@ -183,10 +183,10 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
                 case BenchOperation.Get:
                     return await connection.Get(key);
                 case BenchOperation.Put:
-                    return await connection.Put(key, asRead: false);
+                    return await connection.Put(key, withContext: false);
                 default:
                     var read = await connection.Get(key);
-                    return read is BenchOutcome.Ok or BenchOutcome.NotFound ? await connection.Put(key, asRead: true) : read;
+                    return read is BenchOutcome.Ok or BenchOutcome.NotFound ? await connection.Put(key, withContext: true) : read;
             }
         }
     }

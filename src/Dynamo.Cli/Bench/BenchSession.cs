@@ -94,7 +94,6 @@ internal sealed class BenchSession : IAsyncDisposable
         static double Throughput(BenchReport run) => run.Stretches[0].OpsPerSecond;
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         _watch.Dispose();
@@ -143,7 +142,7 @@ internal sealed class BenchSession : IAsyncDisposable
             using var connection = _target.Connect(number);
             for (var key = Interlocked.Increment(ref next); key < keys; key = Interlocked.Increment(ref next))
             {
-                for (var tries = 0; await connection.Put(key, asRead: false) != BenchOutcome.Ok; tries++)
+                for (var tries = 0; await connection.Put(key, withContext: false) != BenchOutcome.Ok; tries++)
                 {
                     if (tries == 100) throw new CommandFailure(ExitCode.Unavailable, $"Key {key} could not be stored in 100 tries.");
                     await Task.Delay(50, cancel);
@@ -261,7 +260,6 @@ internal sealed class NodeUsageSampler : IDisposable
         return ([.. _processes.Select(static p => Math.Round(Memory(p) / 1024.0 / 1024, 1))], cores);
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         foreach (var process in _processes) process.Dispose();

@@ -40,8 +40,8 @@ internal interface IBenchConnection : IDisposable
     /// <summary>Reads a key.</summary>
     ValueTask<BenchOutcome> Get(long key);
 
-    /// <summary>Writes a key, with the context of the last get when <paramref name="asRead"/>.</summary>
-    ValueTask<BenchOutcome> Put(long key, bool asRead);
+    /// <summary>Writes a key, with the context of the last get if <paramref name="withContext"/>.</summary>
+    ValueTask<BenchOutcome> Put(long key, bool withContext);
 
     /// <summary>Times out the in-flight operation if it started before a given time. Thread-safe.</summary>
     /// <param name="before">A <see cref="System.Diagnostics.Stopwatch"/> time.</param>
@@ -85,7 +85,6 @@ internal sealed class HttpTarget : IBenchTarget
     /// <summary>The value that puts write.</summary>
     public byte[] Value { get; }
 
-    /// <inheritdoc/>
     public IBenchConnection Connect(int number)
     {
         var (to, host) = _nodes[number % _nodes.Count];
@@ -115,10 +114,8 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
         throw new CommandFailure(ExitCode.Failure, error);
     }
 
-    /// <inheritdoc/>
     public IBenchConnection Connect(int number) => new Connection(this, _cluster.Nodes[number % _cluster.Nodes.Count]);
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     private sealed class Connection(EmbeddedTarget target, EmbeddedMember node) : IBenchConnection
@@ -137,8 +134,8 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
             return Classify(outcome);
         }
 
-        public async ValueTask<BenchOutcome> Put(long key, bool asRead) =>
-            Classify(await node.Put(target._bucket, NameOf(key), target._value, asRead ? _context : default));
+        public async ValueTask<BenchOutcome> Put(long key, bool withContext) =>
+            Classify(await node.Put(target._bucket, NameOf(key), target._value, withContext ? _context : default));
 
         // An embedded node enforces the request timeout itself.
         public void TimeOutIfStartedBefore(long before)

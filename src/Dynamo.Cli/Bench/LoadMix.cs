@@ -111,10 +111,9 @@ internal static class BenchPhaseParser
     /// <param name="rate">The option's value; null for a closed loop.</param>
     /// <param name="seconds">The duration of a phase that does not specify one.</param>
     /// <param name="warmUp">The seconds of warm-up, at the first phase's rate; 0 for none.</param>
-    /// <param name="error">The error message; "" on success.</param>
-    public static IReadOnlyList<BenchPhase> Parse(string? rate, int seconds, int warmUp, out string error)
+    /// <exception cref="CommandFailure">The value is malformed.</exception>
+    public static IReadOnlyList<BenchPhase> Parse(string? rate, int seconds, int warmUp)
     {
-        error = "";
         List<BenchPhase> phases = [];
         if (rate is null) phases.Add(new BenchPhase(0, TimeSpan.FromSeconds(seconds)));
         foreach (var part in rate?.Split(',', StringSplitOptions.TrimEntries) ?? [])
@@ -125,8 +124,8 @@ internal static class BenchPhaseParser
             if (!double.TryParse(perSecond, CultureInfo.InvariantCulture, out var number) || number is not (> 0 and <= 1_000_000)
                 || (colon >= 0 && !(int.TryParse(part[(colon + 1)..], CultureInfo.InvariantCulture, out length) && length is > 0 and <= 86_400)))
             {
-                error = $"'{part}' is not a rate such as 2000 or 2000:60 (operations per second, at most 1000000, and seconds).";
-                return [];
+                throw new CommandFailure(
+                    ExitCode.Usage, $"'{part}' is not a rate such as 2000 or 2000:60 (operations per second, at most 1000000, and seconds).");
             }
 
             phases.Add(new BenchPhase(number, TimeSpan.FromSeconds(length)));

@@ -108,7 +108,7 @@ internal static class BackupCommand
             try
             {
                 // An akka-persistence node exports its store before it responds, so the image request gets a long timeout.
-                // The first request keeps the usual one, which an unresponsive node fails.
+                // The first request keeps the default timeout, so that an unresponsive node is detected quickly.
                 (await members.Connect(member.Name, member.Url, null, cancel)).Client.Dispose();
                 using var client = (await members.Connect(member.Name, member.Url, TimeSpan.FromMinutes(15), cancel)).Client;
                 var staged = terminal.IsInteractive && !session.WantsJson(parse)
@@ -188,7 +188,7 @@ internal static class RestoreCommand
         var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
         var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
         var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
-        var command = new DocumentedCommand("restore", Summary, Details, asksNodes: false) { from, data, whole, force };
+        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force };
         command.SetAction((parse, _) =>
         {
             try
@@ -235,7 +235,7 @@ internal static class CompactCommand
     public static Command Create(Session session)
     {
         var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var command = new DocumentedCommand("compact", Summary, Details, asksNodes: false) { data };
+        var command = new DocumentedCommand("compact", Summary, Details, contactsNodes: false) { data };
         command.SetAction((parse, _) =>
         {
             try

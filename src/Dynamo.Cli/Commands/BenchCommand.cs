@@ -139,9 +139,8 @@ internal static class BenchCommand
             Timeout = TimeSpan.FromSeconds(InRange("--timeout", parse.GetValue(Timeout), 1, 3600)),
             Phases = BenchPhaseParser.Parse(
                 rate, (int)InRange("--seconds", parse.GetValue(Seconds), 1, 86_400),
-                (int)InRange("--warm-up", parse.GetValue(WarmUp), 0, 3600), out var error),
+                (int)InRange("--warm-up", parse.GetValue(WarmUp), 0, 3600)),
         };
-        if (error.Length > 0) throw UsageError(error);
         if (parse.GetValue(FindLimit) && rate is not null) throw UsageError("--find-limit cannot be combined with --rate.");
         var bucket = parse.GetValue(Bucket)!;
         if (bucket.Length == 0 || bucket.Any(static c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_')))

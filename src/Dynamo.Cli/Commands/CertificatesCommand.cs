@@ -25,7 +25,7 @@ internal static class CertificatesCommand
 
     public static Command Create(Session session)
     {
-        var command = new DocumentedCommand("certificates", Summary, Details, asksNodes: false);
+        var command = new DocumentedCommand("certificates", Summary, Details, contactsNodes: false);
         command.Aliases.Add("certs");
         command.Subcommands.Add(New(session));
         return command;
@@ -47,7 +47,7 @@ internal static class CertificatesCommand
         };
         var days = new Option<int>("--days") { Description = $"The validity period in days, 1 to {CertificateOptions.MaxDays}.", DefaultValueFactory = _ => 365, HelpName = "N" };
         var force = new Option<bool>("--force") { Description = "Replace an existing certificate. Keeps the CA and, without --host, the certificate's hosts." };
-        var command = new DocumentedCommand("create", "Create a certificate, and a CA if there is none.", Details, asksNodes: false) { folder, name, host, days, force };
+        var command = new DocumentedCommand("create", "Create a certificate, and a CA if there is none.", Details, contactsNodes: false) { folder, name, host, days, force };
         command.SetAction(parse =>
         {
             // Trim the password the same way as nodes do.

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
@@ -172,14 +173,14 @@ internal static class MapCommand
 
     private static DocumentedCommand Change(
         Session session, string verb, string word, string summary, string description,
-        Func<IReadOnlyList<string>, (JsonObject Update, string Error)> read)
+        Func<IReadOnlyList<string>, (JsonObject Update, DynamoError? Error)> read)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
         var changes = DataCommands.OneOrMore(word, description);
         changes.Validators.Add(result =>
         {
             if (read([.. result.Tokens.Select(static token => token.Value)])
-                .Error is { Length: > 0 } error) result.AddError(error);
+                .Error is { } error) result.AddError(error.Message);
         });
         var (context, contextFile) =
             (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
@@ -261,57 +262,59 @@ internal static class CounterCommand
 /// <c>{"update":{"visits_counter":2,"home_map":{"update":{"tags_set":{"remove_all":["new"]}}}}}</c>.</remarks>
 internal static partial class FieldChanges
 {
-    /// <summary>Parses FIELD=VALUE arguments or one JSON object. The error is "" on success.</summary>
-    public static (JsonObject Update, string Error) Update(IReadOnlyList<string> words)
+    /// <summary>Parses FIELD=VALUE arguments or one JSON object.</summary>
+    public static (JsonObject Update, DynamoError? Error) Update(IReadOnlyList<string> words)
     {
         if (words is [var json] && json.TrimStart().StartsWith('{')) return Json(json);
         var root = new JsonObject();
         foreach (var word in words)
         {
-            if (Change().Match(word) is not { Success: true } parts) return (
-                root, $"'{word}' is not an update such as name_register=Ann or visits_counter+=1.");
-            if (Map(root, parts.Groups["field"].Value, out var field) is not { } map) return (root, Unknown(word));
+            if (Change().Match(word) is not { Success: true } parts)
+                return Invalid($"'{word}' is not an update such as name_register=Ann or visits_counter+=1.");
+            if (Map(root, parts.Groups["field"].Value, out var field) is not { } map) return Invalid(Unknown(word));
             var (sign, value) = (parts.Groups["sign"].Value, parts.Groups["value"].Value);
-            var error = Apply(GetOrAddObject(map, "update"), field, sign, value);
-            if (error.Length > 0) return (root, $"'{word}': {error}");
+            if (Apply(GetOrAddObject(map, "update"), field, sign, value) is { } error)
+                return Invalid($"'{word}': {error.Message}");
         }
 
-        return (root, "");
+        return (root, null);
     }
 
-    /// <summary>Parses the names of fields to remove. The error is "" on success.</summary>
-    public static (JsonObject Update, string Error) Remove(IReadOnlyList<string> words)
+    /// <summary>Parses the names of fields to remove.</summary>
+    public static (JsonObject Update, DynamoError? Error) Remove(IReadOnlyList<string> words)
     {
         var root = new JsonObject();
         foreach (var word in words)
         {
-            if (Map(root, word, out var field) is not { } map || !IsKind(field)) return (root, Unknown(word));
+            if (Map(root, word, out var field) is not { } map || !IsKind(field)) return Invalid(Unknown(word));
             List(map, "remove").Add(field);
         }
 
-        return (root, "");
+        return (root, null);
     }
 
-    private static string Apply(JsonObject to, string field, string sign, string value)
+    private static (JsonObject, DynamoError?) Invalid(string message) => ([], DynamoError.Invalid(message));
+
+    private static DynamoError? Apply(JsonObject to, string field, string sign, string value)
     {
         switch (KindOf(field))
         {
             case "register" when sign == "=":
                 to[field] = value;
-                return "";
+                return null;
             case "register":
-                return "set a register with =.";
+                return DynamoError.Invalid("set a register with =.");
             case "flag" when sign == "=" && IsOn(value) is { } isOn:
                 to[field] = isOn ? "enable" : "disable";
-                return "";
+                return null;
             case "flag":
-                return "set a flag with =on or =off.";
+                return DynamoError.Invalid("set a flag with =on or =off.");
             case "counter" when sign != "="
                 && long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var delta):
                 to[field] = (long?)to[field] + (sign == "+=" ? delta : -delta) ?? (sign == "+=" ? delta : -delta);
-                return "";
+                return null;
             case "counter":
-                return "a counter takes an integer with += or -=.";
+                return DynamoError.Invalid("a counter takes an integer with += or -=.");
             case "set" or "gset" or "hll" when sign != "=":
                 var change = GetOrAddObject(to, field);
                 var (list, other) = sign == "+=" ? ("add_all", "remove_all") : ("remove_all", "add_all");
@@ -319,29 +322,29 @@ internal static partial class FieldChanges
                 if (change[other] is JsonArray opposite)
                     foreach (var same in opposite.Where(one => (string?)one == value).ToList()) opposite.Remove(same);
                 List(change, list).Add(value);
-                return "";
+                return null;
             case "set" or "gset" or "hll":
-                return "an element is added with += and removed with -=.";
+                return DynamoError.Invalid("an element is added with += and removed with -=.");
             default:
-                return Unknown(field);
+                return DynamoError.Invalid(Unknown(field));
         }
     }
 
     // Accepts Riak's format, with "update" or "remove" around the fields, or just the fields.
-    private static (JsonObject Update, string Error) Json(string json)
+    private static (JsonObject Update, DynamoError? Error) Json(string json)
     {
         try
         {
             if (JsonNode.Parse(json) is JsonObject read)
                 return (read.ContainsKey("update") || read.ContainsKey("remove") ? read
-                    : new JsonObject { ["update"] = read }, "");
+                    : new JsonObject { ["update"] = read }, null);
         }
         catch (Exception fault) when (fault is JsonException or ArgumentException)
         {
-            return ([], $"The updates are not valid JSON: {fault.Message}");
+            return Invalid($"The updates are not valid JSON: {fault.Message}");
         }
 
-        return ([], "The updates must be a JSON object such as {\"update\":{\"name_register\":\"Ann\"}}.");
+        return Invalid("The updates must be a JSON object such as {\"update\":{\"name_register\":\"Ann\"}}.");
     }
 
     // Returns the update of the map that contains a field; null if a parent in the path is not a map.

@@ -135,7 +135,7 @@ internal static class PutCommand
                 if (pair.IndexOf('=') < 1) result.AddError($"--meta '{pair}' is not NAME=TEXT.");
             var terms = result.GetValue(index) ?? [];
             if (Array.Find(terms, static pair => pair.IndexOf('=') < 1) is { } malformed) result.AddError($"--index '{malformed}' is not FIELD=TERM.");
-            else if (Indexes.Write(terms.Select(Pair), out _) is { Length: > 0 } indexError) result.AddError($"--index: {indexError}");
+            else if (Indexes.Write(terms.Select(Pair), out _) is { } indexError) result.AddError($"--index: {indexError.Message}");
         });
         var options = RequestOptions.ForPut(command);
         session.Bind(command, async (parse, node, cancel) =>

@@ -137,7 +137,7 @@ internal static class LinkCommand
             var linkName = parse.GetValue(name)!;
             if (localCluster.Link?.Name != linkName)
                 throw new CommandFailure(ExitCode.Failure, $"The cluster is not linked with {linkName}{(localCluster.Link is { } other ? $", but with {other.Name}" : "")}.");
-            var remoteError = "";
+            string? remoteError = null;
             try
             {
                 // Contact the remote cluster first: removing the link locally discards its addresses.
@@ -150,9 +150,9 @@ internal static class LinkCommand
             }
 
             await local.Change(verb, RequestBody(linkName), cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Name = linkName, Both = remoteError.Length == 0, Error = remoteError.Length == 0 ? null : remoteError });
-            else session.Terminal.Text.WriteLine($"The link with {linkName} {done}{(remoteError.Length == 0 ? "" : " on this side")}.");
-            if (remoteError.Length > 0) session.Terminal.Error.WriteLine($"{remoteError} Run 'dynamo link {verb} {ClusterLink.NameFor(localCluster.Name)}' on the remote cluster too, using its name for this cluster.");
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Name = linkName, Both = remoteError is null, Error = remoteError });
+            else session.Terminal.Text.WriteLine($"The link with {linkName} {done}{(remoteError is null ? "" : " on this side")}.");
+            if (remoteError is not null) session.Terminal.Error.WriteLine($"{remoteError} Run 'dynamo link {verb} {ClusterLink.NameFor(localCluster.Name)}' on the remote cluster too, using its name for this cluster.");
             return ExitCode.Success;
         });
         return command;
@@ -202,7 +202,7 @@ internal static class LinkCommand
             return ExitCode.Success;
         }
 
-        var (remoteError, isRemoteQueried) = ("", false);
+        (string? remoteError, var isRemoteQueried) = (null, false);
         LinkDocument? reverse = null;
         IEnumerable<string> localDown = local.Unresponsive, remoteDown = link.RemoteUnreachable;
         try
@@ -227,8 +227,7 @@ internal static class LinkCommand
         ];
         if (json)
         {
-            var error = remoteError.Length == 0 ? null : remoteError;
-            terminal.Json(new { Cluster = local.Cluster.Name, Link = link, Back = reverse, Unresponsive = unresponsive, Error = error });
+            terminal.Json(new { Cluster = local.Cluster.Name, Link = link, Back = reverse, Unresponsive = unresponsive, Error = remoteError });
         }
         else
         {
@@ -238,7 +237,7 @@ internal static class LinkCommand
             terminal.Pretty.Write(table);
             if (link.Problem is not null) terminal.Text.WriteLine($"! {local.Cluster.Name}: {link.Problem}");
             if (reverse?.Problem is not null) terminal.Text.WriteLine($"! {link.Name}: {reverse.Problem}");
-            if (remoteError.Length > 0) terminal.Text.WriteLine(isRemoteQueried || link.Problem is not null ? $"! {remoteError}" : remoteError);
+            if (remoteError is not null) terminal.Text.WriteLine(isRemoteQueried || link.Problem is not null ? $"! {remoteError}" : remoteError);
             if (!isRemoteQueried && link.Problem is not null && !link.Paused)
                 terminal.Text.WriteLine($"Both clusters keep serving requests, and catch up when they reconnect. If {link.Name} is permanently lost, run 'dynamo link remove {link.Name}'.");
             foreach (var (cluster, node) in unresponsive)

@@ -5,6 +5,7 @@ using Dynamo.Cli.Http;
 namespace Dynamo.Cli.Commands;
 
 /// <summary><c>dynamo link wait</c>: verifies that the remote cluster has every write acknowledged so far.</summary>
+/// <remarks>Each node runs a barrier, which completes once the writes that the node held at its start are replicated.</remarks>
 internal static class LinkWaitCommand
 {
     private const string Summary = "Wait until the remote cluster has every write that this cluster has acknowledged.";
@@ -101,7 +102,7 @@ internal static class LinkWaitCommand
         .Where(node => !isStarted || !node.Barrier!.IsComplete)
         .Select(node => new PendingNode(node.Name, node.Barrier switch
         {
-            null => node.Error,
+            null => node.Error!,
             { Problem: { } problem } => problem,
             { } barrier when isStarted =>
                 $"{barrier.PartitionsToCompare} partitions are left to compare and {barrier.BehindKeys} keys to send.",

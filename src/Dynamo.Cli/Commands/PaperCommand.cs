@@ -49,7 +49,7 @@ internal static class PaperCommand
 
     public static Command Create(Session session)
     {
-        var command = new DocumentedCommand("paper", Summary, Details, asksNodes: false) { Name, Out, Seed };
+        var command = new DocumentedCommand("paper", Summary, Details, contactsNodes: false) { Name, Out, Seed };
         command.SetAction(parse =>
         {
             var name = parse.GetValue(Name)!;

@@ -82,7 +82,7 @@ internal static class SimulateCommand
 
     public static Command Create(Session session)
     {
-        var command = new DocumentedCommand("simulate", Summary, Details, asksNodes: false) { Seed, Seeds, Nodes, Ops, LongValues, RoundTrip, Profile, Bug, Trace, Bugs };
+        var command = new DocumentedCommand("simulate", Summary, Details, contactsNodes: false) { Seed, Seeds, Nodes, Ops, LongValues, RoundTrip, Profile, Bug, Trace, Bugs };
         command.SetAction(parse => parse.GetValue(Bugs) ? ListBugs(session.Terminal.Text) : Run(session.Terminal, parse));
         return command;
     }

@@ -66,7 +66,7 @@ internal static class UpCommand
             Description = $"The node program. Default: {NodeProgramName} next to this program.",
             HelpName = "PATH",
         };
-        var command = new DocumentedCommand("up", Summary, Details, asksNodes: false)
+        var command = new DocumentedCommand("up", Summary, Details, contactsNodes: false)
         {
             nodes, http, data, embedded, engine, partitions, program,
         };
@@ -121,7 +121,7 @@ internal static class UpCommand
 
     private static void Check(UpOptions options)
     {
-        if (options.Check() is { Length: > 0 } error) throw new CommandFailure(ExitCode.Usage, error);
+        if (options.Validate() is { } error) throw new CommandFailure(ExitCode.Usage, error.Message);
     }
 
     /// <summary>Returns the node program to start; null to run the nodes in this process.</summary>

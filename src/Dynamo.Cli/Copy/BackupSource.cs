@@ -15,7 +15,7 @@ internal sealed class BackupSource : ICopySource
 
     private readonly string _folder;
     private readonly BackupStores _backups;
-    private readonly Dictionary<(int NVal, QuorumSize W), string> _gaps = [];
+    private readonly Dictionary<(int NVal, QuorumSize W), DynamoError?> _gaps = [];
 
     private BackupSource(string folder, BackupStores backups) => (_folder, _backups) = (folder, backups);
 
@@ -96,14 +96,15 @@ internal sealed class BackupSource : ICopySource
             .Select(static page => (IReadOnlyList<byte[]>)[.. page.Select(static key => key.UserName.ToArray())])
             .ToAsyncEnumerable();
 
-    public string DescribeMissingData(string type, string? bucket)
+    public DynamoError? CheckCompleteness(string type, string? bucket)
     {
         var properties = PropertiesOf(type, bucket);
         if (_gaps.TryGetValue((properties.NVal, properties.W), out var known)) return known;
-        return _gaps[(properties.NVal, properties.W)] = _backups.Coverage.GapOf(properties) is not { } gap ? ""
-            : $"Keys may be missing in {gap.Missing + gap.Stale} of {_backups.Coverage.Partitions} partitions, "
+        return _gaps[(properties.NVal, properties.W)] = _backups.Coverage.GapOf(properties) is not { } gap ? null
+            : DynamoError.Precondition(
+            $"Keys may be missing in {gap.Missing + gap.Stale} of {_backups.Coverage.Partitions} partitions, "
             + $"which need a current, complete backup of {string.Join(", ", gap.Nodes)}."
-            + (gap.Stale > 0 ? " --allow-stale reads stale backups, from which deleted keys may return." : "");
+            + (gap.Stale > 0 ? " --allow-stale reads stale backups, from which deleted keys may return." : ""));
     }
 
     public async Task<IReadOnlyList<ReadResponse>> Read(

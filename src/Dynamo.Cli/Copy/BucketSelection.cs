@@ -31,7 +31,7 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
         if (options.Buckets.Count == 0)
         {
             // Whole buckets may be missing from the listing.
-            if (source.DescribeMissingData(type.Name, null) is { Length: > 0 } gap) report.Fail(type.Name, gap);
+            if (source.CheckCompleteness(type.Name, null) is { } gap) report.Fail(type.Name, gap.Message);
             names = (await lister.Buckets(type.Name, cancel))
                 .Concat(type.ConfiguredBuckets?.Order(StringComparer.Ordinal).AsEnumerable() ?? []).Concat(others);
         }

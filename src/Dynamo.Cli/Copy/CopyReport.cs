@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Copy;
 
@@ -85,7 +86,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
 
         if (isJson) terminal.Json(tally);
         else if (string.Join("; ", Describe(tally)) is { Length: > 0 } line) Print($"{Name(tally)}: {line}");
-        if (tally.Error.Length > 0) Fail(Name(tally), tally.Error);
+        if (!tally.IsComplete) Fail(Name(tally), tally.Error);
     }
 
     /// <summary>Prints the result of verifying a bucket.</summary>
@@ -186,8 +187,13 @@ internal sealed class CopyTally(CopyBucket bucket)
     /// <summary>The reason why the bucket is incomplete, apart from individual keys; "" if it is not.</summary>
     public string Error { get; private set; } = "";
 
-    /// <summary>Adds an error; "" is ignored.</summary>
-    public void Fail(string error) => Error = $"{Error} {error}".Trim();
+    internal bool IsComplete { get; private set; } = true;
+
+    /// <summary>Marks the bucket as incomplete, unless the error is null.</summary>
+    public void Fail(DynamoError? error)
+    {
+        if (error is not null) (IsComplete, Error) = (false, $"{Error} {error.Message}".Trim());
+    }
 
     public void Listed(long keys) => Interlocked.Add(ref _keys, keys);
 

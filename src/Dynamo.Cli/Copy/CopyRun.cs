@@ -10,7 +10,7 @@ internal sealed class CopyRun
     private const int BatchKeys = 256;
 
     private readonly ICopySource _source;
-    private readonly CopyNotes _notes;
+    private readonly CopyNotes _checkpoint;
     private readonly CopyOptions _options;
     private readonly CopyReport _report;
     private readonly SourceLister _lister;
@@ -19,18 +19,18 @@ internal sealed class CopyRun
     private readonly ILookup<CopyBucket, Key> _checkpointed;
     private readonly long _run;
 
-    public CopyRun(ICopySource source, CopyTarget target, CopyNotes notes, CopyOptions options, CopyReport report)
+    public CopyRun(ICopySource source, CopyTarget target, CopyNotes checkpoint, CopyOptions options, CopyReport report)
     {
-        (_source, _notes, _options, _report) = (source, notes, options, report);
+        (_source, _checkpoint, _options, _report) = (source, checkpoint, options, report);
 
         // The time keeps run numbers increasing even if the checkpoint is lost.
-        var last = long.Parse(notes.GetSetting("run") ?? "0", CultureInfo.InvariantCulture);
+        var last = long.Parse(checkpoint.GetSetting("run") ?? "0", CultureInfo.InvariantCulture);
         _run = Math.Max(last + 1, CopyClock.Now.Microseconds);
-        notes.Keep("run", _run.ToString(CultureInfo.InvariantCulture));
-        _checkpointed = notes.Buckets().ToLookup(CopyBucket.Of);
+        checkpoint.Keep("run", _run.ToString(CultureInfo.InvariantCulture));
+        _checkpointed = checkpoint.Buckets().ToLookup(CopyBucket.Of);
         _lister = new SourceLister(source);
-        _properties = new PropertyCopier(source, target, notes, options, report);
-        _keys = new KeyCopier(source, target, notes, options, report, _run);
+        _properties = new PropertyCopier(source, target, checkpoint, options, report);
+        _keys = new KeyCopier(source, target, checkpoint, options, report, _run);
     }
 
     /// <summary>Copies everything that the options select.</summary>
@@ -47,8 +47,8 @@ internal sealed class CopyRun
                 using var keys = new KeySpool();
                 var tally = new CopyTally(bucket);
                 tally.Fail(await _lister.Keys(bucket, keys, cancel));
-                tally.Fail(_source.DescribeMissingData(bucket.Type, bucket.Name));
-                if (keys.IsEmpty && tally.Error.Length == 0 && !Checkpointed(bucket).Any() && _options.Buckets.Count > 0
+                tally.Fail(_source.CheckCompleteness(bucket.Type, bucket.Name));
+                if (keys.IsEmpty && tally.IsComplete && !Checkpointed(bucket).Any() && _options.Buckets.Count > 0
                     && !await _lister.IsConfigured(type, bucket.Name, cancel)) continue;
                 selection.Found(bucket);
                 await Copy(type, bucket, keys, tally, cancel);
@@ -71,7 +71,7 @@ internal sealed class CopyRun
         if (!missing.IsEmpty) await Recheck(bucket, missing, tally, cancel);
 
         // If the source is incomplete, a key that it lacks has not necessarily been deleted.
-        if (tally.Error.Length == 0)
+        if (tally.IsComplete)
         {
             if (_options.Deletes)
             {
@@ -81,7 +81,7 @@ internal sealed class CopyRun
                     (batch, token) => new ValueTask(_keys.CopyUnlisted(bucket, batch, tally, token)));
             }
 
-            tally.Gone = Checkpointed(bucket).Sum(part => _notes.CountUnseen(part, _run));
+            tally.Gone = Checkpointed(bucket).Sum(part => _checkpoint.CountUnseen(part, _run));
         }
 
         _report.End(tally);
@@ -91,7 +91,7 @@ internal sealed class CopyRun
     private async Task Recheck(CopyBucket bucket, KeySpool missing, CopyTally tally, CancellationToken cancel)
     {
         using var listed = new KeySpool();
-        var isComplete = (await _lister.Keys(bucket, listed, cancel)).Length == 0;
+        var isComplete = await _lister.Keys(bucket, listed, cancel) is null;
         await SourceLister.ForEachBatch(missing, (names, token) =>
         {
             var deleted = names.RemoveAll(name => isComplete && !listed.Contains(name));
@@ -105,7 +105,7 @@ internal sealed class CopyRun
 
     private IEnumerable<IReadOnlyList<Key>> Unlisted(Key part)
     {
-        for (Key? after = null; _notes.Unseen(part, after, _run, BatchKeys) is { Count: > 0 } keys; after = keys[^1])
+        for (Key? after = null; _checkpoint.Unseen(part, after, _run, BatchKeys) is { Count: > 0 } keys; after = keys[^1])
             yield return keys;
     }
 }

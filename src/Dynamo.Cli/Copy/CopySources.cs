@@ -10,8 +10,8 @@ namespace Dynamo.Cli.Copy;
 /// <param name="access">The credentials and trusted certificates for a server.</param>
 /// <param name="parallel">The maximum number of concurrent requests to Riak.</param>
 /// <param name="allowStale">Whether to use stale backups for partitions that have no other.</param>
-/// <param name="persistence">The retry policy.</param>
-internal sealed class CopySources(NodeAccess access, int parallel, bool allowStale, TransientRetry persistence)
+/// <param name="retry">The retry policy.</param>
+internal sealed class CopySources(NodeAccess access, int parallel, bool allowStale, TransientRetry retry)
 {
     /// <summary>Opens a directory with backups, or connects to Riak or Dynamo.</summary>
     /// <exception cref="CommandFailure">It cannot be used.</exception>
@@ -39,7 +39,7 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
             url = new UriBuilder(url) { UserName = "", Password = "" }.Uri;
         }
 
-        var node = new NodeClient(url, credentials, headers: Encoding.Latin1)
+        var node = new NodeClient(url, credentials, headerEncoding: Encoding.Latin1)
         {
             Advice = "--from can name any other node of the source.",
         };
@@ -55,7 +55,7 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
         if (response.IsSuccessStatusCode && AsDynamoCluster(body) is { } cluster)
         {
             return status == HttpStatusCode.MethodNotAllowed
-                ? new DynamoSource(node, cluster, await StoreIds.Query(node, cluster, credentials, cancel), persistence)
+                ? new DynamoSource(node, cluster, await StoreIds.Query(node, cluster, credentials, cancel), retry)
                 : throw new CommandFailure(
                     ExitCode.Failure,
                     $"The version at {url.Authority} cannot be copied from. Upgrade its cluster first.");
@@ -63,7 +63,7 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
 
         // With riak_control enabled, Riak serves /admin/cluster too, but never /admin/versions.
         return status == HttpStatusCode.NotFound
-            ? await RiakSource.Open(node, credentials, parallel, persistence, cancel)
+            ? await RiakSource.Open(node, credentials, parallel, retry, cancel)
             : throw new CommandFailure(ExitCode.Failure, $"{url.Authority}: {body.Trim()}");
     }
 

@@ -12,11 +12,11 @@ internal sealed class CopyTarget : IDisposable
     private const string MergePath = "/admin/versions/merge";
 
     private readonly NodeClient _node;
-    private readonly TransientRetry _persistence;
+    private readonly TransientRetry _retry;
     private readonly Dictionary<string, CopyType> _types;
 
-    private CopyTarget(NodeClient node, TransientRetry persistence, DynamoSource reader, IEnumerable<CopyType> types) =>
-        (_node, _persistence, Reader, _types) = (node, persistence, reader, types.ToDictionary(static t => t.Name));
+    private CopyTarget(NodeClient node, TransientRetry retry, DynamoSource reader, IEnumerable<CopyType> types) =>
+        (_node, _retry, Reader, _types) = (node, retry, reader, types.ToDictionary(static t => t.Name));
 
     /// <summary>Read access to the cluster, including the tombstones of deleted keys.</summary>
     public DynamoSource Reader { get; }
@@ -27,7 +27,7 @@ internal sealed class CopyTarget : IDisposable
     /// <summary>Connects to the cluster.</summary>
     /// <exception cref="CommandFailure">It is unreachable or too old.</exception>
     public static async Task<CopyTarget> Open(
-        NodeClient node, NodeAccess access, TransientRetry persistence, CancellationToken cancel)
+        NodeClient node, NodeAccess access, TransientRetry retry, CancellationToken cancel)
     {
         var cluster = await node.Json(NodeClient.ClusterPath, cancel);
         using (var probe = await node.SendUnchecked(HttpMethod.Head, MergePath, "", cancel))
@@ -37,8 +37,8 @@ internal sealed class CopyTarget : IDisposable
         }
 
         var stores = await StoreIds.Query(node, cluster, access, cancel);
-        var reader = new DynamoSource(node, cluster, stores, persistence) { WithTombstones = true };
-        return new CopyTarget(node, persistence, reader, await reader.Types([], cancel));
+        var reader = new DynamoSource(node, cluster, stores, retry) { WithTombstones = true };
+        return new CopyTarget(node, retry, reader, await reader.Types([], cancel));
     }
 
     /// <summary>Returns whether a bucket type exists and is active.</summary>
@@ -74,7 +74,7 @@ internal sealed class CopyTarget : IDisposable
             return new() { [0] = $"It has {only.Record.EstimatedSize} bytes; the limit is {VersionsWireFormat.MaxBytes}." };
         var rejected = new Dictionary<int, string>();
         var left = Enumerable.Range(0, records.Count).ToList();
-        return await _persistence.Try(async token =>
+        return await _retry.Try(async token =>
         {
             var body = VersionsWireFormat.EncodeMergeRequest(left.ConvertAll(i => records[i]));
             var response = JsonNode.Parse(await _node.Post(MergePath, VersionsWireFormat.ContentType, body, token))!;
@@ -91,7 +91,7 @@ internal sealed class CopyTarget : IDisposable
     public void Dispose() => _node.Dispose();
 
     private async Task Send(HttpMethod method, string path, JsonObject body, CancellationToken cancel) =>
-        await _persistence.Try(async token =>
+        await _retry.Try(async token =>
         {
             await _node.Send(method, path, body, token);
             return true;

@@ -19,9 +19,9 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         var types = await _selection.Types(cancel);
         foreach (var type in types)
         {
-            if (CompareType(type) is not { } held) continue;
+            if (CompareType(type) is not { } targetType) continue;
             List<string> others = options.Buckets.Count > 0 ? []
-                : [.. await _target.Buckets(type.Name, cancel), .. held.ConfiguredBuckets?.AsEnumerable() ?? []];
+                : [.. await _target.Buckets(type.Name, cancel), .. targetType.ConfiguredBuckets?.AsEnumerable() ?? []];
             foreach (var bucket in await _selection.Buckets(type, _source, others, cancel))
                 await CompareBucket(type, bucket, cancel);
         }
@@ -41,16 +41,16 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
     // Returns the target's type if both are active, so that their buckets can be compared.
     private CopyType? CompareType(CopyType type)
     {
-        if (target.Types.GetValueOrDefault(type.Name) is not { } held)
+        if (target.Types.GetValueOrDefault(type.Name) is not { } targetType)
         {
             report.Fail(type.Name, "the bucket type is missing in the target.");
             return null;
         }
 
-        if (held.IsActive != type.IsActive)
+        if (targetType.IsActive != type.IsActive)
             report.Fail(type.Name, $"the bucket type is active only in the {(type.IsActive ? "source" : "target")}.");
-        if (options.Buckets.Count == 0) CompareProperties(type.Name, type.Properties, held.Properties);
-        return held.IsActive && type.IsActive ? held : null;
+        if (options.Buckets.Count == 0) CompareProperties(type.Name, type.Properties, targetType.Properties);
+        return targetType.IsActive && type.IsActive ? targetType : null;
     }
 
     private void CompareProperties(string subject, JsonObject expected, JsonObject actual)
@@ -71,12 +71,12 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
     {
         var before = report.Failures;
         using KeySpool inSource = new(), inTarget = new();
-        string[] errors =
+        DynamoError?[] errors =
         [
             await _source.Keys(bucket, inSource, cancel), await _target.Keys(bucket, inTarget, cancel),
-            source.DescribeMissingData(bucket.Type, bucket.Name),
+            source.CheckCompleteness(bucket.Type, bucket.Name),
         ];
-        foreach (var error in errors.Where(static error => error.Length > 0)) report.Fail(bucket.ToString(), error);
+        foreach (var error in errors.OfType<DynamoError>()) report.Fail(bucket.ToString(), error.Message);
         if (options.Buckets.Count == 0 || !inSource.IsEmpty || await _source.IsConfigured(type, bucket.Name, cancel))
             _selection.Found(bucket);
         else if (inTarget.IsEmpty) return;
@@ -112,26 +112,26 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
     private async Task CompareKeys(ComparedBucket compared, List<byte[]> names, bool isListed, CancellationToken cancel)
     {
         var bucket = compared.Bucket;
-        var (ofSource, ofTarget) = (new List<Key>(), new List<Key>());
+        var (sourceKeys, targetKeys) = (new List<Key>(), new List<Key>());
         foreach (var name in names)
         {
-            if (source.PartsOf(bucket, name, ofSource) is { Length: > 0 } error) report.Fail(bucket.FormatKey(name), error);
-            else bucket.PartsOf(name, ofTarget);
+            if (source.PartsOf(bucket, name, sourceKeys) is { } error) report.Fail(bucket.FormatKey(name), error.Message);
+            else bucket.PartsOf(name, targetKeys);
         }
 
-        var expected = await Read(source, ofSource, cancel);
-        var actual = await Read(target.Reader, ofTarget, cancel);
+        var expected = await Read(source, sourceKeys, cancel);
+        var actual = await Read(target.Reader, targetKeys, cancel);
         var now = CopyClock.Now;
-        foreach (var (key, held) in actual)
+        foreach (var (key, stored) in actual)
         {
             var found = expected.GetValueOrDefault(key, ReadResponse.Absent);
             var difference = found.IsError ? $"cannot be read in the source. {found.Error}"
-                : held.IsError ? $"cannot be read in the target. {held.Error}"
+                : stored.IsError ? $"cannot be read in the target. {stored.Error}"
                 : found.Status == ReadStatus.Missing && isListed ? "listed in the source, but not found there."
                 : RecordComparison.Difference(
                     key,
                     RecordComparison.Visible(found.Record, compared.SourceIsLastWriteWins, now),
-                    RecordComparison.Visible(held.Record, compared.TargetIsLastWriteWins, now));
+                    RecordComparison.Visible(stored.Record, compared.TargetIsLastWriteWins, now));
             if (difference is not null) report.Fail(bucket.FormatKey(key.UserName.ToArray()), difference);
         }
     }

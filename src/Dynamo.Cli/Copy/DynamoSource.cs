@@ -12,8 +12,8 @@ namespace Dynamo.Cli.Copy;
 /// <param name="node">Any of its nodes.</param>
 /// <param name="cluster">That node's response to <c>/admin/cluster</c>.</param>
 /// <param name="stores">The store ids of its members.</param>
-/// <param name="persistence">The retry policy.</param>
-internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds stores, TransientRetry persistence)
+/// <param name="retry">The retry policy.</param>
+internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds stores, TransientRetry retry)
     : ICopySource
 {
     /// <summary>The endpoint that returns whole records.</summary>
@@ -58,7 +58,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
     public async Task<JsonObject> Properties(string type, string bucket, CancellationToken cancel)
     {
         var path = $"{new CopyBucket(type, bucket, null).Path}/props";
-        return (await persistence.Try(token => node.Json(path, token), cancel))["props"] as JsonObject ?? [];
+        return (await retry.Try(token => node.Json(path, token), cancel))["props"] as JsonObject ?? [];
     }
 
     public async IAsyncEnumerable<IReadOnlyList<byte[]>> Keys(
@@ -80,7 +80,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
             var body = VersionsWireFormat.EncodeReadRequest([.. requests.Skip(responses.Count).Take(VersionsWireFormat.MaxKeys)
                 .Select(static request => (request.Key, DigestOf(request.Tag)))]);
             responses.AddRange(Decode(
-                await persistence.Try(token => node.Post(path, VersionsWireFormat.ContentType, body, token), cancel)));
+                await retry.Try(token => node.Post(path, VersionsWireFormat.ContentType, body, token), cancel)));
         }
 
         return responses;

@@ -33,11 +33,11 @@ internal interface ICopySource : IDisposable
     /// <summary>Lists a bucket's keys in pages. A key may occur more than once.</summary>
     IAsyncEnumerable<IReadOnlyList<byte[]>> Keys(CopyBucket bucket, string query, CancellationToken cancel);
 
-    /// <summary>Explains why the source may lack keys of a bucket or type; "" if it is complete.</summary>
-    string DescribeMissingData(string type, string? bucket) => "";
+    /// <summary>Explains why the source may lack keys of a bucket or type; null if it is complete.</summary>
+    DynamoError? CheckCompleteness(string type, string? bucket) => null;
 
-    /// <summary>Adds the storage keys for a name: a value, a data type, or both. Returns "" or an error.</summary>
-    string PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts) => bucket.PartsOf(name, parts);
+    /// <summary>Adds the storage keys for a name: that of a value, of a data type, or both.</summary>
+    DynamoError? PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts) => bucket.PartsOf(name, parts);
 
     /// <summary>Reads keys and returns the results in the same order.</summary>
     /// <exception cref="CommandFailure">The source is unreachable.</exception>
@@ -93,13 +93,13 @@ internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
     /// <summary>Returns whether a key belongs to this bucket.</summary>
     public bool Contains(Key key) => Of(key) == this with { DataType = null };
 
-    /// <summary>Adds the storage keys that a name can have in Dynamo. Returns "" or an error.</summary>
-    public string PartsOf(byte[] name, ICollection<Key> parts)
+    /// <summary>Adds the storage keys that a name can have in Dynamo.</summary>
+    public DynamoError? PartsOf(byte[] name, ICollection<Key> parts)
     {
-        if (!Key.TryCreate(Type, Name, name, out var plain, out var error)) return error;
+        if (!Key.TryCreate(Type, Name, name, out var plain, out var error)) return DynamoError.Invalid(error);
         parts.Add(plain);
         if (DataType != DataKind.Counter && Key.TryCreateData(Type, Name, name, out var data, out _)) parts.Add(data);
-        return "";
+        return null;
     }
 
     /// <summary>Formats a key's name for messages.</summary>

@@ -12,12 +12,12 @@ namespace Dynamo.Cli.Copy;
 /// </remarks>
 /// <param name="source">The source.</param>
 /// <param name="target">The target.</param>
-/// <param name="notes">The checkpoint, which records what earlier runs have copied.</param>
+/// <param name="checkpoint">The checkpoint, which records what earlier runs have copied.</param>
 /// <param name="options">The options of the run.</param>
 /// <param name="report">Receives the errors of individual keys.</param>
 /// <param name="run">The number of this run, above that of every earlier one.</param>
 internal sealed class KeyCopier(
-    ICopySource source, CopyTarget target, CopyNotes notes, CopyOptions options, CopyReport report, long run)
+    ICopySource source, CopyTarget target, CopyNotes checkpoint, CopyOptions options, CopyReport report, long run)
 {
     /// <summary>The tag in the checkpoint of versions that may not have reached the target.</summary>
     public const string Unconfirmed = "";
@@ -42,7 +42,7 @@ internal sealed class KeyCopier(
         foreach (var name in names)
         {
             var parts = new List<Key>(2);
-            if (source.PartsOf(bucket, name, parts) is { Length: > 0 } error) Count(name, KeyResult.Failed, error);
+            if (source.PartsOf(bucket, name, parts) is { } error) Count(name, KeyResult.Failed, error.Message);
             else batch.Add((name, parts.ConvertAll(static key => new Item(key))));
         }
 
@@ -57,10 +57,10 @@ internal sealed class KeyCopier(
 
         report.Refresh();
 
-        void Count(byte[] name, KeyResult result, string error)
+        void Count(byte[] name, KeyResult result, string? error)
         {
             tally.Count(result);
-            if (error.Length > 0) report.Reject(bucket.FormatKey(name), error);
+            if (error is not null) report.Reject(bucket.FormatKey(name), error);
         }
     }
 
@@ -72,13 +72,13 @@ internal sealed class KeyCopier(
         foreach (var item in items.Where(static item => item.Result >= KeyResult.Deleted))
         {
             tally.Count(item.Result);
-            if (item.Error.Length > 0) report.Reject(bucket.FormatKey(item.Key.UserName.ToArray()), item.Error);
+            if (item.Error is not null) report.Reject(bucket.FormatKey(item.Key.UserName.ToArray()), item.Error);
         }
     }
 
     private async Task Copy(List<Item> items, bool isListed, CancellationToken cancel)
     {
-        foreach (var (item, note) in items.Zip(notes.Find(items.ConvertAll(static item => item.Key))))
+        foreach (var (item, note) in items.Zip(checkpoint.Find(items.ConvertAll(static item => item.Key))))
             (item.Tag, item.Before) = note;
         var requests = items.ConvertAll(static item => new ReadRequest(item.Key, item.Tag, item.Before));
         foreach (var (item, response) in items.Zip(await source.ReadWithRetries(requests, (ulong)run, cancel)))
@@ -92,7 +92,7 @@ internal sealed class KeyCopier(
 
         var changes = items.FindAll(static item => !item.Change.IsEmpty);
         var settled = items.Except(changes).Where(static item => item.Result != KeyResult.Vanished).ToList();
-        notes.MarkSeen(run, settled.Where(static item => !item.Before.IsEmpty).Select(static item => item.Key));
+        checkpoint.MarkSeen(run, settled.Where(static item => !item.Before.IsEmpty).Select(static item => item.Key));
         Checkpoint(settled.Where(static item => item is { Result: KeyResult.Unchanged, Source.Status: ReadStatus.Found }),
             static item => (item.Source.Tag, item.After));
         await _rate.Wait(changes.Count, cancel);
@@ -107,7 +107,7 @@ internal sealed class KeyCopier(
             item.Fail("Riak lists it, but no replica returns it. Repair or delete it in Riak.");
         else if (item.Source.Status == ReadStatus.Unchanged) item.Result = KeyResult.Unchanged;
         else if (item.Source.Status == ReadStatus.Found) PlanWrite(item);
-        else if (options.Deletes) item.Change = CopiedVersions.ChangesSince(item.Before, Record.Empty, End);
+        else if (options.Deletes) item.Change = CopiedVersions.ChangesSince(item.Before, Record.Empty, TombstoneDot);
     }
 
     private void PlanWrite(Item item)
@@ -123,7 +123,7 @@ internal sealed class KeyCopier(
         if (source is RiakSource) found = ForeignVersions.Revise(found, item.Before, inTarget);
         item.After = CopiedVersions.ToCheckpoint(found);
         var isUnconfirmed = item.Tag == Unconfirmed;
-        var change = CopiedVersions.ChangesSince(item.Before, found, End, resend: isUnconfirmed);
+        var change = CopiedVersions.ChangesSince(item.Before, found, TombstoneDot, resend: isUnconfirmed);
         if (isUnconfirmed && source is RiakSource { Aliases.Count: > 0 } riak)
             change = ForeignVersions.ReplaceCounters(change, inTarget, riak.Aliases);
 
@@ -179,11 +179,11 @@ internal sealed class KeyCopier(
         }
     }
 
-    private Dot End => new ForeignVersions(source.Id, (ulong)run).TombstoneDot;
+    private Dot TombstoneDot => new ForeignVersions(source.Id, (ulong)run).TombstoneDot;
 
-    private async Task ReadTarget(List<Item> items, Func<Item, string> known, CancellationToken cancel)
+    private async Task ReadTarget(List<Item> items, Func<Item, string> knownTag, CancellationToken cancel)
     {
-        var requests = items.ConvertAll(item => new ReadRequest(item.Key, known(item), Record.Empty));
+        var requests = items.ConvertAll(item => new ReadRequest(item.Key, knownTag(item), Record.Empty));
         foreach (var (item, response) in items.Zip(await target.Reader.ReadWithRetries(requests, 0, cancel)))
             item.Target = response;
     }
@@ -191,7 +191,7 @@ internal sealed class KeyCopier(
     private void Checkpoint(IEnumerable<Item> items, Func<Item, (string Tag, Record Versions)> state)
     {
         if (options.IsOwnBackup) return;
-        notes.Keep(run, from item in items let note = state(item) select (item.Key, note.Tag, note.Versions));
+        checkpoint.Keep(run, from item in items let note = state(item) select (item.Key, note.Tag, note.Versions));
     }
 
     private static IEnumerable<List<Item>> SplitBySize(List<Item> items)
@@ -212,7 +212,7 @@ internal sealed class KeyCopier(
         if (request.Count > 0) yield return request;
     }
 
-    /// <summary>One storage key on its way through a batch.</summary>
+    /// <summary>The state of one storage key while its batch is copied.</summary>
     private sealed class Item(Key key)
     {
         public Key Key => key;
@@ -236,7 +236,7 @@ internal sealed class KeyCopier(
 
         public KeyResult Result { get; set; } = KeyResult.Vanished;
 
-        public string Error { get; private set; } = "";
+        public string? Error { get; private set; }
 
         public void Fail(string error) => (Result, Error) = (KeyResult.Failed, error);
 

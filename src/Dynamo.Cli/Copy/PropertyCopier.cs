@@ -10,7 +10,7 @@ namespace Dynamo.Cli.Copy;
 /// A cluster's own backup supplies only properties that the cluster has never had.
 /// </remarks>
 internal sealed class PropertyCopier(
-    ICopySource source, CopyTarget target, CopyNotes notes, CopyOptions options, CopyReport report)
+    ICopySource source, CopyTarget target, CopyNotes checkpoint, CopyOptions options, CopyReport report)
 {
     /// <summary>The prefix of the checkpoint entries that hold the properties last seen in the source.</summary>
     public const string NotePrefix = "properties of ";
@@ -27,7 +27,7 @@ internal sealed class PropertyCopier(
             {
                 // Other buckets follow the default type too, so it is copied only with all of them.
                 if (type.Name == TypedBucket.Default && options.Buckets.Count > 0) return true;
-                if (notes.GetSetting(entryName) is var last && last != text) await Update(type, existing, last is not null, cancel);
+                if (checkpoint.GetSetting(entryName) is var last && last != text) await Update(type, existing, last is not null, cancel);
             }
             else if (type.Name != TypedBucket.Default)
             {
@@ -44,7 +44,7 @@ internal sealed class PropertyCopier(
 
         if (CopiedProperties.Unsupported(type.Properties) is { Count: > 0 } leftOut)
             report.Print($"{type.Name}: {CopyReport.FormatUnsupported(leftOut)}");
-        notes.Keep(entryName, text);
+        checkpoint.Keep(entryName, text);
         return true;
     }
 
@@ -56,13 +56,13 @@ internal sealed class PropertyCopier(
             var wanted = await source.Properties(bucket.Type, bucket.Name, cancel);
             tally.LeftOut = bucket.Type == TypedBucket.Default ? CopiedProperties.Unsupported(wanted) : [];
             var (entryName, text) = ($"{NotePrefix}{bucket}", wanted.ToJsonString());
-            if (!target.IsActive(bucket.Type) || notes.GetSetting(entryName) == text) return;
+            if (!target.IsActive(bucket.Type) || checkpoint.GetSetting(entryName) == text) return;
             if (options.IsOwnBackup && (type.ConfiguredBuckets?.Contains(bucket.Name) != true
                 || await _target.IsConfigured(target.Types[type.Name], bucket.Name, cancel))) return;
             var differing = Differing(wanted, await target.Reader.Properties(bucket.Type, bucket.Name, cancel));
             if (differing.Count > 0 && !options.IsDryRun) await target.Update(bucket, differing, cancel);
             tally.Properties = CopiedProperties.Format(differing);
-            notes.Keep(entryName, text);
+            checkpoint.Keep(entryName, text);
         }
         catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
         {

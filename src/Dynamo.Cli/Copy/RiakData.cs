@@ -13,16 +13,18 @@ internal static class RiakData
     /// <summary>The error for a counter that cannot be represented.</summary>
     public const string CounterOutOfRange = "A counter is not an integer that fits in 64 bits.";
 
-    /// <summary>Builds the update that creates a set or map with this content. Returns "" or an error.</summary>
-    public static string Read(JsonNode found, out DataUpdate whole)
+    /// <summary>Builds the update that creates a set or map with this content.</summary>
+    public static DynamoError? Read(JsonNode document, out DataUpdate update)
     {
-        whole = null!;
-        var type = (string?)found["type"];
-        if (!DataKinds.TryParse(type, out var kind)) return $"The data type {type} is not supported.";
+        update = null!;
+        var type = (string?)document["type"];
+        if (!DataKinds.TryParse(type, out var kind))
+            return new(ErrorCode.Unsupported, $"The data type {type} is not supported.");
         if (kind == DataKind.HyperLogLog)
-            return $"Riak exposes only the estimate of a HyperLogLog ({found["value"]}). Add its elements again.";
-        whole = new DataUpdate(kind);
-        return Fill(whole, whole.Root, found["value"]);
+            return new(ErrorCode.Unsupported,
+                $"Riak exposes only the estimate of a HyperLogLog ({document["value"]}). Add its elements again.");
+        update = new DataUpdate(kind);
+        return Fill(update, update.Root, document["value"]);
     }
 
     /// <summary>Attempts to convert a counter's value to a counter entry.</summary>
@@ -35,36 +37,37 @@ internal static class RiakData
         return true;
     }
 
-    private static string Fill(DataUpdate to, DataPath path, JsonNode? value)
+    private static DynamoError? Fill(DataUpdate to, DataPath path, JsonNode? value)
     {
         switch (value)
         {
             case JsonObject { Count: 0 } or JsonArray { Count: 0 }:
                 to.Create(path);
-                return "";
+                return null;
             case JsonObject fields when path.Kind == DataKind.Map:
                 foreach (var (name, field) in fields)
                 {
-                    if (!DataOperationParser.TryField(path, name, out var fieldPath)) return $"{name} is not a valid field name.";
-                    if (Fill(to, fieldPath, field) is { Length: > 0 } error) return error;
+                    if (!DataOperationParser.TryField(path, name, out var fieldPath))
+                        return DynamoError.Invalid($"{name} is not a valid field name.");
+                    if (Fill(to, fieldPath, field) is { } error) return error;
                 }
 
-                return "";
+                return null;
             case JsonArray elements when path.Kind is DataKind.Set or DataKind.GrowOnlySet:
                 foreach (var element in elements) to.Add(path, Bytes(element));
-                return "";
+                return null;
             case JsonValue number when path.Kind == DataKind.Counter:
-                if (!number.TryGetValue(out long count)) return CounterOutOfRange;
+                if (!number.TryGetValue(out long count)) return new(ErrorCode.LimitExceeded, CounterOutOfRange);
                 to.Increment(path, count);
-                return "";
+                return null;
             case JsonValue text when path.Kind == DataKind.Register && text.GetValueKind() == JsonValueKind.String:
                 to.Assign(path, Bytes(text));
-                return "";
+                return null;
             case JsonValue flag when path.Kind == DataKind.Flag && flag.TryGetValue(out bool isOn):
                 to.Switch(path, isOn);
-                return "";
+                return null;
             default:
-                return $"Riak returned an unexpected value for {path}: {value?.ToJsonString()}.";
+                return DynamoError.Invalid($"Riak returned an unexpected value for {path}: {value?.ToJsonString()}.");
         }
     }
 

@@ -16,21 +16,21 @@ namespace Dynamo.Cli.Copy;
 /// </remarks>
 internal sealed class RiakSource : ICopySource
 {
-    // Notes from before version 0.4.0 hold bare ETags, of values that may have been copied without some metadata.
+    // Checkpoints from before version 0.4.0 hold bare ETags, of values that may have been copied without some metadata.
     // They lack this prefix, so those values are read once more.
     private const string ETagPrefix = "etag:", DataTypeTag = "crdt";
 
     private readonly NodeClient _node;
     private readonly RiakClient _client;
     private readonly RiakValues _values;
-    private readonly TransientRetry _persistence;
+    private readonly TransientRetry _retry;
     private readonly SemaphoreSlim _slots;
 
     private RiakSource(
         NodeClient node, NodeAccess access, RiakValues values, List<string> members, int parallel,
-        TransientRetry persistence)
+        TransientRetry retry)
     {
-        (_node, _values, _persistence) = (node, values, persistence);
+        (_node, _values, _retry) = (node, values, retry);
         _client = new RiakClient(node, access);
         _slots = new SemaphoreSlim(parallel);
         Members = [.. members.Order(StringComparer.Ordinal).DefaultIfEmpty(node.Url.Authority).Select(IdOf)];
@@ -55,10 +55,10 @@ internal sealed class RiakSource : ICopySource
     /// <param name="node">Any node, with headers decoded as Latin-1 and no credentials in its URL.</param>
     /// <param name="access">The credentials and trusted certificates.</param>
     /// <param name="parallel">The maximum number of concurrent requests.</param>
-    /// <param name="persistence">The retry policy.</param>
+    /// <param name="retry">The retry policy.</param>
     /// <param name="cancel">Cancels the request.</param>
     public static async Task<RiakSource> Open(
-        NodeClient node, NodeAccess access, int parallel, TransientRetry persistence, CancellationToken cancel)
+        NodeClient node, NodeAccess access, int parallel, TransientRetry retry, CancellationToken cancel)
     {
         using var stats = await node.SendUnchecked(HttpMethod.Get, "/stats", "", cancel);
         if (stats.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
@@ -84,7 +84,7 @@ internal sealed class RiakSource : ICopySource
         }
 
         var values = new RiakValues(RiakClient.HeadersOf(stats).Select(static header => header.Name));
-        return new RiakSource(node, access, values, members, parallel, persistence);
+        return new RiakSource(node, access, values, members, parallel, retry);
     }
 
     public IEnumerable<string> Remarks(CopyOptions options) => options.Types.Count > 0 ? [] :
@@ -122,7 +122,7 @@ internal sealed class RiakSource : ICopySource
     public async Task<JsonObject> Properties(string type, string bucket, CancellationToken cancel)
     {
         var path = $"{new CopyBucket(type, bucket, null).Path}/props";
-        return (await _persistence.Try(token => _node.Json(path, token), cancel))["props"] as JsonObject ?? [];
+        return (await _retry.Try(token => _node.Json(path, token), cancel))["props"] as JsonObject ?? [];
     }
 
     public async IAsyncEnumerable<IReadOnlyList<byte[]>> Keys(
@@ -132,13 +132,13 @@ internal sealed class RiakSource : ICopySource
             yield return [.. (page.Keys ?? []).Select(Encoding.UTF8.GetBytes)];
     }
 
-    public string PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts)
+    public DynamoError? PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts)
     {
         var isValid = bucket.DataType is null or DataKind.Counter
             ? Key.TryCreate(bucket.Type, bucket.Name, name, out var key, out var error)
             : Key.TryCreateData(bucket.Type, bucket.Name, name, out key, out error);
         if (isValid) parts.Add(key);
-        return error;
+        return isValid ? null : DynamoError.Invalid(error);
     }
 
     public async Task<IReadOnlyList<ReadResponse>> Read(
@@ -148,12 +148,12 @@ internal sealed class RiakSource : ICopySource
             await _slots.WaitAsync(cancel);
             try
             {
-                return await _persistence.Try(token => Read(request, new ForeignVersions(Id, stamp), token), cancel);
+                return await _retry.Try(token => Read(request, new ForeignVersions(Id, stamp), token), cancel);
             }
             catch (Exception error) when (error is InvalidDataException or JsonException or ArgumentException
                 or InvalidOperationException)
             {
-                // The last two come from JSON of an unexpected shape, and from names that Dynamo cannot store.
+                // The last two exception types come from JSON of an unexpected shape, and from names that Dynamo cannot store.
                 return ReadResponse.Failed($"Riak's response cannot be read: {error.Message}");
             }
             finally
@@ -190,7 +190,7 @@ internal sealed class RiakSource : ICopySource
         var values = new List<(string, long, Value)>();
         foreach (var sibling in plain)
         {
-            if (_values.Convert(sibling, out var value) is { Length: > 0 } error) return ReadResponse.Failed(error);
+            if (_values.Convert(sibling, out var value) is { } error) return ReadResponse.Failed(error.Message);
             values.Add((sibling.ETag, sibling.Timestamp, value));
         }
 
@@ -211,8 +211,8 @@ internal sealed class RiakSource : ICopySource
         var document = JsonNode.Parse(Encoding.UTF8.GetString(response.Body)) ?? throw new JsonException("It is null.");
         if (key.IsData)
         {
-            return RiakData.Read(document, out var whole) is { Length: > 0 } error ? ReadResponse.Failed(error)
-                : ReadResponse.Found(versions.Of(whole, request.Before, timestamp), DataTypeTag);
+            return RiakData.Read(document, out var update) is { } error ? ReadResponse.Failed(error.Message)
+                : ReadResponse.Found(versions.Of(update, request.Before, timestamp), DataTypeTag);
         }
 
         return RiakData.TryEntry(isLegacy ? document : document["value"], out var entry)

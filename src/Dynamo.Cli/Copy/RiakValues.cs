@@ -13,18 +13,18 @@ namespace Dynamo.Cli.Copy;
 /// Riak returns user metadata under the name that it was stored with. Only HTTP clients add the prefix
 /// <c>X-Riak-Meta-</c>, so every header that belongs neither to Riak nor to HTTP is metadata.
 /// </remarks>
-/// <param name="ambient">The names of headers that unrelated responses have too, such as those a proxy adds.</param>
-internal sealed class RiakValues(IEnumerable<string> ambient)
+/// <param name="commonHeaders">The names of headers that unrelated responses have too, such as those a proxy adds.</param>
+internal sealed class RiakValues(IEnumerable<string> commonHeaders)
 {
     private const string MetaPrefix = "X-Riak-Meta-", IndexPrefix = "x-riak-index-";
 
-    private static readonly string[] OfValue =
+    private static readonly string[] ValueHeaderNames =
         ["Content-Type", "Content-Encoding", "Link", "ETag", "Last-Modified", "X-Riak-Deleted"];
 
     private readonly HashSet<string> _responseHeaders = new(
         [
             "Server", "Date", "Vary", "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Via",
-            "X-Riak-Vclock", .. ambient,
+            "X-Riak-Vclock", .. commonHeaders,
         ],
         StringComparer.OrdinalIgnoreCase);
 
@@ -54,18 +54,18 @@ internal sealed class RiakValues(IEnumerable<string> ambient)
         }
     }
 
-    /// <summary>Converts one result of <see cref="SiblingsOf"/>. Returns "" or why Dynamo cannot store it.</summary>
-    public string Convert(RiakResponse sibling, out Value value)
+    /// <summary>Converts one result of <see cref="SiblingsOf"/>. Fails if Dynamo cannot store it.</summary>
+    public DynamoError? Convert(RiakResponse sibling, out Value value)
     {
         // A part of a multipart body has only the value's headers, and one line per index term.
         var isPart = sibling.Status == HttpStatusCode.MultipleChoices;
         var headers = new HeaderDictionary();
         var unprefixed = sibling.Headers.Select(static header => header.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        unprefixed.ExceptWith(OfValue);
+        unprefixed.ExceptWith(ValueHeaderNames);
         if (!isPart) unprefixed.ExceptWith(_responseHeaders);
         foreach (var (name, text) in sibling.Headers)
         {
-            if (OfValue.Contains(name, StringComparer.OrdinalIgnoreCase) && !(isPart && headers.ContainsKey(name)))
+            if (ValueHeaderNames.Contains(name, StringComparer.OrdinalIgnoreCase) && !(isPart && headers.ContainsKey(name)))
                 Add(name, text);
             else if (HasPrefix(name, IndexPrefix) && isPart)
                 Add($"X-Dynamo-Index-{name[IndexPrefix.Length..]}",
@@ -86,7 +86,7 @@ internal sealed class RiakValues(IEnumerable<string> ambient)
             Metadata = head.Metadata,
             Body = sibling.Body,
         };
-        return error;
+        return error.Length == 0 ? null : DynamoError.Invalid(error);
 
         void Add(string name, string text) => headers[name] = StringValues.Concat(headers[name], text);
     }

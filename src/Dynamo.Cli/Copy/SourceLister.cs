@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Dynamo.Core;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Copy;
@@ -31,15 +32,16 @@ internal sealed class SourceLister(ICopySource source)
             $"The buckets of the type {type} in {source.Name} cannot be listed: {error.Message}");
     }
 
-    /// <summary>Adds a bucket's keys to a spool. Returns "", or an error if the listing is incomplete.</summary>
-    public async Task<string> Keys(CopyBucket bucket, KeySpool spool, CancellationToken cancel)
+    /// <summary>Adds a bucket's keys to a spool. Returns an error if the listing is incomplete.</summary>
+    public async Task<DynamoError?> Keys(CopyBucket bucket, KeySpool spool, CancellationToken cancel)
     {
         var error = await Retry(async () =>
         {
             await foreach (var page in source.Keys(bucket, _query, cancel))
                 foreach (var name in page) spool.Add(name);
         });
-        return error is null ? "" : $"The key listing of {source.Name} is incomplete: {error.Message}";
+        return error is null ? null
+            : new(ErrorCode.Unavailable, $"The key listing of {source.Name} is incomplete: {error.Message}");
     }
 
     /// <summary>Returns whether the source has set properties for a bucket.</summary>

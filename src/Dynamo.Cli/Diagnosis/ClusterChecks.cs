@@ -109,25 +109,24 @@ internal static class RunningNode
         var isWildcard = host == "*" || (IPAddress.TryParse(host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)));
         // Try the local port first: the advertised URL may lead to a node of the same name on another machine.
         var here = new UriBuilder(config["http_tls"]?.GetValue<bool>() == true ? "https" : "http", isWildcard ? "127.0.0.1" : host, config["http_port"]!.GetValue<int>()).Uri;
-        if (await Probe(here) is { } reason)
-            return (reason.Length == 0 ? Finding.Ok("node", $"{name} is running and accepting requests.")
-                : Finding.Fail("node", $"{name} is running but not accepting requests: {reason}", "Fix the cause and restart the node."), true);
+        if (await Probe(here) is { } readiness) return (readiness, true);
         return here == advertised || await Probe(advertised) is null ? null : (Finding.Fail(
             "node", $"{name} is already running elsewhere, at {config["http_url"]}.", "Give this node another name, or permanently stop the other one first."), false);
 
-        // Returns "" if the node is ready, the reason if it is not, or null if it does not respond. No secret is
-        // sent, so the certificate need not be verified.
-        async Task<string?> Probe(Uri url)
+        // Returns null if the node does not respond. No secret is sent, so the certificate need not be verified.
+        async Task<Finding?> Probe(Uri url)
         {
             using var node = new NodeClient(url, new NodeAccess(SkipVerification: true), RequestTimeout) { Expected = new ExpectedNode(name, config["cluster"]!.ToString()) };
             try
             {
                 await node.Send(HttpMethod.Get, "/health/ready", null, cancel);
-                return "";
+                return Finding.Ok("node", $"{name} is running and accepting requests.");
             }
             catch (CommandFailure failure)
             {
-                return failure.ExitCode == ExitCode.Unavailable ? failure.Message : null;
+                return failure.ExitCode != ExitCode.Unavailable ? null : Finding.Fail(
+                    "node", $"{name} is running but not accepting requests: {failure.Message}",
+                    "Fix the cause and restart the node.");
             }
         }
     }

@@ -54,7 +54,7 @@ internal static class MachineChecks
             "open files", $"The limit is only {files}{suffix}. Each connection uses one, and clients are rejected near the limit.",
             "Raise the limit (ulimit -n, LimitNOFILE) to 4096 or more.");
 
-    // The all-clear covers every port, so it is given only when none has a warning.
+    // The "ok" finding refers to all ports, so it is reported only if none has a warning.
     private static List<Finding> CheckExposure(JsonObject config)
     {
         (string Field, string Advice)[] ports =

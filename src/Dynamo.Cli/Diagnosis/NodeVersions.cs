@@ -10,7 +10,7 @@ internal static class NodeVersions
     {
         if (report is not JsonObject fields || fields["version"]?.ToString() is not { } version) return null;
         if (fields["protocol_level"] is { } level) return $"{version} (protocol level {level})";
-        // Three releases are numbered 0.1.0 and report no level. Only the one with level 5 has clock_doubt.
+        // Three releases are numbered 0.1.0 and report no level. Only the one at level 5 has the field clock_doubt.
         return version != "0.1.0" ? version
             : $"{version} (protocol level {(fields.ContainsKey("clock_doubt") ? "5" : "2 or lower")})";
     }

@@ -52,16 +52,16 @@ internal static class Indexes
         page.Results?.SelectMany(static result => result.Select(static match => new IndexMatch(match.Key, match.Value)))
         ?? (page.Keys ?? []).Select(key => new IndexMatch(query.Field == IndexField.Keys ? key : query.From, key));
 
-    /// <summary>Encodes index terms as headers. Returns "" or an error message.</summary>
+    /// <summary>Encodes index terms as headers.</summary>
     /// <param name="terms">Fields and terms, in any order.</param>
     /// <param name="headers">The headers, by name.</param>
-    public static string Write(IEnumerable<(string Field, string Term)> terms, out IReadOnlyDictionary<string, string> headers)
+    public static DynamoError? Write(IEnumerable<(string Field, string Term)> terms, out IReadOnlyDictionary<string, string> headers)
     {
         var metadata = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var error = terms.GroupBy(static term => term.Field.ToLowerInvariant(), static term => Encoding.UTF8.GetBytes(term.Term))
-            .Select(field => IndexText.Write(metadata, field.Key, field)).FirstOrDefault(static message => message.Length > 0, "");
+            .Select(field => IndexText.Write(metadata, field.Key, field)).FirstOrDefault(static message => message.Length > 0);
         headers = metadata.ToDictionary(static entry => entry.Key[EntryPrefix.Length..], static entry => entry.Value);
-        return error;
+        return error is null ? null : DynamoError.Invalid(error);
     }
 
     /// <summary>Returns the index terms in a value's headers, by field.</summary>

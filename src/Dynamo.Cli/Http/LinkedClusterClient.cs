@@ -32,7 +32,7 @@ internal sealed record BarrierDocument(string State, string? Problem, long Hints
 }
 
 /// <summary>A node's barrier status, or null and the reason why the node did not return one.</summary>
-internal sealed record NodeBarrier(string Name, BarrierDocument? Barrier, string Error = "");
+internal sealed record NodeBarrier(string Name, BarrierDocument? Barrier, string? Error = null);
 
 /// <summary>A client for one of two linked clusters, which aggregates the link status of its nodes.</summary>
 internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) : IDisposable

@@ -68,10 +68,10 @@ internal sealed class MemberConnector(NodeClient firstNode, string? self, string
     /// <summary>Connects to a member and checks its name and cluster id, which every version reports.</summary>
     /// <param name="name">The member's name.</param>
     /// <param name="url">Its advertised HTTP address.</param>
-    /// <param name="limit">The request timeout; null for the default.</param>
+    /// <param name="timeout">The request timeout; null for the default.</param>
     /// <param name="cancel">Cancels the request.</param>
     /// <exception cref="CommandFailure">The member does not respond, or another node responds instead.</exception>
-    public async Task<MemberConnection> Connect(string name, string url, TimeSpan? limit, CancellationToken cancel)
+    public async Task<MemberConnection> Connect(string name, string url, TimeSpan? timeout, CancellationToken cancel)
     {
         // For the first node, prefer the URL that has just worked. Its advertised URL is the fallback, because a load
         // balancer may route the next request to another node.
@@ -82,7 +82,7 @@ internal sealed class MemberConnector(NodeClient firstNode, string? self, string
         var credentials = access?.Token is null ? firstNode.Access : access;
         for (var i = 0; ; i++)
         {
-            var client = new NodeClient(urls[i], credentials, limit) { Expected = new ExpectedNode(name, cluster), Advice = "If it is up, this machine cannot reach it." };
+            var client = new NodeClient(urls[i], credentials, timeout) { Expected = new ExpectedNode(name, cluster), Advice = "If it is up, this machine cannot reach it." };
             try
             {
                 return new MemberConnection(client, await client.Json(NodeClient.ClusterPath, cancel));
@@ -101,9 +101,9 @@ internal sealed class MemberConnector(NodeClient firstNode, string? self, string
 }
 
 /// <summary>Retries transient failures, such as a restarting or overloaded node, with exponential backoff.</summary>
-/// <param name="limit">The total backoff time after which to give up.</param>
+/// <param name="maxBackoff">The total backoff time after which to give up.</param>
 /// <param name="attemptTimeout">The timeout of each attempt; null for two minutes.</param>
-internal sealed class TransientRetry(TimeSpan limit, TimeSpan? attemptTimeout = null)
+internal sealed class TransientRetry(TimeSpan maxBackoff, TimeSpan? attemptTimeout = null)
 {
     private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(100), MaxDelay = TimeSpan.FromSeconds(5), DefaultAttemptTimeout = TimeSpan.FromMinutes(2);
 
@@ -120,13 +120,13 @@ internal sealed class TransientRetry(TimeSpan limit, TimeSpan? attemptTimeout = 
             {
                 return await work(timeout.Token);
             }
-            catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable && waited < limit)
+            catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable && waited < maxBackoff)
             {
             }
             catch (Exception fault) when (fault is HttpRequestException or IOException or OperationCanceledException && !cancel.IsCancellationRequested)
             {
                 // The response was interrupted or timed out.
-                if (waited >= limit) throw new CommandFailure(ExitCode.Unreachable, $"The response was interrupted on every attempt: {fault.Message}");
+                if (waited >= maxBackoff) throw new CommandFailure(ExitCode.Unreachable, $"The response was interrupted on every attempt: {fault.Message}");
             }
 
             await Task.Delay(wait, cancel);

@@ -30,12 +30,12 @@ internal sealed class NodeClient : IDisposable
 
     /// <param name="url">The node's address.</param>
     /// <param name="access">The credentials and TLS settings; null for none.</param>
-    /// <param name="limit">The response timeout. The default of a minute exceeds the node's own timeouts.</param>
-    /// <param name="connectLimit">The connect timeout, including the TLS handshake; five seconds by default.</param>
-    /// <param name="headers">The encoding of response headers; UTF-8 by default.</param>
-    public NodeClient(Uri url, NodeAccess? access = null, TimeSpan? limit = null, TimeSpan? connectLimit = null, Encoding? headers = null)
+    /// <param name="timeout">The response timeout. The default of a minute exceeds the node's own timeouts.</param>
+    /// <param name="connectTimeout">The connect timeout, including the TLS handshake; five seconds by default.</param>
+    /// <param name="headerEncoding">The encoding of response headers; UTF-8 by default.</param>
+    public NodeClient(Uri url, NodeAccess? access = null, TimeSpan? timeout = null, TimeSpan? connectTimeout = null, Encoding? headerEncoding = null)
     {
-        _connectTimeout = connectLimit ?? DefaultConnectTimeout;
+        _connectTimeout = connectTimeout ?? DefaultConnectTimeout;
         Url = UrlCredentials.Strip(url);
         access ??= new NodeAccess();
         Access = access.Token is null && url is NodeUrl { Password: { } password }
@@ -49,9 +49,9 @@ internal sealed class NodeClient : IDisposable
             SslOptions = Access.Tls(),
             AllowAutoRedirect = false,
             RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8,
-            ResponseHeaderEncodingSelector = (_, _) => headers ?? Encoding.UTF8,
+            ResponseHeaderEncodingSelector = (_, _) => headerEncoding ?? Encoding.UTF8,
         };
-        _http = new HttpClient(handler) { Timeout = limit ?? TimeSpan.FromMinutes(1) };
+        _http = new HttpClient(handler) { Timeout = timeout ?? TimeSpan.FromMinutes(1) };
         _http.DefaultRequestHeaders.Authorization = Access.Authorization();
     }
 
@@ -93,12 +93,12 @@ internal sealed class NodeClient : IDisposable
         using var request = Request(HttpMethod.Put, KeyPath(bucket, key) + query, context);
         if (ttl is not null) request.Headers.Add(TtlText.Header, ttl);
         request.Content = new ByteArrayContent(value.Bytes);
-        Add(request.Content.Headers, "Content-Type", value.ContentType, "The content type");
+        AddHeader(request.Content.Headers, "Content-Type", value.ContentType, "The content type");
         foreach (var (name, text) in value.Metadata)
-            if (!Add(request.Headers, "X-Riak-Meta-" + name, text, $"The metadata '{name}'"))
+            if (!AddHeader(request.Headers, "X-Riak-Meta-" + name, text, $"The metadata '{name}'"))
                 throw new CommandFailure(ExitCode.Usage, $"'{name}' is not a valid metadata name.");
         _ = Indexes.Write(value.Index.SelectMany(static field => field.Value.Select(term => (field.Key, term))), out var index);
-        foreach (var (name, text) in index) Add(request.Headers, name, text, "An index field");
+        foreach (var (name, text) in index) AddHeader(request.Headers, name, text, "An index field");
         using var response = await Send(request, cancel);
         var stored = await response.ReadKey(cancel);
         return ttl is null || response.Headers.Contains(TtlText.Header) ? stored : throw new CommandFailure(
@@ -162,10 +162,8 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>Sends a request without a body, and deserializes the JSON response.</summary>
-    public async Task<T> Json<T>(HttpMethod method, string path, CancellationToken cancel)
-    {
-        return Deserialize<T>(await Json(method, path, null, cancel), path);
-    }
+    public async Task<T> Json<T>(HttpMethod method, string path, CancellationToken cancel) =>
+        Deserialize<T>(await Json(method, path, null, cancel), path);
 
     /// <summary>Deserializes a JSON response. The path is used only in the error message.</summary>
     public T Deserialize<T>(JsonNode document, string path)
@@ -275,7 +273,7 @@ internal sealed class NodeClient : IDisposable
         var request = new HttpRequestMessage(method, new Uri(_root + path, exact));
         // Only siblings come as multipart/mixed; a single value comes as it was stored, whatever it is.
         request.Headers.TryAddWithoutValidation("Accept", "multipart/mixed, */*;q=0.5");
-        if (context is not null) Add(request.Headers, "X-Riak-Vclock", context, "The context");
+        if (context is not null) AddHeader(request.Headers, "X-Riak-Vclock", context, "The context");
         if (Expected is null) return request;
         request.Headers.Add(TargetNodeCheck.Node, Expected.Node);
         request.Headers.Add(TargetNodeCheck.Cluster, Expected.Cluster);
@@ -283,7 +281,7 @@ internal sealed class NodeClient : IDisposable
     }
 
     // Rejects line breaks, which would inject another header. Returns false if the header name is invalid.
-    private static bool Add(HttpHeaders to, string name, string text, string subject) => !text.Trim().Any(static c => char.IsControl(c) && c != '\t')
+    private static bool AddHeader(HttpHeaders to, string name, string text, string subject) => !text.Trim().Any(static c => char.IsControl(c) && c != '\t')
         ? to.TryAddWithoutValidation(name, text.Trim())
         : throw new CommandFailure(ExitCode.Usage, $"{subject} contains a line break or control character, which HTTP headers cannot carry. Nothing was sent.");
 

@@ -253,14 +253,15 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private const string NoResponse = "no response yet";
-    private readonly string[] _missing = [.. nodes.Select(static _ => NoResponse)];
+    private readonly string?[] _missing = [.. nodes.Select(static _ => NoResponse)];
+    private readonly bool[] _hasResponded = new bool[nodes.Count];
 
     /// <summary>A short description of the conditions that are not met yet.</summary>
-    public string Missing => string.Join("; ", nodes.Zip(_missing).Where(static node => node.Second.Length > 0)
+    public string Missing => string.Join("; ", nodes.Zip(_missing).Where(static node => node.Second is not null)
         .GroupBy(static node => node.Second, static node => node.First.Name).Select(static same => $"{string.Join(", ", same)}: {same.Key}"));
 
     /// <summary>The nodes that have not responded yet.</summary>
-    public IReadOnlyList<string> Unresponsive => [.. nodes.Zip(_missing).Where(static node => node.Second == NoResponse).Select(static node => node.First.Name)];
+    public IReadOnlyList<string> Unresponsive => [.. nodes.Where((_, i) => !_hasResponded[i]).Select(static node => node.Name)];
 
     /// <summary>Waits until every node responds and every member can reach all the other local members.</summary>
     public async Task Wait(CancellationToken cancel) =>
@@ -268,20 +269,21 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
 
     private async Task WaitFor(int index, CancellationToken cancel)
     {
-        using var client = new NodeClient(nodes[index].Url, limit: TimeSpan.FromSeconds(5));
-        while ((_missing[index] = await UnmetCondition(client, nodes[index].Name, cancel)).Length > 0) await Task.Delay(PollInterval, cancel);
+        using var client = new NodeClient(nodes[index].Url, timeout: TimeSpan.FromSeconds(5));
+        while ((_missing[index] = await UnmetCondition(client, index, cancel)) is not null) await Task.Delay(PollInterval, cancel);
     }
 
-    private async Task<string> UnmetCondition(NodeClient client, string name, CancellationToken cancel)
+    private async Task<string?> UnmetCondition(NodeClient client, int index, CancellationToken cancel)
     {
-        if (!await client.Ping(cancel)) return NoResponse;
-        if (newcomers.Contains(name)) return "";
+        _hasResponded[index] = await client.Ping(cancel);
+        if (!_hasResponded[index]) return NoResponse;
+        if (newcomers.Contains(nodes[index].Name)) return null;
         try
         {
             var cluster = await client.Json<ClusterResponse>("/admin/cluster", cancel);
             var reached = cluster.Members.Where(static member => member.Reachable).Select(static member => member.Name);
             List<string> unreachable = [.. nodes.Select(static node => node.Name).Except(newcomers).Except(reached).Except(JoiningOrLeaving(cluster))];
-            return unreachable.Count == 0 ? "" : $"cannot reach {string.Join(" and ", unreachable)} yet";
+            return unreachable.Count == 0 ? null : $"cannot reach {string.Join(" and ", unreachable)} yet";
         }
         catch (CommandFailure failure)
         {

@@ -50,8 +50,8 @@ internal sealed record UpOptions
     public IReadOnlyList<int> IndexesToStart =>
         [.. Enumerable.Range(0, Names.Count).Where(i => Existing is null || i >= Existing.Names.Count || Existing.Running.Contains(Names[i]))];
 
-    /// <summary>Validates the options. Returns all errors in one line, or "" if there are none.</summary>
-    public string Check()
+    /// <summary>Validates the options. The error's message lists every problem.</summary>
+    public DynamoError? Validate()
     {
         List<string> errors = [];
         if (Nodes is < 1 or > MaxNodes) errors.Add($"--nodes is {Nodes}; it must be 1 to {MaxNodes}.");
@@ -59,7 +59,7 @@ internal sealed record UpOptions
             errors.Add($"--http is {Http}; the ports from it to http + nodes - 1 must be 1 to 65535.");
         if (Partitions is < 8 or > 65536 || !int.IsPow2(Partitions))
             errors.Add($"--partitions is {Partitions}; it must be a power of two, 8 to 65536.");
-        return string.Join(' ', errors);
+        return errors.Count == 0 ? null : DynamoError.Invalid(string.Join(' ', errors));
     }
 
     /// <summary>The HTTP port of the node at an index.</summary>
