@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Backup;
 using Dynamo.Cli.Http;
-using Dynamo.Storage;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -156,101 +155,5 @@ internal static class BackupCommand
         }
 
         return response;
-    }
-}
-
-/// <summary><c>dynamo restore</c>.</summary>
-internal static class RestoreCommand
-{
-    private const string Summary = "Restore a backup into the data directory of a stopped node.";
-
-    private const string Details = """
-        To restore one node that has lost its disk, restore into an empty data directory and start the node. It refills
-        from the other replicas and recovers from the backup the writes that only it held. Deleted keys stay deleted.
-        Every member must be up until the restore has finished; GET /admin/backup on the node reports its progress.
-
-        Use --whole-cluster only when every node is restored. Writes made after the backups are lost, and keys deleted
-        after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
-        should be refilled from that one, so restoring it requires --force.
-
-        Examples:
-          dynamo restore --from /var/backups/shop/node1 --data /var/lib/dynamo
-          dynamo restore --from /mnt/backup/node1 --data ./data/node1 --whole-cluster
-
-        Exit codes:
-          0  the directory is ready; start the node
-          1  the backup is damaged, or the directory is not empty or belongs to another node
-        """;
-
-    public static Command Create(Session session)
-    {
-        var from = new Option<DirectoryInfo>("--from") { Description = "The backup of one node.", Required = true, HelpName = "DIRECTORY" };
-        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
-        var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
-        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force };
-        command.SetAction((parse, _) =>
-        {
-            try
-            {
-                var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
-                if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
-                    throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
-                var manifest = RestoredFolder.Write(folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force));
-                if (session.WantsJson(parse)) session.Terminal.Json(manifest);
-                else session.Terminal.Text.WriteLine(
-                    $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"
-                    + $" and {manifest.Hints} hints " + (all ? "is now its store." : "is staged next to its store, which starts empty."));
-                return Task.FromResult(ExitCode.Success);
-            }
-            catch (StorageOpenException fault)
-            {
-                throw new CommandFailure(ExitCode.Failure, fault.Message);
-            }
-        });
-        return command;
-    }
-}
-
-/// <summary><c>dynamo compact</c>.</summary>
-internal static class CompactCommand
-{
-    private const string Summary = "Reclaim the disk space that deletes have freed in the store of a stopped node.";
-
-    private const string Details = """
-        A node reuses the space of deleted keys, but store.db never shrinks. After a large delete, stop the node, run this
-        command as the node's user, and start the node. The other nodes keep hints for the writes it misses.
-
-        The command rewrites store.db, so it needs as much free space as the live data takes. If the disk has less, start
-        the node with an empty data directory and let it refill (docs/operations/backup-restore.md).
-
-        Examples:
-          dynamo compact --data /var/lib/dynamo
-
-        Exit codes:
-          0  the store was compacted
-          1  the node is running, the disk is too full, or the directory cannot be used; nothing has changed
-        """;
-
-    public static Command Create(Session session)
-    {
-        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var command = new DocumentedCommand("compact", Summary, Details, contactsNodes: false) { data };
-        command.SetAction((parse, _) =>
-        {
-            try
-            {
-                var folder = parse.GetValue(data)!.FullName;
-                var (before, after) = CompactedStore.Write(folder);
-                if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
-                else session.Terminal.Text.WriteLine($"store.db is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
-                return Task.FromResult(ExitCode.Success);
-            }
-            catch (StorageOpenException fault)
-            {
-                throw new CommandFailure(ExitCode.Failure, fault.Message);
-            }
-        });
-        return command;
     }
 }

@@ -31,24 +31,6 @@ internal static class KeysCommand
     }
 }
 
-/// <summary><c>dynamo buckets</c>.</summary>
-internal static class BucketsCommand
-{
-    public static Command Create(Session session)
-    {
-        var command = new DocumentedCommand(
-            "buckets", "List the buckets that have keys.", "Listing scans every partition, so avoid it in regular request paths.") { session.BucketType };
-        session.Bind(command, async (parse, node, cancel) =>
-        {
-            var pages = node.Stream($"{node.BucketsPath}?buckets=stream", cancel);
-            var buckets = await Listing.Print(session, parse, pages, page => page.Buckets);
-            if (buckets is not null) session.Terminal.Json(new { Buckets = buckets });
-            return ExitCode.Success;
-        });
-        return command;
-    }
-}
-
 /// <summary>Prints a streamed list.</summary>
 internal static class Listing
 {

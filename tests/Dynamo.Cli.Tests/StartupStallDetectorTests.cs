@@ -3,7 +3,7 @@ using Dynamo.Cli.Up;
 namespace Dynamo.Cli.Tests;
 
 /// <summary>The timeout with which <c>dynamo up</c> detects a stalled startup.</summary>
-public sealed class PatienceTests
+public sealed class StartupStallDetectorTests
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
     private readonly StartupStallDetector _timer = new(TimeSpan.FromMinutes(2));

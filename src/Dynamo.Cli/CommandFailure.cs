@@ -1,0 +1,29 @@
+namespace Dynamo.Cli;
+
+/// <summary>An error that ends a command with an exit code and a message on standard error.</summary>
+internal sealed class CommandFailure(int exitCode, string message) : Exception(message)
+{
+    public int ExitCode { get; } = exitCode;
+
+    /// <summary>Whether a node other than the expected one responded.</summary>
+    public bool IsWrongNode { get; init; }
+}
+
+/// <summary>The exit codes, as listed by <c>dynamo --help</c>.</summary>
+internal static class ExitCode
+{
+    /// <summary>The command succeeded.</summary>
+    public const int Success = 0;
+
+    /// <summary>The item was not found, the request was rejected, or the cluster did not start.</summary>
+    public const int Failure = 1;
+
+    /// <summary>The command line is invalid.</summary>
+    public const int Usage = 2;
+
+    /// <summary>No node responded at the address.</summary>
+    public const int Unreachable = 3;
+
+    /// <summary>The request failed temporarily: too few replicas, a timeout, or overload.</summary>
+    public const int Unavailable = 4;
+}

@@ -1,0 +1,141 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Dynamo.Cli.Http;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo bucket-type create|activate|update|list|status</c>.</summary>
+internal static class BucketTypeCommand
+{
+    private const string Types = "/admin/types";
+
+    private const string Details = """
+        Give properties as NAME=VALUE, or as JSON in riak-admin's format. 'dynamo props set --help' lists them.
+
+        Examples:
+          dynamo bucket-type create sessions r=1 w=1 last_write_wins=true
+          dynamo bucket-type create sessions '{"props":{"r":1,"w":1,"last_write_wins":true}}'
+          dynamo bucket-type activate sessions
+          dynamo put --type sessions web 4711 "signed in"
+        """;
+
+    public static Command Create(Session session) =>
+        new("bucket-type", "Manage bucket types, which give a group of buckets shared properties.")
+        {
+            Change(session, "create", "Create a bucket type. It must be activated before use.", " created"),
+            Activate(session),
+            Change(session, "update", "Change a type's properties. Buckets without their own properties inherit them.", " updated"),
+            List(session),
+            Status(session),
+        };
+
+    private static DocumentedCommand Change(Session session, string verb, string summary, string done)
+    {
+        var type = Type();
+        var properties = new Argument<string[]>("NAME=VALUE")
+        {
+            Description = "The properties to set.",
+            Arity = verb == "create" ? ArgumentArity.ZeroOrMore : ArgumentArity.OneOrMore,
+        };
+        properties.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var json }] && IsJson(json))
+            {
+                if (Read(json) is null) result.AddError("The properties must be a JSON object such as {\"props\":{\"n_val\":3}}.");
+                return;
+            }
+
+            foreach (var token in result.Tokens)
+                if (PropsCommand.Validate(token.Value) is { } error) result.AddError(error);
+        });
+        var command = new DocumentedCommand(verb, summary, Details) { type, properties };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var props = parse.GetValue(properties) switch
+            {
+                [var json] when IsJson(json) => Read(json),
+                var pairs => PropsCommand.Read(pairs ?? []),
+            };
+            await Send(session, parse, node, verb, new JsonObject { ["type"] = parse.GetValue(type), ["props"] = props }, done, cancel);
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    private static DocumentedCommand Activate(Session session)
+    {
+        var type = Type();
+        var command = new DocumentedCommand("activate", "Activate a bucket type. This cannot be undone.", Details) { type };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            await Send(session, parse, node, "activate", new JsonObject { ["type"] = parse.GetValue(type) }, " has been activated", cancel);
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    private static Command List(Session session)
+    {
+        var command = new Command("list", "List the bucket types and whether they are active.");
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var response = await node.Json(Types, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else
+                foreach (var type in response["types"]!.AsArray())
+                    await session.Terminal.Text.WriteLineAsync($"{type!["name"]} ({ActivationStatus(type)})");
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    private static Command Status(Session session)
+    {
+        var type = Type();
+        var command = new Command("status", "Show a bucket type's properties.") { type };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var name = parse.GetValue(type)!;
+            var found = (await node.Json(Types, cancel))["types"]!.AsArray().FirstOrDefault(t => (string?)t!["name"] == name)
+                ?? throw new CommandFailure(ExitCode.Failure, $"{name} is not an existing bucket type.");
+            if (session.WantsJson(parse))
+            {
+                session.Terminal.Json(found);
+                return ExitCode.Success;
+            }
+
+            await session.Terminal.Text.WriteLineAsync($"{name} is {ActivationStatus(found)}");
+            PropsCommand.Show(session, found["props"]);
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    private static Argument<string> Type() => new("TYPE") { Description = "The type, 1 to 64 bytes." };
+
+    private static string ActivationStatus(JsonNode type) => (bool)type["active"]! ? "active" : "not active";
+
+    private static bool IsJson(string text) => text.TrimStart().StartsWith('{');
+
+    // The "props" wrapper that Riak uses is optional.
+    private static JsonObject? Read(string json)
+    {
+        try
+        {
+            return JsonNode.Parse(json) is JsonObject read ? read["props"] is { } props ? props.DeepClone() as JsonObject : read : null;
+        }
+        catch (Exception fault) when (fault is JsonException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    private static async Task Send(
+        Session session, ParseResult parse, NodeClient node, string verb, JsonObject body, string done, CancellationToken cancel)
+    {
+        await node.Send(HttpMethod.Post, $"{Types}/{verb}", body, cancel);
+        if (session.WantsJson(parse)) session.Terminal.Json(body);
+        else await session.Terminal.Text.WriteLineAsync((string)body["type"]! + done);
+    }
+}

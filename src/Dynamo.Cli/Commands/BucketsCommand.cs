@@ -1,0 +1,21 @@
+using System.CommandLine;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo buckets</c>.</summary>
+internal static class BucketsCommand
+{
+    public static Command Create(Session session)
+    {
+        var command = new DocumentedCommand(
+            "buckets", "List the buckets that have keys.", "Listing scans every partition, so avoid it in regular request paths.") { session.BucketType };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var pages = node.Stream($"{node.BucketsPath}?buckets=stream", cancel);
+            var buckets = await Listing.Print(session, parse, pages, page => page.Buckets);
+            if (buckets is not null) session.Terminal.Json(new { Buckets = buckets });
+            return ExitCode.Success;
+        });
+        return command;
+    }
+}

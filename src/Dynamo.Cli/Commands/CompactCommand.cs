@@ -1,0 +1,47 @@
+using System.CommandLine;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo compact</c>.</summary>
+internal static class CompactCommand
+{
+    private const string Summary = "Reclaim the disk space that deletes have freed in the store of a stopped node.";
+
+    private const string Details = """
+        A node reuses the space of deleted keys, but store.db never shrinks. After a large delete, stop the node, run this
+        command as the node's user, and start the node. The other nodes keep hints for the writes it misses.
+
+        The command rewrites store.db, so it needs as much free space as the live data takes. If the disk has less, start
+        the node with an empty data directory and let it refill (docs/operations/backup-restore.md).
+
+        Examples:
+          dynamo compact --data /var/lib/dynamo
+
+        Exit codes:
+          0  the store was compacted
+          1  the node is running, the disk is too full, or the directory cannot be used; nothing has changed
+        """;
+
+    public static Command Create(Session session)
+    {
+        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
+        var command = new DocumentedCommand("compact", Summary, Details, contactsNodes: false) { data };
+        command.SetAction((parse, _) =>
+        {
+            try
+            {
+                var folder = parse.GetValue(data)!.FullName;
+                var (before, after) = CompactedStore.Write(folder);
+                if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
+                else session.Terminal.Text.WriteLine($"store.db is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
+                return Task.FromResult(ExitCode.Success);
+            }
+            catch (StorageOpenException fault)
+            {
+                throw new CommandFailure(ExitCode.Failure, fault.Message);
+            }
+        });
+        return command;
+    }
+}

@@ -1,0 +1,68 @@
+using System.CommandLine;
+using Dynamo.Cli.Http;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo delete</c>.</summary>
+internal static class DeleteCommand
+{
+    private const string Summary = "Delete a key, or all keys of a bucket.";
+
+    private const string Details = """
+        With the context from a get, it deletes exactly the values that the get returned, and concurrent writes survive.
+        Without a context, it deletes the values that the node reads first. Exit code 1 means that the key was not found.
+
+        --all lists the bucket and deletes each key. Keys written meanwhile may survive. If it is interrupted, run it again.
+
+        Examples:
+          dynamo delete carts alice
+          dynamo delete carts --all
+          dynamo get carts alice --context-file ctx && dynamo delete carts alice --context-file ctx
+        """;
+
+    // Enough to keep a cluster busy without starving its other clients.
+    private const int DeleteConcurrency = 16;
+
+    public static Command Create(Session session)
+    {
+        var bucket = KeyArguments.Bucket();
+        var key = KeyArguments.Key();
+        key.Arity = ArgumentArity.ZeroOrOne;
+        var all = new Option<bool>("--all") { Description = "Delete every key of the bucket." };
+        var context = KeyArguments.Context();
+        var contextFile = KeyArguments.ContextFile("Read the context from a file written by get.");
+        var command = new DocumentedCommand("delete", Summary, Details) { bucket, key, all, context, contextFile };
+        command.Validators.Add(result =>
+        {
+            var isOne = result.GetResult(key) is { Tokens.Count: > 0 };
+            if (!result.GetValue(all) && !isOne) result.AddError("KEY is missing; --all deletes every key of the bucket.");
+            else if (result.GetValue(all) && (isOne || result.GetResult(context) is not null || result.GetResult(contextFile) is not null))
+                result.AddError("--all cannot be combined with a KEY or a context.");
+        });
+        var options = RequestOptions.ForDelete(command);
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            if (parse.GetValue(all)) return await Empty(session, parse, node, parse.GetValue(bucket)!, options.Query(parse), cancel);
+            var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
+            var given = KeyArguments.ReadContext(parse, context, contextFile);
+            var deleted = await node.Delete(b, k, options.Query(parse), given, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Deleted = deleted });
+            return deleted ? ExitCode.Success : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} is not found.");
+        });
+        return command;
+    }
+
+    private static async Task<int> Empty(Session session, ParseResult parse, NodeClient node, string bucket, string query, CancellationToken cancel)
+    {
+        var deleted = 0L;
+        var pages = node.Stream($"{node.BucketPath(bucket)}/keys?keys=stream", cancel);
+        await foreach (var page in pages)
+            await Parallel.ForEachAsync(page.Keys ?? [], new ParallelOptions { MaxDegreeOfParallelism = DeleteConcurrency, CancellationToken = cancel }, async (key, stop) =>
+            {
+                if (await node.Delete(bucket, key, query, null, stop)) Interlocked.Increment(ref deleted);
+            });
+        if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = bucket, Deleted = deleted });
+        else session.Terminal.Text.WriteLine($"{deleted} keys of {bucket} are deleted.");
+        return ExitCode.Success;
+    }
+}

@@ -1,0 +1,58 @@
+using System.CommandLine;
+using Dynamo.Cli.Backup;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo restore</c>.</summary>
+internal static class RestoreCommand
+{
+    private const string Summary = "Restore a backup into the data directory of a stopped node.";
+
+    private const string Details = """
+        To restore one node that has lost its disk, restore into an empty data directory and start the node. It refills
+        from the other replicas and recovers from the backup the writes that only it held. Deleted keys stay deleted.
+        Every member must be up until the restore has finished; GET /admin/backup on the node reports its progress.
+
+        Use --whole-cluster only when every node is restored. Writes made after the backups are lost, and keys deleted
+        after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
+        should be refilled from that one, so restoring it requires --force.
+
+        Examples:
+          dynamo restore --from /var/backups/shop/node1 --data /var/lib/dynamo
+          dynamo restore --from /mnt/backup/node1 --data ./data/node1 --whole-cluster
+
+        Exit codes:
+          0  the directory is ready; start the node
+          1  the backup is damaged, or the directory is not empty or belongs to another node
+        """;
+
+    public static Command Create(Session session)
+    {
+        var from = new Option<DirectoryInfo>("--from") { Description = "The backup of one node.", Required = true, HelpName = "DIRECTORY" };
+        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
+        var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
+        var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
+        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force };
+        command.SetAction((parse, _) =>
+        {
+            try
+            {
+                var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
+                if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
+                    throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
+                var manifest = RestoredFolder.Write(folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force));
+                if (session.WantsJson(parse)) session.Terminal.Json(manifest);
+                else session.Terminal.Text.WriteLine(
+                    $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"
+                    + $" and {manifest.Hints} hints " + (all ? "is now its store." : "is staged next to its store, which starts empty."));
+                return Task.FromResult(ExitCode.Success);
+            }
+            catch (StorageOpenException fault)
+            {
+                throw new CommandFailure(ExitCode.Failure, fault.Message);
+            }
+        });
+        return command;
+    }
+}

@@ -1,0 +1,96 @@
+namespace Dynamo.Cli.Http;
+
+/// <summary>Starts a repair on one node and tracks its progress.</summary>
+internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    // An unresponsive node must not hold up the other results.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    private RepairStatusResponse? _initial;
+    private RepairStatusResponse? _latest;
+
+    /// <summary>The node's name.</summary>
+    public string Name => member.Name;
+
+    /// <summary>The number of replica pairs (this node and another owner) to compare in this repair.</summary>
+    public int Pairs => _initial?.PairsOfRepair ?? 0;
+
+    /// <summary>Pairs that are still to be compared; never more than <see cref="Pairs"/>.</summary>
+    public int Left => Math.Min(_latest?.PairsLeft ?? 0, Pairs);
+
+    /// <summary>The number of keys repaired since the start.</summary>
+    public long KeysRepaired => Since(static response => response.KeysRepaired);
+
+    /// <summary>The number of comparisons that failed because of a storage error or an unresponsive owner.</summary>
+    public long Failed => Since(static response => response.Failed);
+
+    /// <summary>Whether the node has reported that no pairs are left.</summary>
+    public bool IsFinished { get; private set; }
+
+    /// <summary>A lower bound on the pairs that were skipped because the other owner was unreachable.</summary>
+    /// <remarks>
+    /// Nodes count exchanges but not skips, so this is the shortfall in exchanges. Periodic exchanges that ran during
+    /// the repair make it an underestimate.
+    /// </remarks>
+    public long Skipped => IsFinished ? Math.Max(0, Pairs - Since(static response => response.Exchanges) - Failed) : 0;
+
+    /// <summary>The error that ended the repair; null if there is none.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>The exit code for this node's result.</summary>
+    public int Code { get; private set; }
+
+    /// <summary>Starts the repair.</summary>
+    public Task Begin(CancellationToken cancel) => Query(node => Begin(node, cancel), cancel);
+
+    /// <summary>Starts the repair and waits for it to finish.</summary>
+    /// <param name="onProgress">Called after each poll.</param>
+    /// <param name="cancel">Stops waiting; the repair continues.</param>
+    public Task Run(Action<NodeRepair> onProgress, CancellationToken cancel) => Query(async node =>
+    {
+        await Begin(node, cancel);
+        onProgress(this);
+        while (!IsFinished)
+        {
+            await Task.Delay(PollInterval, cancel);
+            Update(await node.Json<RepairStatusResponse>("/admin/repair", cancel));
+            onProgress(this);
+        }
+
+        if (Failed > 0 || Skipped > 0) Code = ExitCode.Failure;
+    }, cancel);
+
+    private async Task Begin(NodeClient node, CancellationToken cancel) =>
+        Update(await node.Json<RepairStatusResponse>(HttpMethod.Post, "/admin/repair", cancel));
+
+    private async Task Query(Func<NodeClient, Task> requests, CancellationToken cancel)
+    {
+        try
+        {
+            using var node = (await members.Connect(member.Name, member.Url, RequestTimeout, cancel)).Client;
+            await requests(node);
+        }
+        catch (CommandFailure failure)
+        {
+            (Error, Code) = (failure.Message, failure.ExitCode);
+        }
+    }
+
+    private void Update(RepairStatusResponse response)
+    {
+        _initial ??= response;
+        // PairsOfRepair drops to 0 only if the process has restarted.
+        if (response.PairsOfRepair == 0 && Pairs > 0)
+            throw new CommandFailure(ExitCode.Failure, "The node restarted during the repair. Run the repair again.");
+        _latest = response;
+        IsFinished = response.PairsLeft == 0;
+    }
+
+    private long Since(Func<RepairStatusResponse, long> count) =>
+        _initial is null || _latest is null ? 0 : Math.Max(0, count(_latest) - count(_initial));
+}
+
+/// <summary><c>/admin/repair</c>: a node's anti-entropy totals since it started, and its remaining work.</summary>
+internal sealed record RepairStatusResponse(
+    string Name, int Pairs, int PairsOfRepair, int PairsLeft, long Exchanges, long Failed, long KeysRepaired);
