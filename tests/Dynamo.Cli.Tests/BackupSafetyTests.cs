@@ -224,12 +224,4 @@ public sealed class BackupSafetyTests : IDisposable
         manifest.Remove("store_id");
         File.WriteAllText(path, manifest.ToJsonString());
     }
-
-    private sealed class UnixFactAttribute : FactAttribute
-    {
-        public UnixFactAttribute()
-        {
-            if (OperatingSystem.IsWindows()) Skip = "Windows has no Unix file modes.";
-        }
-    }
 }

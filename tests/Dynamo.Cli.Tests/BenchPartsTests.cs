@@ -113,7 +113,7 @@ public sealed class BenchPartsTests
         Assert.Equal(400, phase.Tally.All);
         Assert.InRange(slow.Used, 2, 200);
 
-        static (FakeTarget Target, BenchPhase Stretch) Begin(double seconds) => (new FakeTarget(static async () =>
+        static (FakeTarget Target, BenchPhase Phase) Begin(double seconds) => (new FakeTarget(static async () =>
         {
             await Task.Delay(20);
             return BenchOutcome.Ok;

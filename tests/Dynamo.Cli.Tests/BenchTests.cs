@@ -7,15 +7,15 @@ namespace Dynamo.Cli.Tests;
 public sealed class BenchTests
 {
     [Theory]
-    [InlineData("--mix", "a", "--clients", "4")]
-    [InlineData("--mix", "f", "--key-choice", "zipfian", "--clients", "4")]
-    [InlineData("--mix", "b", "--key-choice", "latest", "--rate", "200", "--clients", "50")]
+    [InlineData("--mix", "a", "--clients", "4", "--warm-up", "0")]
+    [InlineData("--mix", "f", "--key-choice", "zipfian", "--clients", "4", "--warm-up", "1")]
+    [InlineData("--mix", "b", "--key-choice", "latest", "--rate", "200", "--clients", "50", "--warm-up", "1")]
     public async Task Every_operation_against_a_healthy_cluster_succeeds(params string[] workload)
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { HttpPort = 0 });
         var urls = string.Join(',', cluster.Nodes.Select(static n => n.Url));
 
-        var run = await ToolRun.Of(["bench", "--nodes", urls, "--keys", "50", "--seconds", "2", "--warm-up", "1", "--json", .. workload]);
+        var run = await ToolRun.Of(["bench", "--nodes", urls, "--keys", "50", "--seconds", "1", "--json", .. workload]);
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         var report = JsonDocument.Parse(run.Text).RootElement;
@@ -23,7 +23,7 @@ public sealed class BenchTests
         var ok = outcomes.GetProperty("ok").GetInt64();
         foreach (var other in (string[])["not_found", "refused", "unavailable", "timed_out", "failed"])
             Assert.Equal(0, outcomes.GetProperty(other).GetInt64());
-        if (workload.Contains("--rate")) Assert.Equal(400, ok);
+        if (workload.Contains("--rate")) Assert.Equal(200, ok);
         else Assert.True(ok > 0);
         Assert.True(outcomes.GetProperty("accepted").GetProperty("p999").GetDouble() >= outcomes.GetProperty("accepted").GetProperty("p50").GetDouble());
         Assert.True(outcomes.GetProperty("time_to_refuse").ValueKind == JsonValueKind.Null);

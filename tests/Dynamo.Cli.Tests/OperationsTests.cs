@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Diagnosis;
@@ -132,12 +133,12 @@ public sealed class OperationsTests : IAsyncLifetime
         Assert.Equal("node1 rejects a process at akka.tcp://dynamo@h:1 that claims to be node3: its dynamo.cluster.key is another one.", findings[3].Sentence);
     }
 
-    [Fact]
+    [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task Doctor_reports_an_invalid_configuration()
     {
         var program = _folder.File("node");
         await File.WriteAllTextAsync(program, "#!/bin/sh\necho 'dynamo.http.port is \"x\"; it must be a number.' >&2\nexit 2\n");
-        if (OperatingSystem.IsWindows()) return;
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var run = await ToolRun.Of("doctor", "--config", _folder.File("node.conf"), "--node-program", program);
         Assert.Equal(1, run.ExitCode);
@@ -145,10 +146,10 @@ public sealed class OperationsTests : IAsyncLifetime
         Assert.Equal((2, "Specify the configuration to check with --config FILE."), ((await ToolRun.Of("doctor")).ExitCode, (await ToolRun.Of("doctor")).Error.Split('\n')[0]));
     }
 
-    [Fact]
+    [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task Bash_completes_commands_and_options()
     {
-        if (OperatingSystem.IsWindows()) return;
         var tool = _folder.File("dynamo");
         await File.WriteAllTextAsync(tool, $"#!/bin/bash\nexec dotnet '{Path.Combine(AppContext.BaseDirectory, "dynamo.dll")}' \"$@\"\n");
         File.SetUnixFileMode(tool, UnixFileMode.UserRead | UnixFileMode.UserExecute);

@@ -175,10 +175,9 @@ public sealed class UpTests : IDisposable
         Assert.Equal(0, await again.Stop());
     }
 
-    [Fact]
+    [UnixFact]
     public async Task SIGTERM_stops_the_tool_and_its_nodes()
     {
-        if (OperatingSystem.IsWindows()) return;
         var options = Options(nodes: 2);
         using var tool = Process.Start(new ProcessStartInfo("dotnet",
         [

@@ -14,7 +14,7 @@ public sealed record AkkaSettings
     /// <summary>The name of every node's actor system, which is part of its address.</summary>
     public const string SystemName = "dynamo";
 
-    /// <summary>The node.</summary>
+    /// <summary>The id of this node.</summary>
     public required NodeId Self { get; init; }
 
     /// <summary>The host name or IP address at which other nodes reach it.</summary>

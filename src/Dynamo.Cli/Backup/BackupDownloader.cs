@@ -18,7 +18,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
     private const string Path = "/admin/backup/image";
 
     // A backup of terabytes can take days, so a stalled transfer is detected by the idle timeout instead.
-    private static readonly TransientRetry Persistence = new(TimeSpan.FromMinutes(1), TimeSpan.FromDays(20));
+    private static readonly TransientRetry Retry = new(TimeSpan.FromMinutes(1), TimeSpan.FromDays(20));
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Returns whether a node name is safe to use as the name of a directory.</summary>
@@ -39,7 +39,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
             if (known.StatusCode == HttpStatusCode.NotFound)
                 throw new CommandFailure(ExitCode.Failure, $"Its version can only be backed up on its own host: 'dynamo backup {name} --to DIRECTORY'.");
         var sent = 0L;
-        return await Persistence.Try(token => Attempt(node, new NodeId(name), bytes => sent += bytes, () => sent, progress, token), cancel);
+        return await Retry.Try(token => Attempt(node, new NodeId(name), bytes => sent += bytes, () => sent, progress, token), cancel);
     }
 
     private async Task<StagedBackup> Attempt(

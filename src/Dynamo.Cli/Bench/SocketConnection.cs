@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Dynamo.Riak.Messages;
 
 namespace Dynamo.Cli.Bench;
 

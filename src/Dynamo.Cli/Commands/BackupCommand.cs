@@ -7,7 +7,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo backup</c>.</summary>
 internal static class BackupCommand
 {
     private const string Summary = "Back up every node to a local directory, or one node to a directory on its own host.";

@@ -6,7 +6,6 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo bench</c>.</summary>
 internal static class BenchCommand
 {
     private const string Summary = "Benchmark a cluster: throughput, latency and load shedding.";

@@ -5,7 +5,6 @@ using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo bucket-type create|activate|update|list|status</c>.</summary>
 internal static class BucketTypeCommand
 {
     private const string Types = "/admin/types";

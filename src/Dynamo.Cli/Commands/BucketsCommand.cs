@@ -2,7 +2,6 @@ using System.CommandLine;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo buckets</c>.</summary>
 internal static class BucketsCommand
 {
     public static Command Create(Session session)

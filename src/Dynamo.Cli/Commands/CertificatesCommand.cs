@@ -4,7 +4,6 @@ using Dynamo.Platform;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo certificates</c>.</summary>
 internal static class CertificatesCommand
 {
     private const string Summary = "Create certificates for node-to-node TLS and HTTPS.";

@@ -52,7 +52,6 @@ internal static class ClusterCommand
     };
 }
 
-/// <summary><c>dynamo cluster status</c>.</summary>
 internal static class ClusterStatusCommand
 {
     private const string Summary = "Show the members, staged changes, and the progress of a membership change.";
@@ -135,7 +134,6 @@ internal static class ClusterStatusCommand
         $"{left} {(left == 1 ? "transfer is" : "transfers are")} left at {nodes} {(nodes == 1 ? "node" : "nodes")}";
 }
 
-/// <summary><c>dynamo cluster plan</c>.</summary>
 internal static class ClusterPlanCommand
 {
     private const string Summary = "Show what committing the staged changes would do.";
@@ -165,7 +163,6 @@ internal static class ClusterPlanCommand
     }
 }
 
-/// <summary><c>dynamo cluster commit</c>.</summary>
 internal static class ClusterCommitCommand
 {
     private const string Summary = "Commit the staged changes. The cluster keeps serving requests.";

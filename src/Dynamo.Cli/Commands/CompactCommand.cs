@@ -3,7 +3,6 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo compact</c>.</summary>
 internal static class CompactCommand
 {
     private const string Summary = "Reclaim the disk space that deletes have freed in the store of a stopped node.";

@@ -2,7 +2,6 @@ using System.CommandLine;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo completion</c>.</summary>
 internal static class CompletionCommand
 {
     private const string Summary = "Print a shell completion script.";

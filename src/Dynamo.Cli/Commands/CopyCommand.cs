@@ -5,7 +5,6 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo copy</c>.</summary>
 internal sealed class CopyCommand
 {
     private const string Summary = "Copy buckets from Riak, another cluster or a backup, while both sides are online.";
@@ -37,7 +36,7 @@ internal sealed class CopyCommand
     private const int DefaultParallel = 16;
 
     // Longer than a node takes to restart.
-    private static readonly TransientRetry Persistence = new(TimeSpan.FromMinutes(1));
+    private static readonly TransientRetry Retry = new(TimeSpan.FromMinutes(1));
 
     private readonly Option<string> _from = new("--from")
     {
@@ -118,7 +117,7 @@ internal sealed class CopyCommand
     {
         var sources = new CopySources(
             _sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel,
-            parse.GetValue(_allowStale), Persistence);
+            parse.GetValue(_allowStale), Retry);
         using var source = await sources.Open(Files.Trim(parse.GetValue(_from)!), cancel);
         if (parse.GetValue(_sourceId) is not null && source is not RiakSource)
             throw new CommandFailure(ExitCode.Usage, "--source-id applies only to Riak. Omit it.");
@@ -127,7 +126,7 @@ internal sealed class CopyCommand
         {
             Advice = "--to can name any other node of the target.",
         };
-        using var target = await CopyTarget.Open(node, access, Persistence, cancel);
+        using var target = await CopyTarget.Open(node, access, Retry, cancel);
         var options = new CopyOptions
         {
             Types = parse.GetValue(_types) ?? [],

@@ -4,7 +4,6 @@ using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo counter</c>.</summary>
 internal static class CounterCommand
 {
     private const string Summary = "Print or increment a counter.";

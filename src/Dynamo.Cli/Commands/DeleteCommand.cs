@@ -3,7 +3,6 @@ using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo delete</c>.</summary>
 internal static class DeleteCommand
 {
     private const string Summary = "Delete a key, or all keys of a bucket.";

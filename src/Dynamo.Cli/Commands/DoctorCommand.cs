@@ -8,7 +8,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo doctor</c>.</summary>
 internal static class DoctorCommand
 {
     private const string Summary = "Check a node's configuration and machine for problems.";

@@ -5,7 +5,6 @@ using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo find</c>.</summary>
 internal static class FindCommand
 {
     private const string Summary = "Query a secondary index, and print the matching keys in term order.";

@@ -5,7 +5,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo get</c>.</summary>
 internal static class GetCommand
 {
     private const string Summary = "Print a key's value.";

@@ -3,7 +3,6 @@ using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo keys</c>.</summary>
 internal static class KeysCommand
 {
     private const string Summary = "List a bucket's keys, one per line.";

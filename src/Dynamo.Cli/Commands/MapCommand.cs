@@ -5,7 +5,6 @@ using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo map update|get|remove|delete</c>.</summary>
 internal static class MapCommand
 {
     private const string Kind = "type=map";

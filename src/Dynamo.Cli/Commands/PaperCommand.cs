@@ -5,7 +5,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo paper</c>.</summary>
 internal static class PaperCommand
 {
     private const string Everything = "all";

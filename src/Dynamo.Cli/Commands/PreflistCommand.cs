@@ -4,7 +4,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo preflist</c>.</summary>
 internal static class PreflistCommand
 {
     private const string Summary = "Show a key's preference list: the nodes that store it.";

@@ -6,7 +6,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo props get|set|reset</c>.</summary>
 internal static class PropsCommand
 {
     private const string SetSummary = "Set bucket properties cluster-wide. Other properties keep their values.";

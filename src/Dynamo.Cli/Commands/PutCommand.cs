@@ -5,7 +5,6 @@ using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo put</c>.</summary>
 internal static class PutCommand
 {
     private const string Summary = "Store a value.";

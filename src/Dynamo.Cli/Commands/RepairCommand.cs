@@ -4,7 +4,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo repair</c>.</summary>
 internal static class RepairCommand
 {
     private const string Summary = "Run anti-entropy now: compare replicas and repair differences.";

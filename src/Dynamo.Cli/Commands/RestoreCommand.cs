@@ -4,7 +4,6 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo restore</c>.</summary>
 internal static class RestoreCommand
 {
     private const string Summary = "Restore a backup into the data directory of a stopped node.";

@@ -5,7 +5,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo ring</c>.</summary>
 internal static class RingCommand
 {
     private const string Summary = "Draw the ring and show each node's share of it.";

@@ -5,7 +5,6 @@ using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo set add|remove|get|contains|delete</c>.</summary>
 internal static class SetCommand
 {
     private const string Kind = "type=set";

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo settings get|set</c>.</summary>
 internal static class SettingsCommand
 {
     private const string Path = "/admin/settings", Plus = "plus_in_keys", Blank = "blank", Literal = "literal";

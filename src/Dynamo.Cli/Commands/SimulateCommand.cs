@@ -3,7 +3,6 @@ using Dynamo.Simulation;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo simulate</c>.</summary>
 internal static class SimulateCommand
 {
     private const string Summary = "Run a deterministic simulation with injected faults, and check the results.";

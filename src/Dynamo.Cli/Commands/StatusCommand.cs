@@ -6,7 +6,6 @@ using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo status</c>.</summary>
 internal static class StatusCommand
 {
     private const string Summary = "Show the nodes, any problems, and the actions to take.";

@@ -3,7 +3,6 @@ using Dynamo.Cli.Up;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo up</c>.</summary>
 internal static class UpCommand
 {
     private const string Summary = "Start a cluster on this machine and keep it running.";
