@@ -10,7 +10,7 @@ namespace Dynamo.Cli.Copy;
 /// loss of all data, so the checkpoint also records store ids.
 /// </remarks>
 internal sealed class CheckpointValidator(
-    CopyNotes notes, string path, ICopySource source, CopyTarget target, CopyReport report)
+    CopyNotes checkpoint, string path, ICopySource source, CopyTarget target, CopyReport report)
 {
     private const string Pair = "copy", SourceMembers = "source members", TargetStores = "target stores";
     private const string SourceTime = "source time";
@@ -26,7 +26,7 @@ internal sealed class CheckpointValidator(
     /// <exception cref="CommandFailure">The checkpoint must not be used for this run.</exception>
     public async Task Validate(string? sourceId, bool deletes, CancellationToken cancel)
     {
-        var recorded = notes.GetSetting(Pair);
+        var recorded = checkpoint.GetSetting(Pair);
         if (source is RiakSource riak) Identify(riak, sourceId, recorded?.Split(" > ")[0]);
         var pair = $"{source.Id} > {target.Reader.Id}";
         if (recorded is not null && recorded != pair)
@@ -44,7 +44,7 @@ internal sealed class CheckpointValidator(
         if (source is not RiakSource) CheckDynamoSource(deletes);
         await CheckTarget(cancel);
         if (source is RiakSource known) Record(SourceMembers, known.Members);
-        notes.Keep(Pair, pair);
+        checkpoint.Keep(Pair, pair);
     }
 
     // Riak has no cluster id. It is the same cluster as long as it shares a member with an earlier run.
@@ -61,7 +61,7 @@ internal sealed class CheckpointValidator(
     {
         var (stores, time) = source is BackupSource backups
             ? (backups.Stores, backups.TakenAt) : (((DynamoSource)source).Stores, DateTime.UtcNow - ClockSkew);
-        var copied = new DateTime(long.Parse(notes.GetSetting(SourceTime) ?? "0", CultureInfo.InvariantCulture));
+        var copied = new DateTime(long.Parse(checkpoint.GetSetting(SourceTime) ?? "0", CultureInfo.InvariantCulture));
 
         // Whatever an older backup lacks would be treated as removed from the source.
         if (source is BackupSource && time < copied)
@@ -82,7 +82,7 @@ internal sealed class CheckpointValidator(
         }
 
         if (!isRebuilt) Record(SourceMembers, stores.Known);
-        if (time > copied) notes.Keep(SourceTime, time.Ticks.ToString(CultureInfo.InvariantCulture));
+        if (time > copied) checkpoint.Keep(SourceTime, time.Ticks.ToString(CultureInfo.InvariantCulture));
     }
 
     private async Task CheckTarget(CancellationToken cancel)
@@ -95,12 +95,12 @@ internal sealed class CheckpointValidator(
                 await foreach (var page in Compare(cancel))
                 {
                     var missing = page.FindAll(static key => !key.IsInTarget);
-                    notes.Keep(0, missing.Select(static key => (key.Key, "", Core.Record.Empty)));
+                    checkpoint.Keep(0, missing.Select(static key => (key.Key, "", Core.Record.Empty)));
                     lost += missing.Count;
                 }
 
-                notes.Forget(PropertyCopier.NotePrefix);
-                notes.Keep(TargetStores, "");
+                checkpoint.Forget(PropertyCopier.NotePrefix);
+                checkpoint.Keep(TargetStores, "");
                 report.Print($"The target's stores were replaced since the last run. Copying {lost} lost keys again.");
                 break;
             case null when await IsTargetEmpty(cancel):
@@ -129,12 +129,12 @@ internal sealed class CheckpointValidator(
     private async IAsyncEnumerable<List<(Key Key, bool IsInTarget)>> Compare(
         [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
-        foreach (var bucket in notes.Buckets())
+        foreach (var bucket in checkpoint.Buckets())
         {
             Key? after = null;
-            for (; notes.Unseen(bucket, after, long.MaxValue, PageKeys) is { Count: > 0 } keys; after = keys[^1])
+            for (; checkpoint.Unseen(bucket, after, long.MaxValue, PageKeys) is { Count: > 0 } keys; after = keys[^1])
             {
-                var confirmed = keys.Zip(notes.Find(keys), static (key, note) => (Key: key, note.Tag, note.Versions))
+                var confirmed = keys.Zip(checkpoint.Find(keys), static (key, note) => (Key: key, note.Tag, note.Versions))
                     .Where(static note => note.Tag is not (KeyCopier.Unconfirmed or KeyCopier.Hidden)).ToList();
                 var responses = target.IsActive(CopyBucket.Of(bucket).Type)
                     ? await target.Reader.ReadWithRetries(
@@ -149,8 +149,8 @@ internal sealed class CheckpointValidator(
     }
 
     private string[] Recorded(string name) =>
-        (notes.GetSetting(name) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        (checkpoint.GetSetting(name) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     private void Record(string name, IEnumerable<string> ids) =>
-        notes.Keep(name, string.Join('\n', Recorded(name).Union(ids)));
+        checkpoint.Keep(name, string.Join('\n', Recorded(name).Union(ids)));
 }

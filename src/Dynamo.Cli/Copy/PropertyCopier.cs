@@ -66,7 +66,7 @@ internal sealed class PropertyCopier(
         }
         catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
         {
-            tally.Fail($"Its properties cannot be copied: {failure.Message}");
+            tally.Fail(DynamoError.Precondition($"Its properties cannot be copied: {failure.Message}"));
         }
     }
 
