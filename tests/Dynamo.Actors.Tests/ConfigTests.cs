@@ -188,7 +188,7 @@ public sealed class ConfigTests : IDisposable
 
     [Theory]
     [InlineData("dynamo {", "line 1, column 8: { is never closed.")]
-    [InlineData("a = 1\ndynamo.x = ]", "line 2, column 12: ] ")]
+    [InlineData("a = 1\ndynamo.x = ]", "line 2, column 12: expected a setting name, but found ].")]
     [InlineData("dynamo.x = \"y", "line 1, column 12: a quoted string is never closed.")]
     [InlineData("include \"no-such.conf\"", "no-such.conf cannot be read")]
     public void A_malformed_file_is_rejected_with_the_line_number(string text, string part)

@@ -6,6 +6,7 @@ using Dynamo.Storage;
 namespace Dynamo.Cli.Tests;
 
 /// <summary>A backup never destroys the only copy of data, and only its owner can read it.</summary>
+[Trait("Speed", "Slow")]
 public sealed class BackupSafetyTests : IDisposable
 {
     private const int Keys = 10;

@@ -3,6 +3,7 @@ using Dynamo.Cli.Bench;
 namespace Dynamo.Cli.Tests;
 
 /// <summary>The benchmark's building blocks: percentiles, key distributions and load phases.</summary>
+[Trait("Speed", "Slow")]
 public sealed class BenchPartsTests
 {
     [Theory]

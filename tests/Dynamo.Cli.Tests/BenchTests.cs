@@ -4,6 +4,7 @@ using Dynamo.Embedded;
 namespace Dynamo.Cli.Tests;
 
 /// <summary><c>dynamo bench</c> against real nodes and against a node that rejects requests.</summary>
+[Trait("Speed", "Slow")]
 public sealed class BenchTests
 {
     [Theory]

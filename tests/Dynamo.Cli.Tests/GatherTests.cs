@@ -6,6 +6,7 @@ using Dynamo.Storage;
 namespace Dynamo.Cli.Tests;
 
 /// <summary><c>dynamo backup --all</c>, and restoring or copying from its result.</summary>
+[Trait("Speed", "Slow")]
 public sealed class GatherTests : IDisposable
 {
     private const int Keys = 600;

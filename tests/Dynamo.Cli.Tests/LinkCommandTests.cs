@@ -6,6 +6,7 @@ using Dynamo.Embedded;
 namespace Dynamo.Cli.Tests;
 
 /// <summary><c>dynamo link</c> between two running clusters.</summary>
+[Trait("Speed", "Slow")]
 public sealed class LinkCommandTests : IAsyncLifetime
 {
     private EmbeddedCluster _local = null!, _remote = null!;

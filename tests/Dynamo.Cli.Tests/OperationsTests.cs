@@ -13,6 +13,7 @@ using Dynamo.Testing;
 namespace Dynamo.Cli.Tests;
 
 /// <summary>Backup, restore, doctor and completion.</summary>
+[Trait("Speed", "Slow")]
 public sealed class OperationsTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();

@@ -6,6 +6,7 @@ using Dynamo.Simulation;
 namespace Dynamo.Cli.Tests;
 
 /// <summary><c>dynamo paper</c>: its output files and SVG rendering.</summary>
+[Trait("Speed", "Slow")]
 public sealed class PaperCommandTests
 {
     private static readonly XNamespace Svg = "http://www.w3.org/2000/svg";

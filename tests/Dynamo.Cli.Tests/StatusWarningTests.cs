@@ -8,6 +8,7 @@ using Dynamo.Platform;
 namespace Dynamo.Cli.Tests;
 
 /// <summary><c>dynamo status</c> and <c>doctor</c> report mixed versions and expiring certificates.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StatusWarningTests : IDisposable
 {
     private const string Level6 = """{"version":"0.4.0","protocol_level":6,"protocol_level_in_use":5}""";

@@ -5,6 +5,7 @@ using Dynamo.Testing;
 namespace Dynamo.Cli.Tests;
 
 /// <summary><c>dynamo up</c> takes omitted options and the current members from an existing data directory.</summary>
+[Trait("Speed", "Slow")]
 public sealed class UpFolderTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -9,6 +9,7 @@ using Dynamo.Testing;
 namespace Dynamo.Cli.Tests;
 
 /// <summary>Starting, watching and stopping node processes; this assembly plays the node program.</summary>
+[Trait("Speed", "Slow")]
 public sealed class UpTests : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);

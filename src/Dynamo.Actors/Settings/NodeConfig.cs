@@ -137,10 +137,11 @@ public sealed record NodeConfig
             errors.Add($"dynamo.node.address must not be set, because {name} is listed in dynamo.cluster.members.");
         else if (address.Length > 0 && name.Length > 0) self = MemberSetting.OfJoining(name, address, errors);
         // If the member list itself is invalid, do not also report members as missing.
-        if (errors.Count == before && members.Count == 0 && !reader.IsInInvalidSection("dynamo.cluster.members"))
+        var isListValid = errors.Count == before && !reader.IsInInvalidSection("dynamo.cluster.members");
+        if (isListValid && members.Count == 0)
             errors.Add(
                 "dynamo.cluster.members is empty; it must list the initial members, such as [\"node1@127.0.0.1:9001\"].");
-        else if (errors.Count == before && self is null && name.Length > 0)
+        else if (isListValid && self is null && name.Length > 0)
             errors.Add(
                 $"dynamo.node.name is \"{name}\", which is not in dynamo.cluster.members; a node that joins later "
                 + "needs dynamo.node.address.");

@@ -36,7 +36,7 @@ internal static class FindCommand
         command.Validators.Add(result =>
         {
             var name = result.GetValue(field)?.ToLowerInvariant() ?? "";
-            if (IndexField.Check(name) is { Length: > 0 } error) result.AddError(error);
+            if (IndexField.Validate(name) is { } error) result.AddError(error.Message);
             else
                 foreach (var term in (string?[])[result.GetValue(from), result.GetValue(to)])
                     if (term is not null && !IndexField.TryRead(name, Encoding.UTF8.GetBytes(term), out _))

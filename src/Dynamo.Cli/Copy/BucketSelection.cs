@@ -39,8 +39,8 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
         var buckets = new List<CopyBucket>();
         foreach (var bucket in names.Distinct().Select(type.Bucket))
         {
-            if (TypedBucket.TryName(bucket.Type, bucket.Name, out _) is not { Length: > 0 } error) buckets.Add(bucket);
-            else report.Fail(bucket.ToString(), error);
+            if (TypedBucket.Encode(bucket.Type, bucket.Name, out _) is not { } error) buckets.Add(bucket);
+            else report.Fail(bucket.ToString(), error.Message);
         }
 
         return buckets;

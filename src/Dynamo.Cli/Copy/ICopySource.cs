@@ -96,9 +96,9 @@ internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
     /// <summary>Adds the storage keys that a name can have in Dynamo.</summary>
     public DynamoError? PartsOf(byte[] name, ICollection<Key> parts)
     {
-        if (!Key.TryCreate(Type, Name, name, out var plain, out var error)) return DynamoError.Invalid(error);
+        if (Key.Create(Type, Name, name, out var plain) is { } error) return error;
         parts.Add(plain);
-        if (DataType != DataKind.Counter && Key.TryCreateData(Type, Name, name, out var data, out _)) parts.Add(data);
+        if (DataType != DataKind.Counter && Key.CreateData(Type, Name, name, out var data) is null) parts.Add(data);
         return null;
     }
 

@@ -134,11 +134,11 @@ internal sealed class RiakSource : ICopySource
 
     public DynamoError? PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts)
     {
-        var isValid = bucket.DataType is null or DataKind.Counter
-            ? Key.TryCreate(bucket.Type, bucket.Name, name, out var key, out var error)
-            : Key.TryCreateData(bucket.Type, bucket.Name, name, out key, out error);
-        if (isValid) parts.Add(key);
-        return isValid ? null : DynamoError.Invalid(error);
+        var error = bucket.DataType is null or DataKind.Counter
+            ? Key.Create(bucket.Type, bucket.Name, name, out var key)
+            : Key.CreateData(bucket.Type, bucket.Name, name, out key);
+        if (error is null) parts.Add(key);
+        return error;
     }
 
     public async Task<IReadOnlyList<ReadResponse>> Read(

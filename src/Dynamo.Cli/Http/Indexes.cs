@@ -59,9 +59,9 @@ internal static class Indexes
     {
         var metadata = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var error = terms.GroupBy(static term => term.Field.ToLowerInvariant(), static term => Encoding.UTF8.GetBytes(term.Term))
-            .Select(field => IndexText.Write(metadata, field.Key, field)).FirstOrDefault(static message => message.Length > 0);
+            .Select(field => IndexText.SetTerms(metadata, field.Key, field)).FirstOrDefault(static e => e is not null);
         headers = metadata.ToDictionary(static entry => entry.Key[EntryPrefix.Length..], static entry => entry.Value);
-        return error is null ? null : DynamoError.Invalid(error);
+        return error;
     }
 
     /// <summary>Returns the index terms in a value's headers, by field.</summary>

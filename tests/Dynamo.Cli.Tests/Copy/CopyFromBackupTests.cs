@@ -6,6 +6,7 @@ using SQLitePCL;
 namespace Dynamo.Cli.Tests.Copy;
 
 /// <summary>Copies from backups that are stale, incomplete, or taken from the target itself.</summary>
+[Trait("Speed", "Slow")]
 public sealed class CopyFromBackupTests : CopyFixture
 {
     private static readonly BucketProperties Sessions = new() { Ttl = TimeSpan.FromHours(1), AllowMult = false };

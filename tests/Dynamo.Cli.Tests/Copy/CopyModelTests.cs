@@ -6,6 +6,7 @@ namespace Dynamo.Cli.Tests.Copy;
 
 /// <summary>Random writes, deletes, wipes, backups and copies, checked against a model of what clients wrote.</summary>
 /// <remarks>Set <c>DYNAMO_COPY_SEEDS</c> to run that many seeds.</remarks>
+[Trait("Speed", "Slow")]
 public sealed class CopyModelTests : CopyFixture
 {
     private const int Steps = 50;

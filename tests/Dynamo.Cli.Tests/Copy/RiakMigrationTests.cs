@@ -5,6 +5,7 @@ using SQLitePCL;
 namespace Dynamo.Cli.Tests.Copy;
 
 /// <summary>Migration from a Riak cluster that changes, has lost replicas, or holds unusual objects.</summary>
+[Trait("Speed", "Slow")]
 public sealed class RiakMigrationTests : CopyFixture
 {
     private readonly MockRiak _riak = new();
