@@ -214,7 +214,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         {
             if (_members.TryGetValue(node, out var known)) return known;
             var port = new EmbeddedNodePort(node, Founding, other => _members.GetValueOrDefault(other)?.Url ?? "", StartJoiningNode);
-            var member = new EmbeddedMember(port, (wipe, first) => Boot(node, wipe, first), _options.Settings.RequestTimeout);
+            var member = new EmbeddedMember(port, (wipe, initialChanges) => Boot(node, wipe, initialChanges), _options.Settings.RequestTimeout);
             _members = _members.Add(node, member);
             return member;
         }
@@ -232,17 +232,17 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             return _options.RiakPort is null || (_nextRiakPort > 0 && _nextRiakPort == _options.HttpPort) ? null : _nextRiakPort == 0 ? 0 : _nextRiakPort++;
     }
 
-    private EmbeddedNode Boot(NodeId self, bool wipe, IReadOnlyList<StoreChange> first)
+    private EmbeddedNode Boot(NodeId self, bool wipe, IReadOnlyList<StoreChange> initialChanges)
     {
         var path = _options.DataFolder is { } folder ? Path.Combine(folder, self.Name) : null;
         if (wipe && path is not null) NodeFolder.Wipe(path);
         IStorageEngine store = path is null ? new MemoryEngine() : NodeFolder.Open(path, self, Founding, _options.Buffer);
-        if (first.Count > 0) store.Enqueue(first, static _ => { });
+        if (initialChanges.Count > 0) store.Enqueue(initialChanges, static _ => { });
         if (_isNew && path is null) store.Enqueue([Membership.Filled], static _ => { });
         // The restart runs on another thread, because a node cannot wait for its own thread to end.
         return new EmbeddedNode(
             self, Founding, store, _network, _clock, _options,
-            (node, keep) => Task.Run(() => _members[self].WipeAndRestart(node, keep)), path);
+            (node, initialChanges) => Task.Run(() => _members[self].WipeAndRestart(node, initialChanges)), path);
     }
 
     // Membership changes. Sections 4.8 and 4.9 of the paper.
@@ -404,8 +404,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         }
     }
 
-    // Starts a joining node unless it is already running. Returns an error message, or "" on success.
-    private async Task<string> StartJoiningNode(NodeId node)
+    // Starts a joining node unless it is already running. Returns an error message, or null on success.
+    private async Task<string?> StartJoiningNode(NodeId node)
     {
         EmbeddedMember member;
         lock (_membersLock)
@@ -420,7 +420,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             member.Boot()?.Start();
             if (_servesHttp && member.Url.Length == 0)
                 await member.Serve(NextPort(), NextRiakPort(), _options).ConfigureAwait(false);
-            return "";
+            return null;
         }
         catch (Exception fault) when (fault is StorageOpenException or HttpStartException)
         {

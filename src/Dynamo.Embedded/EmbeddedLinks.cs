@@ -23,6 +23,7 @@ internal static class EmbeddedLinks
     public static void Send(ClusterLink link, NodeId from, NodeId to, Message message)
     {
         foreach (var address in link.Address.Split(','))
-            if (Networks.TryGetValue(address, out var network) && !network.IsRemoteClusterUnreachable && network.Find(to) is { } node) node.Deliver(link.Id, from, message);
+            if (Networks.TryGetValue(address, out var network) && !network.IsRemoteClusterUnreachable)
+                network.Find(to)?.Deliver(link.Id, from, message);
     }
 }

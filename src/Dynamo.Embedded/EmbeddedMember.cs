@@ -110,7 +110,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     }
 
     // Restarts the node with an empty store, unless it has been stopped or restarted in the meantime.
-    internal void WipeAndRestart(EmbeddedNode node, IReadOnlyList<StoreChange> first)
+    internal void WipeAndRestart(EmbeddedNode node, IReadOnlyList<StoreChange> initialChanges)
     {
         lock (_lock)
         {
@@ -119,7 +119,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
             node.Dispose();
             try
             {
-                (_port.Node = _boot(true, first)).Start();
+                (_port.Node = _boot(true, initialChanges)).Start();
             }
             catch (StorageOpenException fault)
             {

@@ -18,7 +18,7 @@ internal sealed class EmbeddedNode : IDisposable
     private SqliteEngine? _backup;
     private readonly EmbeddedNetwork _network;
     private readonly NodeClock _clock;
-    private readonly Action<EmbeddedNode, IReadOnlyList<StoreChange>> _startOver;
+    private readonly Action<EmbeddedNode, IReadOnlyList<StoreChange>> _wipeAndRestart;
     private readonly Effects _effects = new();
     private readonly Dictionary<RequestId, Action<Outcome>> _clients = [];
     private readonly Thread _thread;
@@ -28,11 +28,13 @@ internal sealed class EmbeddedNode : IDisposable
     private List<Action<Instant>> _batch = [];
     private ClusterView? _reportedView;
     private Instant _lastSampled;
+
+    // Sampled before each input, so that the store rejects a write based on a read of a change that then failed.
     private long _failedTransactionsAtStep;
 
     // Admission control runs before the inbox, because rejecting a queued request would be as slow as serving it.
     private int _inFlight, _rejectedCount;
-    private volatile int _limit;
+    private volatile int _concurrencyLimit;
     private bool _stopping;
 
     /// <summary>Creates a node without starting it.</summary>
@@ -42,18 +44,18 @@ internal sealed class EmbeddedNode : IDisposable
     /// <param name="network">The cluster's network.</param>
     /// <param name="clock">The cluster's clock.</param>
     /// <param name="options">The cluster's options.</param>
-    /// <param name="startOver">Called on the node's thread to restart it with only the given changes stored.</param>
+    /// <param name="wipeAndRestart">Called on the node's thread to restart it with only the given changes stored.</param>
     /// <param name="folder">The data directory; null for in-memory storage.</param>
     public EmbeddedNode(
         NodeId self, Founding founding, IStorageEngine store, EmbeddedNetwork network, NodeClock clock, EmbeddedOptions options,
-        Action<EmbeddedNode, IReadOnlyList<StoreChange>> startOver, string? folder = null)
+        Action<EmbeddedNode, IReadOnlyList<StoreChange>> wipeAndRestart, string? folder = null)
     {
         Self = self;
         _folder = folder;
         _backup = folder is null ? null : RestoredFolder.Open(folder);
         Backups = new BackupJob(folder, "embedded");
-        _startOver = startOver;
-        _limit = options.Settings.MaxRequestsInFlight;
+        _wipeAndRestart = wipeAndRestart;
+        _concurrencyLimit = options.Settings.MaxRequestsInFlight;
         _hasLog = options.Log is not null;
         _store = store;
         _network = network;
@@ -113,7 +115,7 @@ internal sealed class EmbeddedNode : IDisposable
     /// <remarks>Unless the request is rejected at once, the callback runs on the node's thread.</remarks>
     public bool Request(ClientRequest request, Action<Outcome> respond)
     {
-        if (Interlocked.Increment(ref _inFlight) > _limit)
+        if (Interlocked.Increment(ref _inFlight) > _concurrencyLimit)
         {
             Interlocked.Decrement(ref _inFlight);
             respond(Reject());
@@ -125,14 +127,14 @@ internal sealed class EmbeddedNode : IDisposable
         if (Post(now =>
             {
                 var id = _node.Request(request, now, _effects, arrival);
-                _clients[id] = Leave;
+                _clients[id] = Complete;
                 Telemetry.Follow(id, activity);
             })) return true;
         activity?.Dispose();
         Interlocked.Decrement(ref _inFlight);
         return false;
 
-        void Leave(Outcome outcome)
+        void Complete(Outcome outcome)
         {
             Interlocked.Decrement(ref _inFlight);
             respond(outcome);
@@ -140,7 +142,7 @@ internal sealed class EmbeddedNode : IDisposable
     }
 
     /// <summary>Returns and counts a rejection if the node is at its concurrency limit; otherwise null.</summary>
-    public Overloaded? RejectIfFull() => Volatile.Read(ref _inFlight) < _limit ? null : Reject();
+    public Overloaded? RejectIfFull() => Volatile.Read(ref _inFlight) < _concurrencyLimit ? null : Reject();
 
     private Overloaded Reject()
     {
@@ -186,16 +188,15 @@ internal sealed class EmbeddedNode : IDisposable
         DrainInbox();
         _node.Stop(_clock.Now, _effects);
         foreach (var effect in _effects.List)
-            if (graceful && effect is Effect.Write seal)
-                _store.Enqueue(seal.Changes, static _ => { }, _failedTransactionsAtStep);
+            if (graceful && effect is Effect.Write write)
+                _store.Enqueue(write.Changes, static _ => { }, _failedTransactionsAtStep);
         Backups.Dispose();
         _backup?.Dispose();
         Telemetry.Say(new NodeEvent(
             EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{Self} has stopped.", ("node", Self), ("in_order", graceful)));
         Telemetry.Dispose();
         _store.Dispose();
-        foreach (var effect in _effects.List)
-            if (effect is Effect.Reply reply && _clients.Remove(reply.Request, out var waiting)) waiting(reply.Outcome);
+        SendRepliesOnly();
         foreach (var respond in _clients.Values) respond(new NotReady($"{Self} was stopped."));
         _clients.Clear();
     }
@@ -217,9 +218,14 @@ internal sealed class EmbeddedNode : IDisposable
             }
         }
 
-        foreach (var effect in _effects.List)
-            if (effect is Effect.Reply reply && _clients.Remove(reply.Request, out var waiting)) waiting(reply.Outcome);
+        SendRepliesOnly();
         _effects.Clear();
+    }
+
+    private void SendRepliesOnly()
+    {
+        foreach (var effect in _effects.List)
+            if (effect is Effect.Reply reply && _clients.Remove(reply.Request, out var respond)) respond(reply.Outcome);
     }
 
     private bool Post(Action<Instant> input)
@@ -240,19 +246,19 @@ internal sealed class EmbeddedNode : IDisposable
             foreach (var input in _batch)
             {
                 Step(input);
-                _limit = _node.DoorLimit;
+                _concurrencyLimit = _node.DoorLimit;
             }
 
             _batch.Clear();
             if (_clock.Now >= _node.Deadline) Step(now => _node.OnTime(now, _effects));
-            if (_backup is { } read && _node.Restore is { IsOver: true }) Discard(read);
+            if (_backup is { } backup && _node.Restore is { IsOver: true }) DiscardBackup(backup);
             for (var count = Interlocked.Exchange(ref _rejectedCount, 0); count > 0; count--)
                 Telemetry.Observe(new Observation.Shed(ShedPlace.Door));
             PublishState();
         }
     }
 
-    private void Discard(SqliteEngine backup)
+    private void DiscardBackup(SqliteEngine backup)
     {
         _backup = null;
         RestoredFolder.Discard(_folder!, backup);
@@ -326,7 +332,8 @@ internal sealed class EmbeddedNode : IDisposable
             switch (effect)
             {
                 case Effect.Send send when RemoteCluster.IsRemoteNode(send.To):
-                    if (_node.View?.Rings?.Link is { } link && !_network.IsRemoteClusterUnreachable) EmbeddedLinks.Send(link, Self, RemoteCluster.UnqualifiedNameOf(send.To), send.Message);
+                    if (_node.View?.Rings?.Link is { } link && !_network.IsRemoteClusterUnreachable)
+                        EmbeddedLinks.Send(link, Self, RemoteCluster.UnqualifiedNameOf(send.To), send.Message);
                     break;
                 case Effect.Send send:
                     _network.Send(Self, send.To, send.Message);
@@ -340,7 +347,7 @@ internal sealed class EmbeddedNode : IDisposable
                     respond(reply.Outcome);
                     break;
                 case Effect.StartOver over:
-                    _startOver(this, over.First);
+                    _wipeAndRestart(this, over.First);
                     break;
                 case Effect.Observe observe:
                     Telemetry.Observe(observe.Observation);
@@ -350,7 +357,6 @@ internal sealed class EmbeddedNode : IDisposable
 
         _effects.Clear();
     }
-
 
     /// <summary>Starts a listing whose pages are produced on demand. Returns null if the node has stopped.</summary>
     /// <remarks>A listing may last minutes, so it does not count towards the concurrency limit.</remarks>

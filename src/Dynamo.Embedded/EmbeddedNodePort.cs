@@ -12,9 +12,9 @@ namespace Dynamo.Embedded;
 /// <param name="self">The node's name.</param>
 /// <param name="founding">The cluster's bootstrap configuration.</param>
 /// <param name="urlOf">Returns a node's HTTP URL; empty if it has none.</param>
-/// <param name="startJoiningNode">Starts a joining node. Returns an error message, or "" on success.</param>
+/// <param name="startJoiningNode">Starts a joining node. Returns an error message, or null on success.</param>
 internal sealed class EmbeddedNodePort(
-    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string>> startJoiningNode) : INodePort
+    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode) : INodePort
 {
     private volatile EmbeddedNode? _node;
     private volatile Ring _lastRing = founding.ToRing();
@@ -110,23 +110,16 @@ internal sealed class EmbeddedNodePort(
 
     public LinkStanding? Link => _node?.Link;
 
-    public async Task<LinkBarrierStatus?> LinkBarrier(bool start)
+    public Task<LinkBarrierStatus?> LinkBarrier(bool start) =>
+        RunIfUp<LinkBarrierStatus>((node, now, effects) => node.LinkBarrier(start, now, effects));
+
+    public Task<SyncProgress?> Repair() => RunIfUp<SyncProgress>(static (node, now, _) =>
     {
-        if (_node is not { } running) return null;
-        try
-        {
-            return await running.Change((node, now, effects) => node.LinkBarrier(start, now, effects))
-                .ConfigureAwait(false);
-        }
-        catch (ObjectDisposedException)
-        {
-            return null;
-        }
-    }
+        node.Repair(now);
+        return node.SyncProgress;
+    });
 
-    public Task<SyncProgress?> Repair() => AskSync(static (node, now) => node.Repair(now));
-
-    public Task<SyncProgress?> RepairProgress() => AskSync(static (_, _) => { });
+    public Task<SyncProgress?> RepairProgress() => RunIfUp<SyncProgress>(static (node, _, _) => node.SyncProgress);
 
     public async Task<string> Backup(string folder, long? bytesPerSecond)
     {
@@ -163,16 +156,13 @@ internal sealed class EmbeddedNodePort(
                 [.. hints.OrderBy(static h => h.Owner).Select(static h => new LocalHint(h.Owner, h.Stored.Record))]));
     }
 
-    private async Task<SyncProgress?> AskSync(Action<DynamoNode, Instant> input)
+    // Runs an operation on the node's thread. Returns null if the node is down or is killed before it responds.
+    private async Task<T?> RunIfUp<T>(Func<DynamoNode, Instant, Effects, T?> operation)
+        where T : class
     {
-        if (_node is not { } running) return null;
         try
         {
-            return await running.Ask((node, now) =>
-            {
-                input(node, now);
-                return node.SyncProgress;
-            }).ConfigureAwait(false);
+            return _node is { } running ? await running.Change(operation).ConfigureAwait(false) : null;
         }
         catch (ObjectDisposedException)
         {
@@ -217,7 +207,8 @@ internal sealed class EmbeddedNodePort(
             if (planned.Value is not { } plan) return planned;
             if (PlanMark.Check(plan, basedOn) is { Length: > 0 } stale) return Reject<MembershipPlan>(stale);
             foreach (var row in plan.Nodes.Where(static row => row.State == PlannedState.Joining))
-                if (await startJoiningNode(row.Node).ConfigureAwait(false) is { Length: > 0 } error) return Reject<MembershipPlan>(error);
+                if (await startJoiningNode(row.Node).ConfigureAwait(false) is { } error)
+                    return Reject<MembershipPlan>(error);
             // If another change was staged or committed while nodes were starting, plan again.
             var response = await Ask((node, now, effects) => PlanMark.Of(node.Plan()) != PlanMark.Of(plan)
                 ? new MembershipAnswer<MembershipPlan>(null)
@@ -235,17 +226,6 @@ internal sealed class EmbeddedNodePort(
         where T : class => new(null, message);
 
     private async Task<MembershipAnswer<T>> Ask<T>(Func<DynamoNode, Instant, Effects, MembershipAnswer<T>> operation)
-        where T : class
-    {
-        try
-        {
-            if (_node is { } running) return await running.Change(operation).ConfigureAwait(false);
-        }
-        catch (ObjectDisposedException)
-        {
-            // The node was killed before it responded.
-        }
-
-        return new MembershipAnswer<T>(null, Down().Reason, IsReady: false);
-    }
+        where T : class =>
+        await RunIfUp(operation).ConfigureAwait(false) ?? new MembershipAnswer<T>(null, Down().Reason, IsReady: false);
 }

@@ -5,25 +5,25 @@ namespace Dynamo.Platform;
 internal static class OpenFiles
 {
     private const string Limits = "/proc/self/limits", Name = "Max open files", Folder = "/proc/self/fd";
-    private static readonly Lazy<long?> Read = new(static () => File.Exists(Limits)
+    private static readonly Lazy<long?> CachedLimit = new(static () => File.Exists(Limits)
         && File.ReadLines(Limits).FirstOrDefault(static l => l.StartsWith(Name, StringComparison.Ordinal)) is { } line
         && long.TryParse(line[Name.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[0], out var files) ? files : null,
         // Reading the limit needs a descriptor itself, so a failure must not be cached.
         LazyThreadSafetyMode.PublicationOnly);
 
-    private static long _refused;
+    private static long _rejected;
 
     /// <summary>The limit; null if it is unlimited or unknown.</summary>
-    public static long? Limit => Read.Value;
+    public static long? Limit => CachedLimit.Value;
 
     /// <summary>The number of open descriptors, or null if unknown. Reading it enumerates them all.</summary>
     public static long? Count => Directory.Exists(Folder) ? Directory.EnumerateFileSystemEntries(Folder).LongCount() : null;
 
     /// <summary>The number of connections rejected or closed to conserve descriptors.</summary>
-    public static long Rejected => Volatile.Read(ref _refused);
+    public static long Rejected => Volatile.Read(ref _rejected);
 
     /// <summary>Adds to the count of rejected connections.</summary>
-    public static void CountRejected(int connections = 1) => Interlocked.Add(ref _refused, connections);
+    public static void CountRejected(int connections = 1) => Interlocked.Add(ref _rejected, connections);
 }
 
 /// <summary>Keeps listeners from using up the process's file descriptors. Thread-safe.</summary>

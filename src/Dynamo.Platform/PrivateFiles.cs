@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Dynamo.Platform;
 
 /// <summary>Creates directories (0700) and files (0600) that only their owner can access.</summary>
@@ -29,24 +31,27 @@ internal static class PrivateFiles
     }
 
     /// <summary>Replaces a file atomically with the given text, in UTF-8.</summary>
-    public static void WriteAllText(string path, string text)
+    public static void WriteAllText(string path, string text) => WriteAllBytes(path, Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Replaces a file atomically, so that a concurrent reader never sees part of it.</summary>
+    public static void WriteAllBytes(string path, byte[] bytes)
     {
-        var draft = path + ".new";
-        File.Delete(draft);
-        using (var file = Open(draft, FileMode.CreateNew))
+        var temporary = path + ".new";
+        File.Delete(temporary);
+        using (var file = Open(temporary, FileMode.CreateNew))
         {
-            file.Write(System.Text.Encoding.UTF8.GetBytes(text));
+            file.Write(bytes);
             file.Flush(flushToDisk: true);
         }
 
-        File.Move(draft, path, overwrite: true);
+        File.Move(temporary, path, overwrite: true);
     }
 
     /// <summary>Appends text in UTF-8, creating the file if it is missing.</summary>
     public static void AppendAllText(string path, string text)
     {
         using var file = Open(path, FileMode.Append, FileAccess.Write, FileShare.Read);
-        file.Write(System.Text.Encoding.UTF8.GetBytes(text));
+        file.Write(Encoding.UTF8.GetBytes(text));
     }
 
     /// <summary>Attempts to create an empty file for a library that would create it with the default mode.</summary>

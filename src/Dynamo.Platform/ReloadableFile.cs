@@ -2,7 +2,8 @@ using System.Text;
 
 namespace Dynamo.Platform;
 
-/// <summary>Parses a file's bytes; returns null and an error clause if they are invalid.</summary>
+/// <summary>Parses a file's bytes; returns null if they are invalid, and only then is the error meaningful.</summary>
+/// <remarks>The error is a clause that completes the sentence "The file ...", such as "is empty".</remarks>
 internal delegate T? FileReader<out T>(byte[] bytes, out string error);
 
 /// <summary>A parsed file that is reloaded when it changes. Invalid content keeps the last valid value.</summary>
@@ -34,29 +35,33 @@ internal sealed class ReloadableFile<T>
 
     /// <summary>Loads a file; returns null and an error clause if it is invalid.</summary>
     public static ReloadableFile<T>? Open(string path, FileReader<T> read, out string error) =>
-        Load(path, out error) is { } bytes && Try(read, bytes, out error) is { } current ? new(path, read, bytes, current) : null;
+        Load(path, out error) is { } bytes && TryParse(read, bytes, out error) is { } current ? new(path, read, bytes, current) : null;
 
     /// <summary>Polls the file for changes.</summary>
-    /// <returns>"" after a reload; an error clause, once per invalid content; otherwise null.</returns>
-    public string? Check()
+    /// <param name="error">The error clause if the new content is invalid; otherwise null.</param>
+    /// <returns>Whether there is new content, valid or not. Each change is reported once.</returns>
+    public bool Poll(out string? error)
     {
-        var bytes = Load(Path, out var error);
+        error = null;
+        var bytes = Load(Path, out var failure);
         if (!AreSame(bytes, _lastPolled))
         {
             (_lastPolled, _isHandled) = (bytes, false);
-            return null;
+            return false;
         }
 
-        if (_isHandled) return null;
+        if (_isHandled) return false;
         _isHandled = true;
-        if (bytes is null) return error;
-        if (AreSame(bytes, _loaded)) return null;
-        if (Try(_read, bytes, out error) is not { } current) return error;
-        (_loaded, _current) = (bytes, current);
-        return "";
+        if (AreSame(bytes, _loaded)) return false;
+        if (bytes is not null && TryParse(_read, bytes, out failure) is { } current) (_loaded, _current) = (bytes, current);
+        else error = failure;
+        return true;
     }
 
-    private static T? Try(FileReader<T> read, byte[] bytes, out string error)
+    /// <summary>Calls <see cref="Poll"/>; returns "" after a reload, an error clause, or null for no change.</summary>
+    public string? Check() => Poll(out var error) ? error ?? "" : null;
+
+    private static T? TryParse(FileReader<T> read, byte[] bytes, out string error)
     {
 #pragma warning disable CA1031 // No parser failure may discard the last valid value.
         try
@@ -76,9 +81,10 @@ internal sealed class ReloadableFile<T>
         try
         {
             using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-            error = file.Length > MaxBytes ? $"has more than {MaxBytes} bytes" : "";
-            if (error.Length > 0) return null;
-            var bytes = new byte[file.Length];
+            var length = file.Length;
+            error = length > MaxBytes ? $"has more than {MaxBytes} bytes" : "";
+            if (length > MaxBytes) return null;
+            var bytes = new byte[length];
             var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             return read == bytes.Length ? bytes : bytes[..read];
         }
@@ -108,10 +114,11 @@ internal static class SecretLines
     {
         var lines = SavedText.Decode(saved)
             .Split(['\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        error = lines.Length > MaxCount ? $"has more than {MaxCount} lines"
-            : lines.Length > 0 && Array.TrueForAll(lines, static line => line.Length <= MaxLength) ? ""
+        var problem = lines.Length > MaxCount ? $"has more than {MaxCount} lines"
+            : lines.Length > 0 && Array.TrueForAll(lines, static line => line.Length <= MaxLength) ? null
             : $"must contain one key of 1 to {MaxLength} characters per line";
-        if (error.Length > 0) return null;
+        error = problem ?? "";
+        if (problem is not null) return null;
         return [.. lines.Select(static line => line == "\"\"" ? "" : Unquoted(line)).Distinct()];
     }
 
@@ -119,7 +126,7 @@ internal static class SecretLines
     public static string Unquoted(string key) => key is ['"', _, .., '"'] ? key[1..^1] : key;
 }
 
-/// <summary>Text as editors, shells and other systems save it: UTF-8 or UTF-16, with a byte-order mark or without.</summary>
+/// <summary>Decodes text files in UTF-8 or UTF-16, with or without a byte-order mark.</summary>
 internal static class SavedText
 {
     /// <summary>Decodes text and strips its byte-order mark. Invalid UTF-8 becomes U+FFFD.</summary>

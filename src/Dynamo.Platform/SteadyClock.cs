@@ -9,7 +9,7 @@ internal sealed class SteadyClock
 {
     private const long CheckIntervalMicroseconds = 1_000_000, MaxStepMicroseconds = 1_000;
     private const int MaxSamples = 10;
-    private static readonly TimeSpan CloseEnough = TimeSpan.FromMicroseconds(20);
+    private static readonly TimeSpan MaxSampleDuration = TimeSpan.FromMicroseconds(20);
     private readonly Lock _lock = new();
     private readonly long _started;
     private long _offset;
@@ -21,7 +21,7 @@ internal sealed class SteadyClock
     {
         _time = time;
         _started = time.GetTimestamp();
-        _offset = WallAt(time, _started);
+        _offset = WallClockAt(time, _started);
     }
 
     /// <summary>The time in microseconds since 1970, UTC.</summary>
@@ -31,7 +31,7 @@ internal sealed class SteadyClock
         {
             var elapsed = Microseconds(_time.GetElapsedTime(_started));
             if (elapsed >= Volatile.Read(ref _nextCheck)) Slew(elapsed);
-            return Latest(Volatile.Read(ref _offset) + elapsed);
+            return NeverBackwards(Volatile.Read(ref _offset) + elapsed);
         }
     }
 
@@ -39,24 +39,24 @@ internal sealed class SteadyClock
 
     // Returns the wall-clock time at a counter timestamp. A thread can be preempted between readings, so the counter
     // is read before and after the wall clock, and the tightest of several samples is used.
-    private static long WallAt(TimeProvider time, long timestamp)
+    private static long WallClockAt(TimeProvider time, long timestamp)
     {
         var (closest, wall) = (TimeSpan.MaxValue, 0L);
-        for (var i = 0; i < MaxSamples && closest > CloseEnough; i++)
+        for (var i = 0; i < MaxSamples && closest > MaxSampleDuration; i++)
         {
             var before = time.GetTimestamp();
-            var shown = time.GetUtcNow() - DateTimeOffset.UnixEpoch;
+            var sinceEpoch = time.GetUtcNow() - DateTimeOffset.UnixEpoch;
             var between = time.GetElapsedTime(before);
             if (between >= closest) continue;
             closest = between;
-            wall = Microseconds(shown - (between / 2) - time.GetElapsedTime(timestamp, before));
+            wall = Microseconds(sinceEpoch - (between / 2) - time.GetElapsedTime(timestamp, before));
         }
 
         return wall;
     }
 
     // After a backward correction, the clock holds still until it passes the last value returned.
-    private long Latest(long now)
+    private long NeverBackwards(long now)
     {
         var last = Volatile.Read(ref _last);
         while (now > last)
@@ -74,7 +74,7 @@ internal sealed class SteadyClock
         lock (_lock)
         {
             if (elapsed < _nextCheck) return;
-            var error = WallAt(_time, _started) - _offset;
+            var error = WallClockAt(_time, _started) - _offset;
             Volatile.Write(ref _offset, _offset + Math.Clamp(error, -MaxStepMicroseconds, MaxStepMicroseconds));
             Volatile.Write(ref _nextCheck, elapsed + CheckIntervalMicroseconds);
         }

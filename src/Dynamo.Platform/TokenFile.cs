@@ -37,10 +37,11 @@ internal sealed record TokenFile(string[] Tokens, int[] TokenLikeComments)
             }
         }
 
-        error = tokens.Count > SecretLines.MaxCount ? $"has more than {SecretLines.MaxCount} tokens"
+        var problem = tokens.Count > SecretLines.MaxCount ? $"has more than {SecretLines.MaxCount} tokens"
             : tokens.Count == 0 && !hasComments ? "is empty; write one token per line, or a # comment for no tokens"
-            : "";
-        return error.Length == 0 ? new TokenFile([.. tokens], [.. tokenLike]) : null;
+            : null;
+        error = problem ?? "";
+        return problem is null ? new TokenFile([.. tokens], [.. tokenLike]) : null;
     }
 
     /// <summary>Returns warnings about content that is valid but may be unintended. They contain no tokens.</summary>

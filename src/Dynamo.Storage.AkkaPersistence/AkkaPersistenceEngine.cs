@@ -58,7 +58,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     /// <summary>Completes with an error message if another process takes the journal over or it loses events.</summary>
     public Task<string> Lost => _writer.Lost;
 
-    // An empty result from a closed store would be taken for the truth.
+    // An empty result from a closed store would be mistaken for missing data.
     private MemoryEngine Memory =>
         Volatile.Read(ref _disposed) == 0 ? _memory : throw new StoreFailedException(WriteFailures.StoreClosed);
 
@@ -157,9 +157,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
         if ((await written.Task.ConfigureAwait(false)).Error is { } error) throw new JournalException(error);
     }
 
-    /// <summary>
-    /// Writes a point-in-time copy of the store in the SQLite engine's format, while writes continue.
-    /// </summary>
+    /// <summary>Writes a point-in-time copy in the SQLite engine's format, while writes continue.</summary>
     /// <exception cref="StoreFailedException">The copy cannot be written, or a write failed meanwhile.</exception>
     public SqliteExport Export(CancellationToken cancel) =>
         SqliteExport.Write(_options.Folder, Memory, _queue, _journal.Header.Openings, cancel);

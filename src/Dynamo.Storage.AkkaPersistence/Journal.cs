@@ -16,7 +16,7 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
 {
     private IActorRef? _actor;
     private Moment _confirmedAt = Moment.Now;
-    private long _claimedAt, _truncated, _obsolete;
+    private long _claimedAt, _truncatedUpTo, _obsoleteUpTo;
 
     /// <summary>The header of the events that this process appends.</summary>
     public JournalHeader Header { get; set; } = null!;
@@ -31,7 +31,7 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
     public bool IsConfirmationDue => _confirmedAt.Elapsed > options.TakeoverGrace / 4;
 
     /// <summary>True if <see cref="Truncate"/> has work to do.</summary>
-    public bool IsTruncationDue => _actor is not null && Volatile.Read(ref _obsolete) > _truncated
+    public bool IsTruncationDue => _actor is not null && Volatile.Read(ref _obsoleteUpTo) > _truncatedUpTo
         && Stopwatch.GetElapsedTime(_claimedAt) > options.TakeoverGrace;
 
     /// <summary>Starts the persistent actor and replays the journal.</summary>
@@ -76,15 +76,15 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
     /// <remarks>
     /// The snapshot's own event stays, so that a lost journal cannot be mistaken for a truncated one.
     /// </remarks>
-    public void Release(long snapshotAt) => Volatile.Write(ref _obsolete, snapshotAt - 1);
+    public void Release(long snapshotAt) => Volatile.Write(ref _obsoleteUpTo, snapshotAt - 1);
 
     /// <summary>Deletes one segment of the released events.</summary>
     public Task Truncate() => Run(async actor =>
     {
-        var end = Segments.NextEnd(_truncated, Volatile.Read(ref _obsolete));
+        var end = Segments.NextEnd(_truncatedUpTo, Volatile.Read(ref _obsoleteUpTo));
         await system.Ask(actor, "The journal cannot be truncated", _ => new JournalActor.Truncate(end))
             .ConfigureAwait(false);
-        _truncated = end;
+        _truncatedUpTo = end;
     });
 
     private async Task Run(Func<IActorRef, Task> operation)

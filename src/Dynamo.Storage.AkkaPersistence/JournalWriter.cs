@@ -3,16 +3,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// The group commit loop: packs the waiting writes into one event and reports their results in order.
-/// </summary>
+/// <summary>The group commit loop: packs waiting writes into one event and reports their results in order.</summary>
 /// <remarks>
 /// Truncation, ownership checks and retries run in the same loop, so the journal sees one operation at a time.
 /// </remarks>
 internal sealed class JournalWriter(WriteQueue queue, Journal journal, Snapshots snapshots, PersistenceOptions options)
 {
     private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly WriteCallbacks _results = new();
+    private readonly WriteCallbacks _callbacks = new();
     private readonly WireWriter _encoded = new();
     private readonly List<PendingWrite> _batch = [];
     private volatile string? _failure, _truncationFailure;
@@ -22,7 +20,7 @@ internal sealed class JournalWriter(WriteQueue queue, Journal journal, Snapshots
     public WriterMetrics Measures { get; } = new();
 
     /// <summary>The reason the journal is failing, or null.</summary>
-    public string? Error => _failure ?? _truncationFailure ?? _results.Failure;
+    public string? Error => _failure ?? _truncationFailure ?? _callbacks.Failure;
 
     /// <summary>Completes with an error message if this process may never write the journal again.</summary>
     public Task<string> Lost => _lost.Task;
@@ -61,8 +59,8 @@ internal sealed class JournalWriter(WriteQueue queue, Journal journal, Snapshots
 
         if (failure is null) queue.Commit(_batch);
         else queue.RollBack(_batch, failure);
-        foreach (var write in _batch) _results.Add(write.Done, new WriteResult(write.Rejection ?? failure));
-        _results.Dispatch(isIdle: false);
+        foreach (var write in _batch) _callbacks.Add(write.Done, new WriteResult(write.Rejection ?? failure));
+        _callbacks.Dispatch(isIdle: false);
         _batch.Clear();
     }
 

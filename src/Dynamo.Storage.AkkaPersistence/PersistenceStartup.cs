@@ -35,19 +35,19 @@ internal static class PersistenceStartup
             system = new PersistenceSystem(options);
             var journal = new Journal(system, options);
             var (memory, found, snapshotBytes) = await Recover(system, journal, options).ConfigureAwait(false);
-            var continues = Continues(options, marker, found, isImport: import is not null);
+            var isCurrent = IsCurrentJournal(options, marker, found, isImport: import is not null);
             var openings = Math.Max(found?.Openings ?? 0, import?.Openings ?? 0) + 1;
-            var journalId = continues ? found!.JournalId : RandomId();
-            await journal.Claim(new JournalHeader(options.Owner, journalId, RandomId(), openings, continues))
+            var journalId = isCurrent ? found!.JournalId : RandomId();
+            await journal.Claim(new JournalHeader(options.Owner, journalId, RandomId(), openings, isCurrent))
                 .ConfigureAwait(false);
 
-            var replaces = erases || import is not null || (!continues && found is not null);
-            if (replaces) memory = import?.Memory ?? new MemoryEngine();
+            var replacesContent = erases || import is not null || (!isCurrent && found is not null);
+            if (replacesContent) memory = import?.Memory ?? new MemoryEngine();
             engine = new AkkaPersistenceEngine(options, folderLock, system, journal, memory, snapshotBytes);
-            if (replaces) await engine.Snapshot().ConfigureAwait(false);
+            if (replacesContent) await engine.Snapshot().ConfigureAwait(false);
             if (marker is null) new EngineMarker(options.PersistenceId, journal.Header.JournalId).Write(options.Folder);
-            if (!continues) await engine.SetAttached(true).ConfigureAwait(false);
-            if (import is not null) report?.Invoke(Imported(options, import));
+            if (!isCurrent) await engine.SetAttached(true).ConfigureAwait(false);
+            if (import is not null) report?.Invoke(DescribeImport(options, import));
             return engine;
         }
         catch (Exception fault)
@@ -116,7 +116,7 @@ internal static class PersistenceStartup
     }
 
     // Returns true if the journal's content is this node's current data, and false if it may be replaced.
-    private static bool Continues(PersistenceOptions options, EngineMarker? marker, JournalHeader? found, bool isImport)
+    private static bool IsCurrentJournal(PersistenceOptions options, EngineMarker? marker, JournalHeader? found, bool isImport)
     {
         if (found is not null && found.Owner != options.Owner)
             throw new JournalException(
@@ -137,8 +137,8 @@ internal static class PersistenceStartup
         return true;
     }
 
-    private static string Imported(PersistenceOptions options, SqliteImport import) =>
-        $"Moved {import.Memory.Tally.Records} records from {SqliteEngine.FileName} into the akka-persistence store "
+    private static string DescribeImport(PersistenceOptions options, SqliteImport import) =>
+        $"Moved {import.Memory.RecordCounts.Records} records from {SqliteEngine.FileName} into the akka-persistence store "
         + $"{options.PersistenceId}."
         + (import.Corrupt == 0 ? ""
             : $" {import.Corrupt} corrupt records were left out; anti-entropy restores them from other replicas.");

@@ -22,7 +22,7 @@ internal sealed class PersistenceSystem : IDisposable
     private const string SnapshotPlugin = "akka.persistence.snapshot-store.plugin";
 
     // Takes precedence over the node's configuration, whose other akka settings are meant for the node's own system.
-    private const string Fixed = """
+    private const string Overrides = """
         akka {
           extensions = []
           loggers = []
@@ -144,7 +144,7 @@ internal sealed class PersistenceSystem : IDisposable
                     $"The plugin \"{plugin}\" does not persist anything. Choose another, or use the memory engine.");
         }
 
-        var config = ConfigurationFactory.ParseString(Fixed);
+        var config = ConfigurationFactory.ParseString(Overrides);
         var journalDatabase = DatabaseOf(user, SqlJournal);
         if (journal == SqlJournal) Connect(SqlJournal, journalDatabase, SqliteFile.JournalName);
         if (snapshots == SqlSnapshots)

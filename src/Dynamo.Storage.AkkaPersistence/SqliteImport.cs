@@ -18,9 +18,9 @@ internal sealed record SqliteImport(MemoryEngine Memory, ulong Openings, long Co
             using var source = SqliteEngine.Open(options with { Buffer = null, RowCacheBytes = 0, Migrates = false });
             var memory = new MemoryEngine();
             foreach (var page in StoreContents.RecordsAndHints(source)) memory.Apply(page, undo: null);
-            memory.Apply(CellsAndLeases(source, path, options), undo: null);
+            memory.Apply(MetadataAndLeases(source, path, options), undo: null);
             var openings = source.NextHintStamp() >> AkkaPersistenceEngine.StampCountBits;
-            return new SqliteImport(memory, openings, source.Counts().Records - memory.Tally.Records);
+            return new SqliteImport(memory, openings, source.Counts().Records - memory.RecordCounts.Records);
         }
         catch (SqliteFailure fault)
         {
@@ -32,7 +32,7 @@ internal sealed record SqliteImport(MemoryEngine Memory, ulong Openings, long Co
         }
     }
 
-    private static List<StoreChange> CellsAndLeases(SqliteEngine source, string path, SqliteOptions options)
+    private static List<StoreChange> MetadataAndLeases(SqliteEngine source, string path, SqliteOptions options)
     {
         var changes = new List<StoreChange>();
         using var connection = new Connection(path, options, readOnly: true);

@@ -13,7 +13,7 @@ internal static class StoreContents
     /// <summary>Returns all rows of a store in memory. Each page is read when it is requested.</summary>
     public static IEnumerable<IReadOnlyList<StoreChange>> PagesOf(MemoryEngine memory)
     {
-        yield return memory.CellsAndLeases();
+        yield return memory.MetadataAndLeases();
         foreach (var page in RecordsAndHints(memory)) yield return page;
     }
 

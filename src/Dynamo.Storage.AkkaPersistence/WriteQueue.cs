@@ -20,7 +20,7 @@ internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<W
     public List<MemoryEngine.Undo> Undo { get; init; } = [];
 
     /// <summary>The store's counts after it; null if it has no changes.</summary>
-    public (long Records, long Tombstones)? Tally { get; init; }
+    public (long Records, long Tombstones)? RecordCounts { get; init; }
 }
 
 /// <summary>Applies writes to memory at once and keeps them, with an undo log, until the journal has them.</summary>
@@ -36,7 +36,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
     private readonly Queue<PendingWrite> _waiting = new();
     private readonly Dictionary<(PartitionId, Key), int> _pendingRecords = [];
     private readonly WriteFailures _failures = new(limits.BarrierFailureWindow);
-    private (long Records, long Tombstones) _durable = memory.Tally;
+    private (long Records, long Tombstones) _durable = memory.RecordCounts;
     private TaskCompletionSource? _wakeUp;
     private long _waitingBytes;
     private int _backlog;
@@ -129,7 +129,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
             foreach (var write in batch)
             {
                 foreach (var change in write.Changes) CountPending(change, -1);
-                _durable = write.Tally ?? _durable;
+                _durable = write.RecordCounts ?? _durable;
             }
         }
     }
@@ -195,7 +195,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
         memory.Apply(changes, undo);
         foreach (var change in changes) CountPending(change, +1);
         Applied?.Invoke(changes);
-        return new PendingWrite(changes, done) { Bytes = bytes, Undo = undo, Tally = memory.Tally };
+        return new PendingWrite(changes, done) { Bytes = bytes, Undo = undo, RecordCounts = memory.RecordCounts };
     }
 
     private string? Rejection(bool isBarrier, long bytes, long? asOf)

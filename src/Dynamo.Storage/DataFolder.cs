@@ -29,13 +29,13 @@ public static class DataFolder
     private static void Claim(string path, string runtime, NodeId node, string clusterId, Founding? founding)
     {
         var marker = Path.Combine(path, MarkerFile);
-        string[] wanted = [$"runtime={runtime}", $"node={node.Name}", $"cluster={clusterId}"];
+        string[] lines = [$"runtime={runtime}", $"node={node.Name}", $"cluster={clusterId}"];
         try
         {
             PrivateFiles.CreateDirectory(path);
             if (!File.Exists(marker))
             {
-                PrivateFiles.WriteAllText(marker, string.Join(Environment.NewLine, wanted) + Environment.NewLine);
+                PrivateFiles.WriteAllText(marker, string.Join(Environment.NewLine, lines) + Environment.NewLine);
                 return;
             }
 
@@ -44,14 +44,14 @@ public static class DataFolder
             if (owner != node.Name)
                 throw new StorageOpenException($"The data folder {path} belongs to another node: {owner}, and this one is {node}. Give each node its own directory.");
             if (cluster != clusterId)
-                throw new StorageOpenException($"The data folder {path} belongs to another cluster: {Difference(founding, cluster)}. Restore the original settings, or use another directory.");
+                throw new StorageOpenException($"The data folder {path} belongs to another cluster: {DescribeMismatch(founding, cluster)}. Restore the original settings, or use another directory.");
 
             // Earlier versions created these files readable by everyone.
             foreach (var name in (string[])[SqliteEngine.FileName, SqliteEngine.FileName + LogShim.Suffix])
                 PrivateFiles.TryRestrict(Path.Combine(path, name));
 
             string Found(string name) =>
-                Array.Find(found, line => line.StartsWith(name + "=", StringComparison.Ordinal))?[(name.Length + 1)..] ?? "not said";
+                Array.Find(found, line => line.StartsWith(name + "=", StringComparison.Ordinal))?[(name.Length + 1)..] ?? "unknown";
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -60,12 +60,12 @@ public static class DataFolder
     }
 
     // A cluster id means nothing to a user. The usual mistake is the partition count, so try each possible one.
-    private static string Difference(Founding? here, string there)
+    private static string DescribeMismatch(Founding? configured, string storedId)
     {
-        for (var partitions = PartitionId.MinCount; here is not null && partitions <= PartitionId.MaxCount; partitions *= 2)
-            if (Founding.TryCreate(here.ClusterName, partitions, here.TargetNVal, here.Members, out var other, out _) && other.ClusterId == there)
-                return $"it was made with {partitions} partitions, and here there are {here.PartitionCount}";
-        return "the cluster's name, number of partitions, target-n-val or first members (their names, weights and zones) are not those that it was made with";
+        for (var partitions = PartitionId.MinCount; configured is not null && partitions <= PartitionId.MaxCount; partitions *= 2)
+            if (Founding.TryCreate(configured.ClusterName, partitions, configured.TargetNVal, configured.Members, out var other, out _) && other.ClusterId == storedId)
+                return $"it was created with {partitions} partitions, but {configured.PartitionCount} are configured";
+        return "the cluster's name, number of partitions, target-n-val or initial members (names, weights and zones) differ from those that it was created with";
     }
 }
 
@@ -85,11 +85,11 @@ public static class DiskSpace
         }
     }
 
-    /// <summary>Bytes free where an engine keeps its data; null in memory.</summary>
+    /// <summary>Returns the free bytes on an engine's disk; null for an in-memory engine.</summary>
     public static long? FreeFor(IStorageEngine engine) =>
         engine is SqliteEngine sqlite ? Free(sqlite.Folder) : engine.Measures().FreeBytes;
 
-    /// <summary>The bytes of a database with its write-ahead log and index.</summary>
+    /// <summary>Returns the size in bytes of a database, its write-ahead log and the log's index.</summary>
     internal static long UsedBy(string database) => SizeOf(database) + SizeOf(database + "-wal") + SizeOf(database + "-shm");
 
     // The log exists only while a connection is open.

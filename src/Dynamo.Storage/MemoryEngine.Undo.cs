@@ -2,11 +2,11 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-// Support for engines that keep their state here and must take back writes that fail to become durable.
+// Support for engines that keep their state here and must roll back writes that fail to become durable.
 public sealed partial class MemoryEngine
 {
     /// <summary>The number of records, and of tombstones among them.</summary>
-    internal (long Records, long Tombstones) Tally
+    internal (long Records, long Tombstones) RecordCounts
     {
         get
         {
@@ -43,8 +43,8 @@ public sealed partial class MemoryEngine
         }
     }
 
-    /// <summary>Returns the changes that recreate all cells and leases.</summary>
-    internal IReadOnlyList<StoreChange> CellsAndLeases()
+    /// <summary>Returns the changes that recreate all metadata entries and leases.</summary>
+    internal IReadOnlyList<StoreChange> MetadataAndLeases()
     {
         lock (_lock)
         {
@@ -79,6 +79,6 @@ public sealed partial class MemoryEngine
             : new StoreChange.RemoveHint(owner, key, stamp);
     }
 
-    /// <summary>An applied change and its inverse, which is null if the change created a lease or a cell.</summary>
+    /// <summary>An applied change and its inverse, which is null if the change created a lease or metadata entry.</summary>
     internal readonly record struct Undo(StoreChange Change, StoreChange? Inverse);
 }

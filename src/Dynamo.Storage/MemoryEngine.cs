@@ -5,9 +5,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// A store in this process's memory: what is applied counts as durable, and nothing outlives <see cref="Dispose"/>.
-/// </summary>
+/// <summary>An in-memory store. Writes count as durable at once, and are lost at <see cref="Dispose"/>.</summary>
 /// <remarks>
 /// One lock guards everything, because operations take under a microsecond. Records are kept as bytes, and small ones
 /// are overwritten in place: the garbage collector would move each new long-lived object twice, pausing all threads.
@@ -25,7 +23,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     private readonly WireWriter _scratch = new();
     private long _recordCount, _tombstones;
 
-    // Written under the lock, read without.
+    // The number of owners that have hints. Written under the lock and read without it.
     private int _hintOwners;
     private bool _disposed;
 
@@ -59,7 +57,7 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
 
         // Outside the lock, so that a callback that waits for a reader of this store cannot deadlock.
-        done(disposed ? new WriteResult("The store is closed.") : WriteResult.Durable);
+        done(disposed ? new WriteResult(WriteFailures.StoreClosed) : WriteResult.Durable);
     }
 
     /// <inheritdoc/>
@@ -67,7 +65,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     {
         lock (_lock)
         {
-            if (_disposed) return new StoreRead(StoreReadStatus.Failed, Error: "The store is closed.");
+            if (_disposed) return new StoreRead(StoreReadStatus.Failed, Error: WriteFailures.StoreClosed);
             return Rows(partition) is { } rows && rows.Table.TryGet(key, out var row)
                 ? new StoreRead(StoreReadStatus.Found, row.Stored())
                 : new StoreRead(StoreReadStatus.Missing);
@@ -203,7 +201,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     /// <inheritdoc/>
     public ReadOnlyMemory<byte>? Cell(string name)
     {
-        // Not "bytes : null": that null would become an empty memory, by way of an array.
+        // A plain null would be converted implicitly, through byte[], to an empty ReadOnlyMemory.
         lock (_lock) return _cells.TryGetValue(name, out var bytes) ? bytes : new ReadOnlyMemory<byte>?();
     }
 
@@ -334,7 +332,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     }
 }
 
-/// <summary>Items by key: found by hash, walked in key order. Not thread-safe.</summary>
+/// <summary>A map with hash lookups and scans in key order. Not thread-safe.</summary>
 /// <remarks>
 /// A replaced item, the common case, touches only the hash table; the tree changes with the set of keys.
 /// </remarks>
@@ -351,8 +349,8 @@ internal sealed class SortedKeyTable<T>
     /// <summary>Adds or replaces an item.</summary>
     public void Put(Key key, T item)
     {
-        ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out var exists);
-        place = item;
+        ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out var exists);
+        slot = item;
         if (!exists) _order.Add(key);
     }
 
@@ -364,7 +362,7 @@ internal sealed class SortedKeyTable<T>
         return removed;
     }
 
-    /// <summary>The first items of a range in key order, at most <paramref name="limit"/>.</summary>
+    /// <summary>Returns the first items of a range in key order, at most <paramref name="limit"/>.</summary>
     public List<(Key Key, T Item)> Page(in KeyRange range, int limit)
     {
         var page = new List<(Key, T)>();

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>The index of a store in memory: a sorted set for each field of each bucket. Not thread-safe.</summary>
+/// <summary>The in-memory secondary index: a sorted set for each field of each bucket. Not thread-safe.</summary>
 internal sealed class MemoryIndex
 {
     private static readonly Comparer<Entry> InOrder = Comparer<Entry>.Create(static (x, y) =>

@@ -2,9 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>
-/// A temporary SQLite copy of another engine's store, from which a backup is made. Disposing deletes it.
-/// </summary>
+/// <summary>A temporary SQLite copy of another engine's store, for a backup. Disposing deletes it.</summary>
 internal interface IStoreExport : IDisposable
 {
     /// <summary>The directory that contains its <c>store.db</c>.</summary>

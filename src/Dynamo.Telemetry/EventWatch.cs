@@ -9,7 +9,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
 {
     private const int MaxSubjects = 256;
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(1);
-    private readonly SortedDictionary<(string Event, string Subject), Burst> _bursts = [];
+    private readonly SortedDictionary<(string Event, string Subject), RepeatedEvent> _repeated = [];
     private string? _storeError;
 
     // A new link, or a node that has just started, needs time to reach the remote cluster.
@@ -20,7 +20,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
     private long _checkedAt = time.GetTimestamp();
 
     /// <summary>Returns whether an observation may be logged, so that callers can skip the lock for the rest.</summary>
-    public static bool Concerns(Observation observation) => observation switch
+    public static bool MayLog(Observation observation) => observation switch
     {
         Observation.RequestEnded { Outcome: Overloaded } => true,
         Observation.RequestEnded => false,
@@ -103,11 +103,11 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
             log(new NodeEvent(EventLevel.Info, EventNames.FormatBegun, "dynamo.ring",
                 $"Every member supports protocol level {now.FormatLevel}: it is now active, and older versions can no longer serve in this cluster.",
                 ("node", node), ("level", now.FormatLevel)));
-        foreach (var silent in now.Unsaid.Intersect(now.Newcomers).Except(before.Unsaid))
+        foreach (var joining in now.Unsaid.Intersect(now.Newcomers).Except(before.Unsaid))
             log(new NodeEvent(EventLevel.Warning, EventNames.NotLetIn, "dynamo.ring",
-                $"{silent} is joining but has not reported support for protocol level {now.FormatLevel}, which is active: "
+                $"{joining} is joining but has not reported support for protocol level {now.FormatLevel}, which is active: "
                 + "it is not running, or its version is older than this cluster's.",
-                ("node", node), ("peer", silent), ("level", now.FormatLevel)));
+                ("node", node), ("peer", joining), ("level", now.FormatLevel)));
     }
 
     /// <summary>Logs when the remote cluster becomes unreachable or recovers. Called about once a second.</summary>
@@ -126,7 +126,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         _unreachableSince ??= time.GetTimestamp();
         if (_isUnreachableLogged || time.GetElapsedTime(_unreachableSince.Value) < UnreachableWarningDelay) return;
         _isUnreachableLogged = true;
-        log(new NodeEvent(EventLevel.Warning, EventNames.LinkedClusterAway, "dynamo.link", $"Writes wait for {link.Name}. {link.Problem}",
+        log(new NodeEvent(EventLevel.Warning, EventNames.LinkedClusterAway, "dynamo.link", $"Replication to {link.Name} is stalled. {link.Problem}",
             ("node", node), ("linked", link.Name)));
     }
 
@@ -142,43 +142,43 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 : new NodeEvent(EventLevel.Error, EventNames.StoreFailed, "dynamo.store", storeError, ("node", node)));
         }
 
-        if (_bursts.Count == 0 || time.GetElapsedTime(_checkedAt) < TimeSpan.FromSeconds(1)) return;
+        if (_repeated.Count == 0 || time.GetElapsedTime(_checkedAt) < TimeSpan.FromSeconds(1)) return;
         _checkedAt = time.GetTimestamp();
-        foreach (var (key, burst) in _bursts.ToArray())
+        foreach (var (key, repeated) in _repeated.ToArray())
         {
-            if (time.GetElapsedTime(burst.LoggedAt) < RepeatInterval) continue;
-            if (burst.Times == 0) _bursts.Remove(key);
-            else Report(key.Event, key.Subject, burst);
+            if (time.GetElapsedTime(repeated.LoggedAt) < RepeatInterval) continue;
+            if (repeated.Times == 0) _repeated.Remove(key);
+            else Report(key.Event, key.Subject, repeated);
         }
     }
 
     private void Count(string name, string subject)
     {
-        if (!_bursts.TryGetValue((name, subject), out var burst))
+        if (!_repeated.TryGetValue((name, subject), out var repeated))
         {
-            if (_bursts.Count >= MaxSubjects) return;
-            _bursts.Add((name, subject), burst = new Burst { Times = 1 });
-            Report(name, subject, burst);
+            if (_repeated.Count >= MaxSubjects) return;
+            _repeated.Add((name, subject), repeated = new RepeatedEvent { Times = 1 });
+            Report(name, subject, repeated);
             return;
         }
 
-        burst.Times++;
+        repeated.Times++;
     }
 
-    private void Report(string name, string subject, Burst burst)
+    private void Report(string name, string subject, RepeatedEvent repeated)
     {
-        var times = burst.Times;
-        burst.Times = 0;
-        burst.LoggedAt = time.GetTimestamp();
+        var times = repeated.Times;
+        repeated.Times = 0;
+        repeated.LoggedAt = time.GetTimestamp();
         log(name switch
         {
             EventNames.HintsRefused => new NodeEvent(EventLevel.Warning, name, "dynamo.handoff",
                 $"Hints for {subject} are rejected: this node has reached its hint limit.", ("node", node), ("owner", subject), ("times", times)),
             EventNames.RecordDamaged => new NodeEvent(EventLevel.Error, name, "dynamo.store",
-                $"Records of partition {subject} failed their checksum: they are not served, and repaired from the other owners.",
+                $"Records of partition {subject} failed their checksum: they are not served, and will be repaired from the other owners.",
                 ("node", node), ("partition", subject), ("times", times)),
             EventNames.IndexMended => new NodeEvent(EventLevel.Warning, name, "dynamo.store",
-                $"The index did not agree with records of bucket {subject}, and does now.", ("node", node), ("bucket", subject), ("times", times)),
+                $"The index was inconsistent with records of bucket {subject} and has been repaired.", ("node", node), ("bucket", subject), ("times", times)),
             EventNames.ManySiblings => new NodeEvent(EventLevel.Warning, name, "dynamo.requests",
                 $"Keys of bucket {subject} have too many siblings: an application writes without reading first.",
                 ("node", node), ("bucket", subject), ("times", times)),
@@ -187,7 +187,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
         });
     }
 
-    private sealed class Burst
+    private sealed class RepeatedEvent
     {
         public long LoggedAt { get; set; }
         public long Times { get; set; }

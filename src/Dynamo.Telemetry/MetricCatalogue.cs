@@ -31,12 +31,12 @@ public static class MetricCatalogue
 
     /// <summary>The duration of storage transactions, in seconds.</summary>
     public static readonly Metric CommitDuration = Distribution(
-        "dynamo_storage_commit_duration_seconds", "s", "Time that each transaction of the store took, failed ones included.",
+        "dynamo_storage_commit_duration_seconds", "s", "Duration of storage transactions, including failed ones.",
         static node => node.Store.CommitSeconds);
 
     /// <summary>The number of writes per storage transaction.</summary>
     public static readonly Metric CommitWrites = Distribution(
-        "dynamo_storage_commit_writes", "", "Writes that each transaction of the store held.", static node => node.Store.BatchWrites);
+        "dynamo_storage_commit_writes", "", "Writes per storage transaction.", static node => node.Store.BatchWrites);
 
     /// <summary>All node metrics.</summary>
     public static readonly ImmutableArray<Metric> All =
@@ -53,9 +53,9 @@ public static class MetricCatalogue
             static node => node.Certificates
                 .Select(static c => new Sample(c.NotAfter.ToUnixTimeSeconds(), "listener", c.Listener))),
         Gauge("dynamo_keys", "Records held in partition replicas, tombstones included.", static node => node.Held.Records),
-        Gauge("dynamo_tombstones", "Records that are nothing but tombstones.", static node => node.Held.Tombstones),
+        Gauge("dynamo_tombstones", "Records that consist only of tombstones.", static node => node.Held.Tombstones),
         Gauge("dynamo_partition_replicas", "Partition replicas with at least one record.", static node => node.Held.Partitions),
-        new("dynamo_hints", MetricKind.Gauge, "", "Hints waiting here, by the owner they wait for.",
+        new("dynamo_hints", MetricKind.Gauge, "", "Hints stored on this node, by owner.",
             static node => node.Hints.Select(static h => new Sample(h.Value, "owner", h.Key))),
         new("dynamo_node_reachable", MetricKind.Gauge, "", "1 when this node can reach the peer, else 0.",
             static node => node.Peers.Select(static p => new Sample(p.Value ? 1 : 0, "peer", p.Key))),
@@ -67,11 +67,11 @@ public static class MetricCatalogue
             static node => [new Sample(node.Link.RequestFrames, "purpose", "request"), new Sample(node.Link.BackgroundFrames, "purpose", "background")]),
         new("dynamo_link_detours", MetricKind.Gauge, "", "Obsolete: Akka.Remote is the only path between nodes.",
             static node => node.Detours.CountBy(static d => d.Value).Select(static r => new Sample(r.Value, "reason", r.Key))),
-        OfLinked("dynamo_linked_cluster_well", "", "1 while replication to the linked cluster is healthy, else 0.", static (_, linked) => linked.Problem.Length == 0 ? 1 : 0),
-        OfLinked("dynamo_linked_cluster_behind_seconds", "s", "Replication lag from this node to the linked cluster.",
+        RemoteClusterGauge("dynamo_linked_cluster_well", "", "1 while replication to the linked cluster is healthy, else 0.", static (_, linked) => linked.Problem.Length == 0 ? 1 : 0),
+        RemoteClusterGauge("dynamo_linked_cluster_behind_seconds", "s", "Replication lag from this node to the linked cluster.",
             static (node, _) => node.LinkedBehind.TotalSeconds),
-        OfLinked("dynamo_linked_cluster_behind_keys", "", "Keys awaiting replication from this node to the linked cluster.", static (_, linked) => linked.Keys),
-        OfLinked("dynamo_linked_cluster_partitions_to_compare", "", "Partitions that this node is to compare with the linked cluster's.", static (_, linked) => linked.Pairs),
+        RemoteClusterGauge("dynamo_linked_cluster_behind_keys", "", "Keys awaiting replication from this node to the linked cluster.", static (_, linked) => linked.Keys),
+        RemoteClusterGauge("dynamo_linked_cluster_partitions_to_compare", "", "Partitions still to be compared with the linked cluster.", static (_, linked) => linked.Pairs),
         Gauge("dynamo_ring_version", "Version of the settled ring, 0 for the initial ring.", static node => node.RingVersion),
         Gauge("dynamo_ring_changing", "1 while a ring change is in progress, else 0.", static node => node.RingIsChanging ? 1 : 0),
         Gauge("dynamo_ring_partitions", "Partitions of the ring.", static node => node.RingPartitions),
@@ -83,7 +83,7 @@ public static class MetricCatalogue
         Gauge("dynamo_storage_queued_bytes", "Bytes of the values in writes that wait for the store.", static node => node.Store.QueuedBytes, "By"),
         Gauge("dynamo_storage_buffered_writes", "Writes in the store's buffer that are not durable yet.", static node => node.Store.BufferedWrites),
         Gauge("dynamo_storage_buffered_bytes", "Bytes of the values in the store's buffer.", static node => node.Store.BufferedBytes, "By"),
-        new("dynamo_storage_held_up_writes_total", MetricKind.Counter, "", "Writes that the store's buffer had no room for, or whose disk failed.",
+        new("dynamo_storage_held_up_writes_total", MetricKind.Counter, "", "Writes that were not buffered because the buffer was full or the disk was failing.",
             static node => [new Sample(node.Store.HeldUpWrites)]),
         new("dynamo_storage_failed_transactions_total", MetricKind.Counter, "", "Transactions of the store that failed.",
             static node => [new Sample(node.Store.FailedTransactions)]),
@@ -91,12 +91,12 @@ public static class MetricCatalogue
             static node => [new Sample(node.Store.RowCacheHits, "result", "hit"), new Sample(node.Store.RowCacheMisses, "result", "miss")]),
         Gauge("dynamo_storage_row_cache_bytes", "Bytes of the records that the store keeps in memory.", static node => node.Store.RowCacheBytes, "By"),
         Gauge("dynamo_storage_disk_bytes", "Bytes of the store's files.", static node => node.Store.DiskBytes, "By"),
-        Gauge("dynamo_storage_keys_to_migrate", "Keys of an earlier data format that are still to be looked at.", static node => node.Store.KeysToMigrate),
-        new("dynamo_storage_disk_free_bytes", MetricKind.Gauge, "By", "Bytes that the disk of the store has left.",
+        Gauge("dynamo_storage_keys_to_migrate", "Keys that the data format migration has yet to scan.", static node => node.Store.KeysToMigrate),
+        new("dynamo_storage_disk_free_bytes", MetricKind.Gauge, "By", "Free bytes on the store's disk.",
             static node => node.Store.FreeBytes is { } free ? [new Sample(free)] : []),
     ];
 
-    private static Metric OfLinked(string name, string unit, string help, Func<NodeReading, LinkProgress, double> value) => new(
+    private static Metric RemoteClusterGauge(string name, string unit, string help, Func<NodeReading, LinkProgress, double> value) => new(
         name, MetricKind.Gauge, unit, help, node => node.Linked is { } linked ? [new Sample(value(node, linked), "linked", linked.Name)] : []);
 
     private static Metric Counter(string name) => new(
@@ -165,21 +165,21 @@ public static class ProcessMetrics
     /// <summary>All process metrics.</summary>
     public static readonly ImmutableArray<Metric> All =
     [
-        Of("process_cpu_seconds_total", MetricKind.Counter, "s", "Processor time the process has used.",
+        Of("process_cpu_seconds_total", MetricKind.Counter, "s", "CPU time that the process has used.",
             static p => p.TotalProcessorTime.TotalSeconds),
-        Of("process_resident_memory_bytes", MetricKind.Gauge, "By", "Memory of the process that is in RAM.", static p => p.WorkingSet64),
+        Of("process_resident_memory_bytes", MetricKind.Gauge, "By", "Resident memory of the process.", static p => p.WorkingSet64),
         Of("process_start_time_seconds", MetricKind.Gauge, "s", "Start time of the process in Unix seconds.",
             static p => new DateTimeOffset(p.StartTime).ToUnixTimeMilliseconds() / 1000.0),
-        Files("process_open_fds", "Files that the process has open, connections among them.", static () => OpenFiles.Count),
+        Files("process_open_fds", "Open file descriptors, including sockets.", static () => OpenFiles.Count),
         Files("process_max_fds", "Maximum number of open file descriptors.", static () => OpenFiles.Limit),
         Of("process_threads", MetricKind.Gauge, "", "Threads of the process.", static p => p.Threads.Count),
-        Of("dotnet_gc_heap_bytes", MetricKind.Gauge, "By", "Bytes of objects on the heap of .NET.", static _ => GC.GetTotalMemory(false)),
+        Of("dotnet_gc_heap_bytes", MetricKind.Gauge, "By", "Size of the managed heap.", static _ => GC.GetTotalMemory(false)),
         Of("dotnet_gc_pause_seconds_total", MetricKind.Counter, "s", "Total garbage collection pause time.",
             static _ => GC.GetTotalPauseDuration().TotalSeconds),
         new("dotnet_gc_collections_total", MetricKind.Counter, "", "Garbage collections, by generation.", static _ =>
             Enumerable.Range(0, GC.MaxGeneration + 1).Select(static g =>
                 new Sample(GC.CollectionCount(g), "generation", g.ToString(CultureInfo.InvariantCulture)))),
-        Of("dotnet_threadpool_queue_length", MetricKind.Gauge, "", "Work that waits for a thread of the pool.",
+        Of("dotnet_threadpool_queue_length", MetricKind.Gauge, "", "Work items queued for the thread pool.",
             static _ => ThreadPool.PendingWorkItemCount),
     ];
 
@@ -195,7 +195,7 @@ public static class ProcessMetrics
 }
 
 /// <summary>Counters of the messages sent to peer nodes. Thread-safe, lock-free and allocation-free.</summary>
-public sealed class LinkTraffic
+public sealed partial class LinkTraffic
 {
     private long _requestMessages, _backgroundMessages, _requestFrames, _backgroundFrames;
 
@@ -203,9 +203,6 @@ public sealed class LinkTraffic
     public LinkCounts Counts => new(
         Volatile.Read(ref _requestMessages), Volatile.Read(ref _backgroundMessages),
         Volatile.Read(ref _requestFrames), Volatile.Read(ref _backgroundFrames));
-
-    /// <summary>Kept for compatibility and always empty: Akka.Remote is the only path between nodes.</summary>
-    public ImmutableSortedDictionary<string, string> Detours { get; set; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>Counts a message that is queued for sending.</summary>
     /// <param name="isOfRequest">Whether the message serves a client request.</param>

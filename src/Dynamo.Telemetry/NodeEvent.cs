@@ -117,7 +117,7 @@ public static class EventText
 
     private static string Text(DateTime at, NodeEvent said)
     {
-        var line = new StringBuilder(160).Append(Stamp(at)).Append(' ').Append(Level(said.Level)).Append(' ')
+        var line = new StringBuilder(160).Append(Timestamp(at)).Append(' ').Append(Level(said.Level)).Append(' ')
             .Append(said.Source).Append(": ");
         AppendOnOneLine(line, said.Sentence);
         line.Append(" event=").Append(said.Name);
@@ -136,7 +136,7 @@ public static class EventText
         using (var json = new Utf8JsonWriter(bytes, Plain))
         {
             json.WriteStartObject();
-            json.WriteString("time", Stamp(at));
+            json.WriteString("time", Timestamp(at));
             json.WriteString("level", said.Level switch { EventLevel.Error => "error", EventLevel.Warning => "warning", EventLevel.Info => "info", _ => "debug" });
             json.WriteString("event", said.Name);
             json.WriteString("source", said.Source);
@@ -164,7 +164,7 @@ public static class EventText
         }
     }
 
-    private static string Stamp(DateTime at) => at.ToUniversalTime().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+    private static string Timestamp(DateTime at) => at.ToUniversalTime().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 
     private static string Level(EventLevel level) => level switch
     {

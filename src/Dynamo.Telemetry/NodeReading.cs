@@ -5,7 +5,7 @@ using Dynamo.Storage;
 namespace Dynamo.Telemetry;
 
 /// <summary>A snapshot of all of a node's metrics.</summary>
-public sealed record NodeReading
+public sealed partial record NodeReading
 {
     /// <summary>The node's name.</summary>
     public required string Node { get; init; }
@@ -36,9 +36,6 @@ public sealed record NodeReading
 
     /// <summary>Counts of the messages sent to peer nodes.</summary>
     public LinkCounts Link { get; init; }
-
-    /// <summary>See <see cref="LinkTraffic.Detours"/>.</summary>
-    public ImmutableSortedDictionary<string, string> Detours { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>The progress of this node's share of cross-cluster replication; null without a link.</summary>
     public LinkProgress? Linked { get; init; }

@@ -18,7 +18,7 @@ namespace Dynamo.Telemetry;
 /// </remarks>
 public sealed class NodeTelemetry : IDisposable
 {
-    private static readonly TimeSpan Lately = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ReadingLifetime = TimeSpan.FromMilliseconds(250);
     private readonly Lock _lock = new();
     private readonly Lock _eventsLock = new();
     private readonly Lock _readLock = new();
@@ -33,7 +33,7 @@ public sealed class NodeTelemetry : IDisposable
     private volatile int _requestsInFlight;
     private volatile Tuple<LinkProgress, TimeSpan>? _linked;
 
-    // Counted since the counters were last read.
+    // Replica reads and writes that have not been added to _counters yet.
     private long _replicaReads, _replicaWrites;
     private (long At, NodeReading? Reading) _last;
 
@@ -49,7 +49,7 @@ public sealed class NodeTelemetry : IDisposable
         (Cluster, Node) = (founding.ClusterName, self.Name);
         _traces = new RequestTraces(Cluster, Node, options.TraceKeys);
         _events = new EventWatch(Node, Say, options.Time);
-        store.Watch((took, writes) => NodeMeter.TellCommit(this, took, writes));
+        store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
         NodeMeter.Add(this);
     }
 
@@ -101,9 +101,9 @@ public sealed class NodeTelemetry : IDisposable
         }
 
         lock (_lock) _counters.Count(observation);
-        if (observation is Observation.RequestEnded ended) NodeMeter.Tell(this, ended);
+        if (observation is Observation.RequestEnded ended) NodeMeter.RecordRequest(this, ended);
         _traces.Observe(observation);
-        if (_options.Log is null || !EventWatch.Concerns(observation)) return;
+        if (_options.Log is null || !EventWatch.MayLog(observation)) return;
         lock (_eventsLock) _events.On(observation);
     }
 
@@ -206,11 +206,11 @@ public sealed class NodeTelemetry : IDisposable
     private void CountReplicas() => _counters.CountReplicas(Interlocked.Exchange(ref _replicaReads, 0), Interlocked.Exchange(ref _replicaWrites, 0));
 
     // A listener polls each metric separately; a cached snapshot keeps them consistent and reads the store once.
-    internal NodeReading? TryReadLately()
+    internal NodeReading? TryReadCached()
     {
         lock (_readLock)
         {
-            if (_last.Reading is { } reading && Stopwatch.GetElapsedTime(_last.At) < Lately) return reading;
+            if (_last.Reading is { } reading && Stopwatch.GetElapsedTime(_last.At) < ReadingLifetime) return reading;
             try
             {
                 _last = (Stopwatch.GetTimestamp(), Read());
@@ -255,23 +255,23 @@ public static class NodeMeter
 
     private static readonly Lock Gate = new();
     private static readonly Meter Meter = new(Name, Build.Version);
-    private static readonly Histogram<double> RequestDuration = Make(MetricCatalogue.RequestDuration, Histogram.Seconds);
-    private static readonly Histogram<double> GetSiblings = Make(MetricCatalogue.GetSiblings, Histogram.Numbers);
-    private static readonly Histogram<double> GetBytes = Make(MetricCatalogue.GetBytes, Histogram.Bytes);
-    private static readonly Histogram<double> PutBytes = Make(MetricCatalogue.PutBytes, Histogram.Bytes);
-    private static readonly Histogram<double> CommitDuration = Make(MetricCatalogue.CommitDuration, Histogram.Seconds);
-    private static readonly Histogram<double> CommitWrites = Make(MetricCatalogue.CommitWrites, Histogram.Numbers);
+    private static readonly Histogram<double> RequestDuration = CreateHistogram(MetricCatalogue.RequestDuration, Histogram.Seconds);
+    private static readonly Histogram<double> GetSiblings = CreateHistogram(MetricCatalogue.GetSiblings, Histogram.Numbers);
+    private static readonly Histogram<double> GetBytes = CreateHistogram(MetricCatalogue.GetBytes, Histogram.Bytes);
+    private static readonly Histogram<double> PutBytes = CreateHistogram(MetricCatalogue.PutBytes, Histogram.Bytes);
+    private static readonly Histogram<double> CommitDuration = CreateHistogram(MetricCatalogue.CommitDuration, Histogram.Seconds);
+    private static readonly Histogram<double> CommitWrites = CreateHistogram(MetricCatalogue.CommitWrites, Histogram.Numbers);
     private static ImmutableArray<NodeTelemetry> _nodes = [];
-    private static bool _made;
+    private static bool _hasInstruments;
 
     internal static void Add(NodeTelemetry node)
     {
         lock (Gate)
         {
             _nodes = _nodes.Add(node);
-            if (_made) return;
-            _made = true;
-            foreach (var metric in MetricCatalogue.All) MakeObservable(metric);
+            if (_hasInstruments) return;
+            _hasInstruments = true;
+            foreach (var metric in MetricCatalogue.All) CreateObservable(metric);
         }
     }
 
@@ -280,7 +280,7 @@ public static class NodeMeter
         lock (Gate) _nodes = _nodes.Remove(node);
     }
 
-    internal static void Tell(NodeTelemetry node, Observation.RequestEnded ended)
+    internal static void RecordRequest(NodeTelemetry node, Observation.RequestEnded ended)
     {
         if (RequestDuration.Enabled)
             RequestDuration.Record(ended.Took.TotalSeconds, new TagList
@@ -298,7 +298,7 @@ public static class NodeMeter
         }
     }
 
-    internal static void TellCommit(NodeTelemetry node, TimeSpan took, int writes)
+    internal static void RecordCommit(NodeTelemetry node, TimeSpan took, int writes)
     {
         if (CommitDuration.Enabled) CommitDuration.Record(took.TotalSeconds, TagsOf(node));
         if (CommitWrites.Enabled) CommitWrites.Record(writes, TagsOf(node));
@@ -306,10 +306,10 @@ public static class NodeMeter
 
     private static TagList TagsOf(NodeTelemetry node) => new() { { "cluster", node.Cluster }, { "node", node.Node } };
 
-    private static Histogram<double> Make(Metric metric, ImmutableArray<double> bounds) => Meter.CreateHistogram(
+    private static Histogram<double> CreateHistogram(Metric metric, ImmutableArray<double> bounds) => Meter.CreateHistogram(
         metric.Instrument, metric.Unit, metric.Help, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = bounds });
 
-    private static void MakeObservable(Metric metric)
+    private static void CreateObservable(Metric metric)
     {
         if (metric.Kind == MetricKind.Counter)
             Meter.CreateObservableCounter(metric.Instrument, () => Observe(metric), metric.Unit, metric.Help);
@@ -323,7 +323,7 @@ public static class NodeMeter
         lock (Gate) nodes = _nodes;
         foreach (var node in nodes)
         {
-            if (node.TryReadLately() is not { } reading) continue;
+            if (node.TryReadCached() is not { } reading) continue;
             foreach (var sample in metric.Read(reading))
                 yield return sample.Label.Length == 0
                     ? new Measurement<double>(sample.Value, new("cluster", node.Cluster), new("node", node.Node))

@@ -121,10 +121,10 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         }
     }
 
-    private void Add(RequestId request, string name, NodeId who, string said)
+    private void Add(RequestId request, string name, NodeId peer, string result)
     {
         lock (_lock)
             if (_open.TryGetValue(request, out var activity) && activity.IsAllDataRequested)
-                activity.AddEvent(new ActivityEvent(name, tags: new() { { "dynamo.peer", who.Name }, { "dynamo.said", said } }));
+                activity.AddEvent(new ActivityEvent(name, tags: new() { { "dynamo.peer", peer.Name }, { "dynamo.said", result } }));
     }
 }

@@ -166,7 +166,7 @@ public class EmbeddedClusterTests
         await using (var again = EmbeddedCluster.Start(options)) Assert.IsType<Found>(await again["node1"].Get("b", "k"));
 
         var other = Assert.Throws<EmbeddedStartException>(() => EmbeddedCluster.Start(options with { Partitions = 16 }));
-        Assert.Contains("it was made with 8 partitions, and here there are 16", other.Message);
+        Assert.Contains("it was created with 8 partitions, but 16 are configured", other.Message);
     }
 
     [Fact]

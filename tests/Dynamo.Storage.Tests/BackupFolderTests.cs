@@ -59,6 +59,8 @@ public sealed class BackupFolderTests : IDisposable
     {
         Directory.CreateDirectory(Target);
         await File.WriteAllTextAsync(Path.Combine(Target, "store.db"), "somebody's");
+        using var job = new BackupJob(_data.Path, "akka");
+        Assert.Equal(ErrorCode.AlreadyExists, job.Start(Target, BackupJob.StandardRate, Mark)?.Code);
         Assert.Equal($"The folder {Target} holds store.db, so it is not empty.", await Backup(Target));
         Assert.Equal("somebody's", await File.ReadAllTextAsync(Path.Combine(Target, "store.db")));
         Assert.Contains("store.db", await Backup(Path.Combine(Target, "store.db")), StringComparison.Ordinal);

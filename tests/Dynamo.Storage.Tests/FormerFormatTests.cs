@@ -196,7 +196,7 @@ public abstract class FormerFormatTests : IDisposable
                 body = RecordCodec.ToBytes(LegacyVersionMetadata(stored));
             }
 
-            var sum = Storage.Rows.SumOfRecord(
+            var sum = Storage.Rows.RecordChecksum(
                 P0, key.BucketUtf8, key.Name, RowKind.Plain, stored.Generation, stored.Floor, body, largeId);
             put.Bind(1, key.BucketUtf8).Bind(2, key.Name).Bind(3, sum).Bind(4, stored.Generation)
                 .Bind(5, stored.Floor).Bind(6, body);
@@ -207,7 +207,7 @@ public abstract class FormerFormatTests : IDisposable
         using var keep = new Statement(store.Handle, $"INSERT INTO hint VALUES ('ann', ?1, ?2, ?3, 0, ?4, ?5, ?6, ?7{(_format == 1 ? "" : ", NULL")})");
         var (where, kept) = (LongHint.Key, LongHint.Stored);
         var hint = RecordCodec.ToBytes(kept.Record);
-        var sumOfHint = Storage.Rows.SumOfHint(
+        var sumOfHint = Storage.Rows.HintChecksum(
             Ann, P0, where.BucketUtf8, where.Name, LongHint.Stamp, kept.Generation, kept.Floor, hint, null);
         keep.Bind(1, where.BucketUtf8).Bind(2, where.Name).Bind(3, LongHint.Stamp).Bind(4, sumOfHint)
             .Bind(5, kept.Generation).Bind(6, kept.Floor).Bind(7, hint).Run();

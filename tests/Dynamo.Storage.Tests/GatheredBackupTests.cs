@@ -31,7 +31,7 @@ public sealed class GatheredBackupTests : IDisposable
         var bytes = File.ReadAllBytes(_data.Database);
         bytes.AsSpan(8192, bytes.Length - 8192).Fill(0xEE);
         var fault = Assert.Throws<IOException>(() => Gather(bytes));
-        Assert.Matches("^The database of ann is damaged: .+[^.]\\. Its last backup stays\\.$", fault.Message);
+        Assert.Matches("^The database of ann is damaged: .+[^.]\\. Its previous backup is kept\\.$", fault.Message);
         Assert.Equal([BackupPath], Directory.GetFileSystemEntries(_all.Path).Where(static of => !of.EndsWith(".part", StringComparison.Ordinal)));
         Assert.Equal(50, BackupManifest.Verify(BackupPath).Records);
     }

@@ -104,7 +104,7 @@ public sealed class SqliteDamageTests : IDisposable
     {
         Fill(engine => engine.Store(new StoreChange.PutCell("founding", new byte[] { 1, 2 })));
         Sql("UPDATE cell SET bytes = x'0103'");
-        AssertOpenFails($"{_folder.Database} is damaged: the checksum of its cell 'founding' fails.");
+        AssertOpenFails($"{_folder.Database} is damaged: the metadata entry 'founding' fails its checksum.");
     }
 
     [Fact]
@@ -177,7 +177,7 @@ public sealed class SqliteDamageTests : IDisposable
     {
         Fill(_ => { });
         Sql("PRAGMA user_version = 99");
-        AssertOpenFails($"{_folder.Database} was written by a newer Dynamo: its format is 99, and this one knows up to 3.");
+        AssertOpenFails($"{_folder.Database} was written by a newer Dynamo: its format is 99, and this version supports up to 3.");
     }
 
     [Fact]

@@ -24,7 +24,7 @@ internal static class DevelopmentCertificates
     /// <summary>Returns the path of the authority's public certificate.</summary>
     public static string AuthorityFile(string folder) => Path.Combine(folder, "ca.crt");
 
-    /// <summary>The file of a node's certificate.</summary>
+    /// <summary>Returns the path of a node's certificate.</summary>
     public static string NodeFile(string folder, string name) => Path.Combine(folder, name + ".pfx");
 
     /// <summary>Creates a node's certificate, and the authority if it does not exist.</summary>
@@ -37,15 +37,15 @@ internal static class DevelopmentCertificates
         var file = NodeFile(options.Folder, options.Name);
         if (File.Exists(file) && !options.Force)
             throw new IOException($"{file} is there already; --force replaces it.");
-        MakeFolder(options.Folder);
+        PrivateFiles.CreateDirectory(options.Folder);
         var authorityFile = Path.Combine(options.Folder, "ca.pfx");
         var isNew = !File.Exists(authorityFile);
-        using var authority = isNew ? MakeAuthority(from) : X509CertificateLoader.LoadPkcs12FromFile(authorityFile, "", X509KeyStorageFlags.Exportable);
-        if (isNew) Write(authorityFile, authority.Export(X509ContentType.Pkcs12, ""));
+        using var authority = isNew ? CreateAuthority(from) : X509CertificateLoader.LoadPkcs12FromFile(authorityFile, "", X509KeyStorageFlags.Exportable);
+        if (isNew) PrivateFiles.WriteAllBytes(authorityFile, authority.Export(X509ContentType.Pkcs12, ""));
         File.WriteAllText(AuthorityFile(options.Folder), authority.ExportCertificatePem() + "\n");
         using var node = Sign(authority, options, from);
         X509Certificate2Collection both = [node, X509CertificateLoader.LoadCertificate(authority.RawData)];
-        Write(file, both.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, options.Password));
+        PrivateFiles.WriteAllBytes(file, both.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, options.Password));
         return isNew;
     }
 
@@ -61,7 +61,7 @@ internal static class DevelopmentCertificates
         }
     }
 
-    private static X509Certificate2 MakeAuthority(DateTimeOffset from)
+    private static X509Certificate2 CreateAuthority(DateTimeOffset from)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=Dynamo development CA", key, HashAlgorithmName.SHA256);
@@ -97,26 +97,9 @@ internal static class DevelopmentCertificates
             else names.AddDnsName(host);
         return names.Build();
     }
-
-    private static void MakeFolder(string folder)
-    {
-        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(folder);
-        else Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-    }
-
-    // The mode is set at creation so the key is never exposed. The rename is atomic, for nodes starting meanwhile.
-    private static void Write(string file, byte[] bytes)
-    {
-        var temporary = file + ".new";
-        File.Delete(temporary);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using (var stream = new FileStream(temporary, options)) stream.Write(bytes);
-        File.Move(temporary, file, overwrite: true);
-    }
 }
 
-/// <summary>A certificate with its private key and those that signed it, from a PKCS #12 file.</summary>
+/// <summary>A certificate with its private key and its issuers, from a PKCS #12 file.</summary>
 internal sealed class CertificateFile : IDisposable
 {
     private readonly X509Certificate2Collection _all;
@@ -158,11 +141,12 @@ internal sealed class CertificateFile : IDisposable
 
         var own = all.FirstOrDefault(static c => c.HasPrivateKey);
         var read = own is null ? null : new CertificateFile(all, own);
-        error = own is null ? "holds no private key"
+        var problem = own is null ? "contains no private key"
             : now > own.NotAfter ? $"has expired on {FormatUtc(own.NotAfter)}"
             : now < own.NotBefore ? $"is not valid before {FormatUtc(own.NotBefore)}"
-            : "";
-        if (error.Length == 0) return read;
+            : null;
+        error = problem ?? "";
+        if (problem is null) return read;
         foreach (var certificate in all) certificate.Dispose();
         return null;
     }
@@ -178,7 +162,7 @@ internal sealed class CertificateFile : IDisposable
     {
         if (saved.AsSpan().IndexOf("-----BEGIN "u8) >= 0)
             throw new CryptographicException(
-                "It is PEM text and must be PKCS #12; 'openssl pkcs12 -export -in CERTIFICATE -inkey KEY -out FILE' makes such a file of it.");
+                "It is PEM text and must be PKCS #12; 'openssl pkcs12 -export -in CERTIFICATE -inkey KEY -out FILE' converts it.");
         return X509CertificateLoader.LoadPkcs12Collection(saved, password);
     }
 
@@ -203,7 +187,7 @@ internal sealed record CertificateOptions
     /// <summary>The output directory.</summary>
     public required string Folder { get; init; }
 
-    /// <summary>The certificate's name and its file's: letters, digits, '-', '_' or '.', 1 to 64 of them.</summary>
+    /// <summary>The name of the certificate and of its file: 1 to 64 letters, digits, '-', '_' or '.'.</summary>
     public string Name { get; init; } = "node";
 
     /// <summary>The host names and IP addresses that the certificate is valid for.</summary>
@@ -215,11 +199,11 @@ internal sealed record CertificateOptions
     /// <summary>The password of the PKCS #12 file; "" for none.</summary>
     public string Password { get; init; } = "";
 
-    /// <summary>Whether a certificate that is there already is replaced.</summary>
+    /// <summary>Whether to replace an existing certificate.</summary>
     public bool Force { get; init; }
 
-    /// <summary>Returns all validation errors on one line, or "" if the options are valid.</summary>
-    public string Check()
+    /// <summary>Returns all validation errors on one line, or null if the options are valid.</summary>
+    public string? Check()
     {
         List<string> errors = [];
         if (Name.Length is 0 or > 64 || Name.StartsWith('.') || Name == "ca" || Name.Any(static c => !(char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')))
@@ -228,6 +212,6 @@ internal sealed record CertificateOptions
         foreach (var host in Hosts)
             if (!IPAddress.TryParse(host, out _) && Uri.CheckHostName(host) != UriHostNameType.Dns)
                 errors.Add($"'{host}' is not a host name or an IP address.");
-        return string.Join(' ', errors);
+        return errors.Count == 0 ? null : string.Join(' ', errors);
     }
 }

@@ -11,6 +11,8 @@ public sealed class BackupJob : IDisposable
     /// <summary>The default copy rate in bytes per second: 64 MiB.</summary>
     public const long StandardRate = 64 << 20;
 
+    private const string InMemory = "This node keeps everything in memory; there is nothing to back up.";
+
     private readonly string? _folder;
     private readonly string _runtime;
     private readonly CancellationTokenSource _stop = new();
@@ -21,11 +23,7 @@ public sealed class BackupJob : IDisposable
     /// <summary>Creates the backup job of a node.</summary>
     /// <param name="folder">Its data folder; null for a node that keeps everything in memory.</param>
     /// <param name="runtime">"akka" or "embedded".</param>
-    public BackupJob(string? folder, string runtime)
-    {
-        _folder = folder;
-        _runtime = runtime;
-    }
+    public BackupJob(string? folder, string runtime) => (_folder, _runtime) = (folder, runtime);
 
     /// <summary>The status of the latest backup; null if none was requested since the process started.</summary>
     public BackupProgress? Progress
@@ -55,29 +53,35 @@ public sealed class BackupJob : IDisposable
     /// <param name="target">The absolute path of a missing or empty directory on this machine.</param>
     /// <param name="bytesPerSecond">The maximum copy rate, 1 or more.</param>
     /// <param name="mark">The node and cluster that the backup belongs to.</param>
-    public string Begin(string target, long bytesPerSecond, BackupMark mark)
+    public string Begin(string target, long bytesPerSecond, BackupMark mark) =>
+        Start(target, bytesPerSecond, mark)?.Message ?? "";
+
+    /// <summary>Starts a backup like <see cref="Begin"/>. Returns null on success.</summary>
+    internal DynamoError? Start(string target, long bytesPerSecond, BackupMark mark)
     {
-        if (_folder is null) return "This node keeps everything in memory; there is nothing to back up.";
-        if (!Path.IsPathFullyQualified(target)) return $"The folder must be an absolute path on the node's machine; {target} is not.";
-        if (bytesPerSecond < 1) return "The rate must be 1 byte a second or more.";
+        if (_folder is null) return new DynamoError(ErrorCode.Unsupported, InMemory);
+        if (!Path.IsPathFullyQualified(target))
+            return DynamoError.Invalid($"The folder must be an absolute path on the node's machine; {target} is not.");
+        if (bytesPerSecond < 1) return DynamoError.Invalid("The rate must be at least 1 byte per second.");
         try
         {
-            if (BackupDraft.Obstacle(target) is { } other) return $"The folder {target} holds {other}, so it is not empty.";
+            if (StagedBackup.FindConflict(target) is { } conflict) return new DynamoError(ErrorCode.AlreadyExists, conflict);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            return $"The folder {target} cannot be used: {fault.Message}";
+            return DynamoError.Precondition($"The folder {target} cannot be used: {fault.Message}");
         }
 
         lock (_lock)
         {
-            if (_progress is { IsRunning: true } other) return $"A backup to {other.Folder} is being written.";
+            if (_progress is { IsRunning: true } other)
+                return DynamoError.Precondition($"A backup to {other.Folder} is being written.");
             _progress = new BackupProgress(target, true, 0, 0, "");
         }
 
         _running = Task.Factory.StartNew(
             () => Run(_folder, target, bytesPerSecond, mark), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        return "";
+        return null;
     }
 
     /// <summary>Opens a snapshot of the node's database for a remote backup; returns null on failure.</summary>
@@ -85,7 +89,7 @@ public sealed class BackupJob : IDisposable
     /// <param name="refusal">The error message, or "" on success.</param>
     public IStoreImage? OpenImage(BackupMark mark, out string refusal)
     {
-        refusal = _folder is null ? "This node keeps everything in memory; there is nothing to back up." : "";
+        refusal = _folder is null ? InMemory : "";
         try
         {
             if (Export is not null) return new ExportedImage(Export(_stop.Token), mark, _runtime);
@@ -108,11 +112,11 @@ public sealed class BackupJob : IDisposable
 
     private void Run(string folder, string target, long rate, BackupMark mark)
     {
-        var draft = new BackupDraft(target);
+        var staged = new StagedBackup(target);
         try
         {
-            draft.Begin();
-            var store = Path.Combine(draft.Folder, SqliteEngine.FileName);
+            staged.Begin();
+            var store = Path.Combine(staged.Folder, SqliteEngine.FileName);
             using (var export = Export?.Invoke(_stop.Token))
             {
                 var source = Path.Combine(export?.Folder ?? folder, SqliteEngine.FileName);
@@ -120,17 +124,17 @@ public sealed class BackupJob : IDisposable
             }
 
             var contents = BackupStore.Finish(store, mark);
-            BackupManifest.Of(draft.Folder, mark, _runtime, contents).Save(draft.Folder);
-            draft.Finish();
+            BackupManifest.Of(staged.Folder, mark, _runtime, contents).Save(staged.Folder);
+            staged.Finish();
             var bytes = new FileInfo(Path.Combine(target, SqliteEngine.FileName)).Length;
             ReportProgress(bytes, bytes, false, "");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or StoreFailedException or OperationCanceledException)
         {
-            var reason = fault is SqliteFailure failure ? failure.Describe(draft.Folder)
+            var reason = fault is SqliteFailure failure ? failure.Describe(staged.Folder)
                 : fault is OperationCanceledException ? "The node was stopped."
                 : fault.Message;
-            draft.Discard();
+            staged.Discard();
             ReportProgress(0, 0, false, $"The backup to {target} failed: {reason}");
         }
     }
@@ -150,7 +154,7 @@ public sealed class BackupJob : IDisposable
 /// Nothing outside the target is touched, because it may be a mount point whose parent belongs to another user. Files
 /// next to a staging directory were left by a killed backup, and the next backup removes them.
 /// </remarks>
-internal sealed class BackupDraft(string target)
+internal sealed class StagedBackup(string target)
 {
     private const string StagingName = "dynamo-backup.part";
 
@@ -166,19 +170,20 @@ internal sealed class BackupDraft(string target)
     /// <summary>The staging directory.</summary>
     public string Folder { get; } = Path.Combine(target, StagingName);
 
-    /// <summary>Returns the name of an entry that prevents a backup to the directory, or null.</summary>
+    /// <summary>Returns an error message if something at the target prevents a backup, or null.</summary>
     /// <exception cref="IOException">The folder cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">This process may not read it.</exception>
-    public static string? Obstacle(string target)
+    public static string? FindConflict(string target)
     {
-        if (File.Exists(target)) return "the form of a file";
+        if (File.Exists(target)) return $"{target} is a file, not a directory.";
         if (!Directory.Exists(target)) return null;
         var ours = Directory.Exists(Path.Combine(target, StagingName)) ? (string[])[StagingName, .. Files] : [];
-        return Directory.EnumerateFileSystemEntries(target).Select(static path => Path.GetFileName(path))
+        var other = Directory.EnumerateFileSystemEntries(target).Select(static path => Path.GetFileName(path))
             .FirstOrDefault(name => !ours.Contains(name) && !FileSystemEntries.Contains(name));
+        return other is null ? null : $"The folder {target} holds {other}, so it is not empty.";
     }
 
-    /// <summary>Makes the folder, and removes what an earlier draft has left in it.</summary>
+    /// <summary>Creates the staging directory, and removes the leftovers of an interrupted backup.</summary>
     public void Begin()
     {
         PrivateFiles.CreateDirectory(target);

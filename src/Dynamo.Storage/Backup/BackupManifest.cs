@@ -55,10 +55,10 @@ public sealed record BackupManifest
     /// <summary>The remote cluster linked for cross-cluster replication; "" for none.</summary>
     public string LinkedWith { get; init; } = "";
 
-    /// <summary>Records, tombstones included.</summary>
+    /// <summary>The number of records, including tombstones.</summary>
     public required long Records { get; init; }
 
-    /// <summary>Hints for other nodes.</summary>
+    /// <summary>The number of hints for other nodes.</summary>
     public required long Hints { get; init; }
 
     /// <summary>The files.</summary>
@@ -118,10 +118,10 @@ public sealed record BackupManifest
             foreach (var file in manifest.Files)
             {
                 if (file.Name != Path.GetFileName(file.Name)) throw new StorageOpenException($"{path} names a file outside its folder.");
-                var there = Path.Combine(folder, file.Name);
-                if (!File.Exists(there)) throw new StorageOpenException($"The backup {folder} lacks its file {file.Name}.");
-                if (Describe(there) != file)
-                    throw new StorageOpenException($"The file {file.Name} of the backup {folder} is not as it was written: its checksum differs.");
+                var filePath = Path.Combine(folder, file.Name);
+                if (!File.Exists(filePath)) throw new StorageOpenException($"The backup {folder} is missing the file {file.Name}.");
+                if (Describe(filePath) != file)
+                    throw new StorageOpenException($"The file {file.Name} of the backup {folder} is corrupt: its checksum differs.");
             }
 
             if (manifest.Files.All(static file => file.Name != SqliteEngine.FileName))
@@ -177,17 +177,17 @@ internal static class BackupStore
         }
     }
 
-    /// <summary>Checks a copy's pages and returns the first problem, or "" if there is none.</summary>
-    public static string DamageOf(string path)
+    /// <summary>Checks a copy's pages and returns the first problem, or null if filePath is none.</summary>
+    public static string? FindCorruption(string path)
     {
         using var copy = Open(path);
         using var check = new Statement(copy.Handle, "PRAGMA quick_check(1)");
         // The first line names the database, and the last describes the problem.
-        return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : "";
+        return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;
     }
 
     /// <summary>Removes the backup mark, making the copy the node's store.</summary>
-    public static void MakeStore(string path)
+    public static void ConvertToStore(string path)
     {
         using var copy = Open(path);
         var now = new WireWriter();
@@ -211,7 +211,7 @@ internal static class BackupStore
     private static void PutCell(Connection store, string name, byte[] bytes)
     {
         using var put = new Statement(store.Handle, "INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
-        put.Bind(1, name).Bind(2, Rows.SumOfMetadataEntry(name, bytes)).Bind(3, bytes);
+        put.Bind(1, name).Bind(2, Rows.MetadataChecksum(name, bytes)).Bind(3, bytes);
         put.Step();
     }
 

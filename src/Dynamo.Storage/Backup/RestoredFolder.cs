@@ -45,26 +45,26 @@ public static class RestoredFolder
         try
         {
             DataFolder.Claim(data, manifest.Runtime, new NodeId(manifest.Node), manifest.Cluster);
-            var draft = target + ".part";
-            if (Directory.Exists(draft)) Directory.Delete(draft, recursive: true);
-            PrivateFiles.CreateDirectory(draft);
+            var staging = target + ".part";
+            if (Directory.Exists(staging)) Directory.Delete(staging, recursive: true);
+            PrivateFiles.CreateDirectory(staging);
             foreach (var file in manifest.Files)
             {
                 // A copy has the mode of its source.
-                File.Copy(Path.Combine(from, file.Name), Path.Combine(draft, file.Name));
-                PrivateFiles.TryRestrict(Path.Combine(draft, file.Name));
+                File.Copy(Path.Combine(from, file.Name), Path.Combine(staging, file.Name));
+                PrivateFiles.TryRestrict(Path.Combine(staging, file.Name));
             }
 
             if (!wholeCluster)
             {
-                Directory.Move(draft, target);
+                Directory.Move(staging, target);
                 return manifest;
             }
 
-            BackupStore.MakeStore(Path.Combine(draft, SqliteEngine.FileName));
+            BackupStore.ConvertToStore(Path.Combine(staging, SqliteEngine.FileName));
             foreach (var file in manifest.Files.OrderBy(static f => f.Name == SqliteEngine.FileName))
-                File.Move(Path.Combine(draft, file.Name), Path.Combine(data, file.Name), overwrite: true);
-            Directory.Delete(draft, recursive: true);
+                File.Move(Path.Combine(staging, file.Name), Path.Combine(data, file.Name), overwrite: true);
+            Directory.Delete(staging, recursive: true);
             return manifest;
         }
         catch (SqliteFailure fault)

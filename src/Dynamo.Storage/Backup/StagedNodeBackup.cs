@@ -14,8 +14,8 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class StagedNodeBackup : IDisposable
 {
-    private const string PartName = "dynamo-backup.part", OldName = "dynamo-backup.old";
-    private readonly string _current, _part, _old;
+    private const string StagingName = "dynamo-backup.part", OldName = "dynamo-backup.old";
+    private readonly string _current, _staging, _old;
     private readonly FileStream _store;
 
     /// <summary>Opens the staged backup of a node, creating it if necessary.</summary>
@@ -23,18 +23,18 @@ internal sealed class StagedNodeBackup : IDisposable
     public StagedNodeBackup(string folder, NodeId node)
     {
         _current = Recover(folder, node.Name);
-        _part = Path.Combine(PrivateFiles.CreateDirectory(Path.Combine(folder, PartName)), node.Name);
+        _staging = Path.Combine(PrivateFiles.CreateDirectory(Path.Combine(folder, StagingName)), node.Name);
         _old = Path.Combine(folder, OldName, node.Name);
         // An earlier version may have left the directory, or the file that is copied, readable by everyone.
-        PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_part));
-        var store = Path.Combine(_part, SqliteEngine.FileName);
+        PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_staging));
+        var store = Path.Combine(_staging, SqliteEngine.FileName);
         var last = Path.Combine(_current, SqliteEngine.FileName);
         if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store);
         PrivateFiles.TryRestrict(store);
 
         // Left by an attempt that was interrupted after its download.
         File.Delete(store + LogShim.Suffix);
-        File.Delete(Path.Combine(_part, BackupManifest.FileName));
+        File.Delete(Path.Combine(_staging, BackupManifest.FileName));
         _store = PrivateFiles.Open(store, FileMode.OpenOrCreate);
     }
 
@@ -74,8 +74,8 @@ internal sealed class StagedNodeBackup : IDisposable
     {
         _store.SetLength(bytes);
         Dispose();
-        var manifest = BackupManifest.Of(_part, mark, runtime, Check(_store.Name, mark));
-        manifest.Save(_part);
+        var manifest = BackupManifest.Of(_staging, mark, runtime, Check(_store.Name, mark));
+        manifest.Save(_staging);
         return manifest;
     }
 
@@ -84,17 +84,17 @@ internal sealed class StagedNodeBackup : IDisposable
     {
         PrivateFiles.CreateDirectory(Path.GetDirectoryName(_old)!);
         if (Directory.Exists(_current)) Directory.Move(_current, _old);
-        Directory.Move(_part, _current);
+        Directory.Move(_staging, _current);
         if (Directory.Exists(_old)) Directory.Delete(_old, recursive: true);
         RemoveParentIfEmpty(_old);
-        RemoveParentIfEmpty(_part);
+        RemoveParentIfEmpty(_staging);
     }
 
     /// <summary>Deletes the finished backup and leaves the previous one in place.</summary>
     public void Discard()
     {
-        Directory.Delete(_part, recursive: true);
-        RemoveParentIfEmpty(_part);
+        Directory.Delete(_staging, recursive: true);
+        RemoveParentIfEmpty(_staging);
     }
 
     public void Dispose() => _store.Dispose();
@@ -123,11 +123,11 @@ internal sealed class StagedNodeBackup : IDisposable
 
     private BackupContents Check(string store, BackupMark mark)
     {
-        string damage;
+        string? damage;
         try
         {
-            damage = BackupStore.DamageOf(store);
-            if (damage.Length == 0) return BackupStore.Finish(store, mark);
+            damage = BackupStore.FindCorruption(store);
+            if (damage is null) return BackupStore.Finish(store, mark);
         }
         catch (SqliteFailure fault) when (fault.IsCorruption)
         {
@@ -139,7 +139,7 @@ internal sealed class StagedNodeBackup : IDisposable
         }
 
         // The next run starts again.
-        Directory.Delete(_part, recursive: true);
-        throw new IOException($"The database of {mark.Node} is damaged: {damage}. Its last backup stays.");
+        Directory.Delete(_staging, recursive: true);
+        throw new IOException($"The database of {mark.Node} is damaged: {damage}. Its previous backup is kept.");
     }
 }

@@ -14,7 +14,7 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class StoreImage : IStoreImage
 {
-    private const string Library = "e_sqlite3";
+    // The first two are SQLITE_FCNTL_FILE_POINTER and SQLITE_FCNTL_JOURNAL_POINTER.
     private const int FilePointer = 7, JournalPointer = 28, MaxReadBytes = 1 << 20;
 
     // The offsets of xRead and xFileSize in sqlite3_io_methods; see LogShim.
@@ -24,11 +24,11 @@ internal sealed class StoreImage : IStoreImage
     private readonly Connection _connection;
     private readonly nint _file, _log;
     private readonly long _fileBytes;
-    private readonly byte[] _head;
+    private readonly byte[] _logHeader;
     private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(MaxReadBytes, pinned: true);
-    private readonly byte[] _logBuffer = GC.AllocateUninitializedArray<byte>(LogPages.FrameBytes + (64 << 10), pinned: true);
+    private readonly byte[] _logBuffer = GC.AllocateUninitializedArray<byte>(LogPages.FrameHeaderBytes + (64 << 10), pinned: true);
 
-    // Null when the log is needed no more.
+    // Null once the log has restarted: the database file then holds the whole snapshot.
     private LogPages? _pages;
 
     /// <exception cref="StoreFailedException">The database cannot be read.</exception>
@@ -42,7 +42,7 @@ internal sealed class StoreImage : IStoreImage
             // The snapshot starts with the transaction's first read.
             _connection.Number("SELECT COUNT(*) FROM sqlite_master");
             (_file, _log) = (FileOf(FilePointer), FileOf(JournalPointer));
-            _head = Head();
+            _logHeader = ReadLogHeader();
             _fileBytes = Size(_file);
             _pages = LogPages.Read(Size(_log), ReadLog);
             if (!IsSameLog()) _pages = null;
@@ -78,7 +78,7 @@ internal sealed class StoreImage : IStoreImage
         _buffer.AsSpan(inFile, count - inFile).Clear();
         if (_pages is not { PageBytes: > 0 and var page } pages) return _buffer.AsMemory(0, count);
         for (var within = 0; within < count; within += page)
-            if (pages.TryFind(((at + within) / page) + 1, out var place)) ReadLog(place, page).Span.CopyTo(_buffer.AsSpan(within));
+            if (pages.TryFind(((at + within) / page) + 1, out var offset)) ReadLog(offset, page).Span.CopyTo(_buffer.AsSpan(within));
 
         if (IsSameLog()) return _buffer.AsMemory(0, count);
         _pages = null;
@@ -87,15 +87,16 @@ internal sealed class StoreImage : IStoreImage
 
     public void Dispose() => _connection.Dispose();
 
-    private byte[] Head() => Size(_log) < LogPages.HeadBytes ? [] : ReadLog(0, LogPages.HeadBytes).ToArray();
+    private byte[] ReadLogHeader() => Size(_log) < LogPages.HeaderBytes ? [] : ReadLog(0, LogPages.HeaderBytes).ToArray();
 
     // A restarted log gets a new header before anything else is written.
-    private bool IsSameLog() => Head().AsSpan().SequenceEqual(_head);
+    private bool IsSameLog() => ReadLogHeader().AsSpan().SequenceEqual(_logHeader);
 
     private ReadOnlyMemory<byte> ReadLog(long at, int count) => Read(_log, _logBuffer, at, count);
 
     private nint FileOf(int which) =>
-        Control(_connection.Handle.DangerousGetHandle(), "main", which, out var file) == raw.SQLITE_OK ? file : throw SqliteFailure.Of(_connection.Handle);
+        SqliteLibrary.FileControl(_connection.Handle.DangerousGetHandle(), "main", which, out var file) == raw.SQLITE_OK
+            ? file : throw SqliteFailure.Of(_connection.Handle);
 
     private long Size(nint file)
     {
@@ -117,16 +118,13 @@ internal sealed class StoreImage : IStoreImage
     }
 
     private static T Function<T>(nint file, int offset) => Marshal.GetDelegateForFunctionPointer<T>(Marshal.ReadIntPtr(Marshal.ReadIntPtr(file), offset));
-
-    [DllImport(Library, EntryPoint = "sqlite3_file_control", CallingConvention = CallingConvention.Cdecl, BestFitMapping = false, ThrowOnUnmappableChar = true)]
-    private static extern int Control(nint connection, [MarshalAs(UnmanagedType.LPUTF8Str)] string database, int operation, out nint file);
 }
 
 /// <summary>The offsets of the pages in a write-ahead log, as of its last commit.</summary>
 /// <remarks>
 /// <code>
-///   head    magic, version, page size, number, salt (8), checksum (8)
-///   frame   page, pages after the commit or 0, salt (8), checksum (8), the page
+///   header  magic, version, page size, checkpoint number, salt (8), checksum (8)
+///   frame   page number, page count after the commit (0 if not a commit), salt (8), checksum (8), page data
 /// </code>
 /// Checksums are cumulative, so the log ends at the first mismatch: a stale or partly written frame.
 /// Source: sqlite.org, Database File Format, section 4.
@@ -134,7 +132,7 @@ internal sealed class StoreImage : IStoreImage
 internal sealed class LogPages
 {
     /// <summary>The sizes of the log header and of a frame header, in bytes.</summary>
-    public const int HeadBytes = 32, FrameBytes = 24;
+    public const int HeaderBytes = 32, FrameHeaderBytes = 24;
 
     // The lowest bit gives the byte order of the checksums.
     private const uint Magic = 0x377F0682;
@@ -155,24 +153,24 @@ internal sealed class LogPages
     /// <param name="read">Reads a range of the log. The result is valid until the next call.</param>
     public static LogPages Read(long length, Func<long, int, ReadOnlyMemory<byte>> read)
     {
-        if (length < HeadBytes) return new LogPages(0);
-        var head = read(0, HeadBytes).ToArray();
-        var magic = BinaryPrimitives.ReadUInt32BigEndian(head);
+        if (length < HeaderBytes) return new LogPages(0);
+        var header = read(0, HeaderBytes).ToArray();
+        var magic = BinaryPrimitives.ReadUInt32BigEndian(header);
         var isBigEndian = magic == (Magic | 1);
-        var sum = Sum(head.AsSpan(0, ChecksumAt), isBigEndian, default);
-        if ((magic & ~1U) != Magic || !IsSum(head.AsSpan(ChecksumAt), sum)) return new LogPages(0);
-        var log = new LogPages((int)BinaryPrimitives.ReadUInt32BigEndian(head.AsSpan(8)));
-        var frameBytes = FrameBytes + log.PageBytes;
+        var sum = AddToChecksum(header.AsSpan(0, ChecksumAt), isBigEndian, default);
+        if ((magic & ~1U) != Magic || !ChecksumMatches(header.AsSpan(ChecksumAt), sum)) return new LogPages(0);
+        var log = new LogPages((int)BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(8)));
+        var frameBytes = FrameHeaderBytes + log.PageBytes;
         var uncommitted = new Dictionary<long, long>();
-        for (long at = HeadBytes; at + frameBytes <= length; at += frameBytes)
+        for (long at = HeaderBytes; at + frameBytes <= length; at += frameBytes)
         {
             var frame = read(at, frameBytes).Span;
-            if (!frame.Slice(8, SaltBytes).SequenceEqual(head.AsSpan(SaltAt, SaltBytes))) break;
-            sum = Sum(frame[FrameBytes..], isBigEndian, Sum(frame[..8], isBigEndian, sum));
-            if (!IsSum(frame[16..], sum)) break;
-            uncommitted[BinaryPrimitives.ReadUInt32BigEndian(frame)] = at + FrameBytes;
+            if (!frame.Slice(8, SaltBytes).SequenceEqual(header.AsSpan(SaltAt, SaltBytes))) break;
+            sum = AddToChecksum(frame[FrameHeaderBytes..], isBigEndian, AddToChecksum(frame[..8], isBigEndian, sum));
+            if (!ChecksumMatches(frame[16..], sum)) break;
+            uncommitted[BinaryPrimitives.ReadUInt32BigEndian(frame)] = at + FrameHeaderBytes;
             if (BinaryPrimitives.ReadUInt32BigEndian(frame[4..]) is not (> 0 and var pages)) continue;
-            foreach (var (page, place) in uncommitted) log._pages[page] = place;
+            foreach (var (page, offset) in uncommitted) log._pages[page] = offset;
             uncommitted.Clear();
             log.Count = pages;
         }
@@ -183,10 +181,10 @@ internal sealed class LogPages
     /// <summary>Attempts to find the offset of a page's latest version. Page numbers start at 1.</summary>
     public bool TryFind(long page, out long at) => _pages.TryGetValue(page, out at);
 
-    private static bool IsSum(ReadOnlySpan<byte> bytes, (uint, uint) sum) =>
+    private static bool ChecksumMatches(ReadOnlySpan<byte> bytes, (uint, uint) sum) =>
         (BinaryPrimitives.ReadUInt32BigEndian(bytes), BinaryPrimitives.ReadUInt32BigEndian(bytes[4..])) == sum;
 
-    private static (uint, uint) Sum(ReadOnlySpan<byte> bytes, bool isBigEndian, (uint, uint) before)
+    private static (uint, uint) AddToChecksum(ReadOnlySpan<byte> bytes, bool isBigEndian, (uint, uint) before)
     {
         var (first, second) = before;
         for (; bytes.Length > 0; bytes = bytes[8..])

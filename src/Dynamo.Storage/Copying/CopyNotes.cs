@@ -2,17 +2,18 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>The local record of what has been copied, which makes a copy resumable and incremental.</summary>
+/// <summary>The checkpoint file of <c>dynamo copy</c>, which makes a copy resumable and incremental.</summary>
 /// <remarks>
 /// <code>
 ///   brought  b | n | run | tag | versions      per key: last run that saw it, source's tag, CopiedVersions.ToCheckpoint
 ///   said     name | text                       settings: source, target, store ids, the source's properties
+///   b = bucket, n = key name
 /// </code>
 /// Thread-safe. Completed writes survive a process crash.
 /// </remarks>
 internal sealed class CopyNotes : IDisposable
 {
-    /// <summary>The path for notes that are discarded on disposal: SQLite's name for a temporary database.</summary>
+    /// <summary>The path for a checkpoint that is not kept: SQLite's name for a temporary database.</summary>
     public const string Temporary = "";
 
     private const string Tables = """
@@ -26,7 +27,7 @@ internal sealed class CopyNotes : IDisposable
     private readonly Connection _file;
     private readonly Statement _find, _save, _markSeen, _forget, _unseen, _putSetting, _getSetting;
 
-    /// <summary>Opens the notes, creating the file if it is missing.</summary>
+    /// <summary>Opens the checkpoint file, creating it if it is missing.</summary>
     /// <exception cref="StorageOpenException">The file cannot be used.</exception>
     public CopyNotes(string path)
     {
@@ -47,7 +48,7 @@ internal sealed class CopyNotes : IDisposable
         catch (SqliteFailure fault)
         {
             _file?.Dispose();
-            throw new StorageOpenException($"The notes cannot be used. {fault.Describe(path)}", fault);
+            throw new StorageOpenException($"The checkpoint file cannot be used. {fault.Describe(path)}", fault);
         }
     }
 
@@ -104,9 +105,9 @@ internal sealed class CopyNotes : IDisposable
 
     /// <summary>Returns a page of previously copied keys that a run has not seen.</summary>
     /// <param name="bucket">A key of the bucket.</param>
-    /// <param name="after">The last key that was seen here; null at the beginning.</param>
-    /// <param name="run">The run.</param>
-    /// <param name="limit">The most keys to return.</param>
+    /// <param name="after">The last key of the previous page; null for the first page.</param>
+    /// <param name="run">The number of the current run of the command.</param>
+    /// <param name="limit">The maximum number of keys.</param>
     public IReadOnlyList<Key> Unseen(Key bucket, Key? after, long run, int limit) => Locked(() =>
     {
         var keys = new List<Key>();
@@ -152,7 +153,7 @@ internal sealed class CopyNotes : IDisposable
     private static Statement BindKey(Statement statement, Key key) => statement.Bind(1, key.BucketUtf8).Bind(2, key.Name);
 
     private Record Read(ReadOnlySpan<byte> bytes) => RecordCodec.TryRead(bytes.ToArray(), out var record) ? record
-        : throw new IOException($"The notes {_path} are damaged: a key's versions cannot be read.");
+        : throw new IOException($"The checkpoint file {_path} is damaged: a key's versions cannot be read.");
 
     private T Locked<T>(Func<T> work)
     {

@@ -22,14 +22,14 @@ internal sealed class KeySpool : IDisposable
 
     /// <summary>Adds a name unless it is already present.</summary>
     /// <exception cref="IOException">The temporary file cannot be written.</exception>
-    public void Add(byte[] name) => Do(() =>
+    public void Add(byte[] name) => Locked(() =>
     {
         _add.Bind(1, name).Run();
         return IsEmpty = false;
     });
 
     /// <summary>Returns whether a name has been added.</summary>
-    public bool Contains(byte[] name) => Do(() =>
+    public bool Contains(byte[] name) => Locked(() =>
     {
         var found = _contains.Bind(1, name).Step();
         _contains.Reset();
@@ -40,7 +40,7 @@ internal sealed class KeySpool : IDisposable
     public IEnumerable<List<byte[]>> Batches(int size)
     {
         var last = 0L;
-        while (Do(Next) is { Count: > 0 } batch) yield return batch;
+        while (Locked(Next) is { Count: > 0 } batch) yield return batch;
 
         List<byte[]> Next()
         {
@@ -54,7 +54,7 @@ internal sealed class KeySpool : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private T Do<T>(Func<T> work)
+    private T Locked<T>(Func<T> work)
     {
         lock (_lock)
         {

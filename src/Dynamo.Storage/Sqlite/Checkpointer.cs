@@ -14,10 +14,10 @@ namespace Dynamo.Storage;
 internal sealed class Checkpointer : IDisposable
 {
     // The writer can copy this many pages without a noticeable delay; more are worth another round here.
-    private const int FewPages = 64, MaxRounds = 4;
+    private const int MaxPagesForWriter = 64, MaxRounds = 4;
 
     // Measured commit delay: 80 ms for a checkpoint of 4,000 distinct pages, 8 ms for 400, 2 ms for 50.
-    private const int PagesAtOnce = 50;
+    private const int PagesPerCheckpoint = 50;
 
     // A checkpoint costs two syncs regardless of size, so pauses limit checkpoints to a tenth of the time.
     private const int PauseFactor = 9;
@@ -29,7 +29,7 @@ internal sealed class Checkpointer : IDisposable
     private readonly Thread _thread;
     private Connection? _connection;
     private int _pages;
-    private long _notBefore;
+    private long _pausedUntil;
     private volatile bool _closing, _running, _writerMayFinish;
     private volatile string? _error;
 
@@ -47,8 +47,9 @@ internal sealed class Checkpointer : IDisposable
     public void Wrote(int pages)
     {
         _pages += pages;
+        if (_running || _pages < PagesPerCheckpoint) return;
         // Large values can fill the log during a pause, so a full log ends the pause.
-        if (_running || _pages < PagesAtOnce || (_pages < _options.CheckpointPages && Stopwatch.GetTimestamp() < _notBefore)) return;
+        if (_pages < _options.CheckpointPages && Stopwatch.GetTimestamp() < _pausedUntil) return;
         _pages = 0;
         _running = true;
         _wake.Set();
@@ -80,7 +81,7 @@ internal sealed class Checkpointer : IDisposable
             var began = Stopwatch.GetTimestamp();
             _error = Checkpoint();
             var ended = Stopwatch.GetTimestamp();
-            _notBefore = ended + Math.Max((ended - began) * PauseFactor, (long)(ShortestPause.TotalSeconds * Stopwatch.Frequency));
+            _pausedUntil = ended + Math.Max((ended - began) * PauseFactor, (long)(ShortestPause.TotalSeconds * Stopwatch.Frequency));
             _running = false;
         }
 
@@ -96,11 +97,11 @@ internal sealed class Checkpointer : IDisposable
             for (var round = 0; round < MaxRounds && !_closing; round++)
             {
                 var code = raw.sqlite3_wal_checkpoint_v2(
-                    connection.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out var inLog, out var moved);
+                    connection.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out var inLog, out var copied);
                 if (code == raw.SQLITE_BUSY) return null;
                 if (code != raw.SQLITE_OK) throw SqliteFailure.Of(connection.Handle);
                 if (inLog < _options.CheckpointPages) return null;
-                if (inLog - moved <= FewPages) break;
+                if (inLog - copied <= MaxPagesForWriter) break;
             }
 
             _writerMayFinish = true;

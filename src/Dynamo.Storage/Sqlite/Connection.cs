@@ -154,14 +154,8 @@ internal sealed class Statement : IDisposable
     /// <summary>Executes a statement that returns no rows, then resets it.</summary>
     public void Run()
     {
-        try
-        {
-            Step();
-        }
-        finally
-        {
-            Reset();
-        }
+        using var reset = ResetOnExit();
+        Step();
     }
 
     public long Number(int column) => raw.sqlite3_column_int64(_statement, column);
@@ -180,11 +174,19 @@ internal sealed class Statement : IDisposable
     // The result repeats the last step's failure, which was thrown there.
     public void Reset() => _ = raw.sqlite3_reset(_statement);
 
+    /// <summary>Returns a scope that calls <see cref="Reset"/> when it is disposed.</summary>
+    public ResetScope ResetOnExit() => new(this);
+
     public void Dispose() => _statement.Dispose();
 
     private void Check(int code)
     {
         if (code != raw.SQLITE_OK) throw SqliteFailure.Of(_connection);
+    }
+
+    internal readonly struct ResetScope(Statement statement) : IDisposable
+    {
+        public void Dispose() => statement.Reset();
     }
 }
 

@@ -48,7 +48,7 @@ internal sealed class CorruptKeys(int partitionCount)
             if (!isRestored) partition ^= 1 << bit;
         }
 
-        var key = Rows.TryReadKey(bucket, name, out var read) ? read : null;
+        var key = Key.TryRead(bucket, name, out var read) ? read : null;
         var isInItsPartition = key is not null
             && (partitionCount == 0 || PartitionId.Of(key.Position, partitionCount).Index == stored);
         if (!isRestored && isInItsPartition) return false;
@@ -84,14 +84,14 @@ internal sealed class CorruptKeys(int partitionCount)
     }
 
     private static bool IsIntactHint(Statement row) => row.Text(0) is { Length: > 0 } owner
-        && row.Number(5) == Rows.SumOfHint(
+        && row.Number(5) == Rows.HintChecksum(
             new NodeId(owner), new PartitionId(unchecked((int)row.Number(4))), row.Bytes(1), row.Bytes(2),
             row.Unsigned(3), row.Unsigned(6), row.Unsigned(7), row.Bytes(8), row.NumberOrNull(9));
 
     // A damaged hint that a search can find is removed by the first read of it.
     private static bool IsReachableHint(Connection connection, Statement row)
     {
-        if (!Rows.TryReadKey(row.Bytes(1), row.Bytes(2), out var key)) return false;
+        if (!Key.TryRead(row.Bytes(1), row.Bytes(2), out var key)) return false;
         using var search = new Statement(
             connection.Handle, "SELECT stamp FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
         return search.Bind(1, row.Text(0)).Bind(2, key.BucketUtf8).Bind(3, key.Name).Step()

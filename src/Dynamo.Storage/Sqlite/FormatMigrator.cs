@@ -12,13 +12,13 @@ namespace Dynamo.Storage;
 internal sealed class FormatMigrator : IDisposable
 {
     // A step delays other writes about as long as one large value does.
-    private const int KeysInStep = 20_000;
-    private const long BytesInStep = 1 << 20;
+    private const int KeysPerStep = 20_000;
+    private const long BytesPerStep = 1 << 20;
 
     // The minimum cost of a rewritten row: its page is written, and one more for each of its terms.
     private const int MinBytesPerRow = 4096;
 
-    // Content type and encoding, metadata, and the lengths of all of them.
+    // An upper bound for what precedes a value: its content type, encoding and metadata, with their length prefixes.
     private const int MaxBytesBeforeValue = Value.MaxMetadataBytes + (2 * 3 * Value.MaxContentTypeLength) + (3 * 2 * (Value.MaxMetadataEntries + 2));
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
@@ -37,7 +37,7 @@ internal sealed class FormatMigrator : IDisposable
         (_path, _options, _writer, _scanned) = (path, options, writer, scanned ?? 0);
         _isComplete = scanned is null;
         if (_isComplete || !options.Migrates) return;
-        _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-mover" };
+        _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-migrator" };
         _thread.Start();
     }
 
@@ -78,7 +78,7 @@ internal sealed class FormatMigrator : IDisposable
         }
     }
 
-    // False when nothing is left.
+    // Migrates one batch. Returns false when the migration is complete.
     private bool Step()
     {
         var (keys, last, scanned) = Next();
@@ -88,7 +88,7 @@ internal sealed class FormatMigrator : IDisposable
             connection.Execute(last is null ? "DROP TABLE unmoved" : "DELETE FROM unmoved");
             if (last is not { } at) return;
             using var saveProgress = new Statement(connection.Handle, "INSERT INTO unmoved VALUES (?1, ?2, ?3, ?4)");
-            saveProgress.Bind(1, at.P).Bind(2, at.B).Bind(3, at.N).Bind(4, _scanned + scanned).Run();
+            saveProgress.Bind(1, at.Partition).Bind(2, at.Bucket).Bind(3, at.Name).Bind(4, _scanned + scanned).Run();
         });
         if (failure is not null) throw new SqliteFailure(SQLitePCL.raw.SQLITE_ERROR, failure);
         Volatile.Write(ref _scanned, _scanned + scanned);
@@ -97,7 +97,7 @@ internal sealed class FormatMigrator : IDisposable
     }
 
     // Returns the next keys to rewrite, the last key scanned (null at the end) and the number of keys scanned.
-    private (List<RecordRow> Keys, (long P, byte[] B, byte[] N)? Last, int Looked) Next()
+    private (List<RecordRow> Keys, (long Partition, byte[] Bucket, byte[] Name)? Last, int Scanned) Next()
     {
         using var connection = new Connection(_path, _options, readOnly: true);
         using var position = new Statement(connection.Handle, "SELECT p, b, n FROM unmoved");
@@ -105,22 +105,22 @@ internal sealed class FormatMigrator : IDisposable
         using var rows = new Statement(
             connection.Handle,
             "SELECT p, b, n, deleted, body, large FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n "
-            + $"LIMIT {KeysInStep}");
+            + $"LIMIT {KeysPerStep}");
         rows.Bind(1, position.Number(0)).Bind(2, position.Bytes(1)).Bind(3, position.Bytes(2));
         var bodies = new LargeBodies(connection);
         var keys = new List<RecordRow>();
         (long, byte[], byte[])? last = null;
         var scanned = 0;
-        for (var bytes = 0L; bytes < BytesInStep && rows.Step(); scanned++)
+        for (var bytes = 0L; bytes < BytesPerStep && rows.Step(); scanned++)
         {
             last = (rows.Number(0), rows.Bytes(1).ToArray(), rows.Bytes(2).ToArray());
             var (kind, large) = ((RowKind)rows.Number(3), rows.NumberOrNull(5));
             var inline = rows.Bytes(4);
-            var head = large is { } id && kind == RowKind.Plain ? HeadOf(bodies, id, inline) : inline;
+            var head = large is { } id && kind == RowKind.Plain ? PrefixOf(bodies, id, inline) : inline;
             if (large is not null) bytes += head.Length;
             var isTooLong = large is null && inline.Length > LargeBodies.MaxInlineBytes;
             if (!isTooLong && IndexRows.TermsOf(head).Count == 0) continue;
-            if (!Rows.TryReadKey(rows.Bytes(1), rows.Bytes(2), out var key)) continue;
+            if (!Key.TryRead(rows.Bytes(1), rows.Bytes(2), out var key)) continue;
             keys.Add(new RecordRow(new PartitionId((int)rows.Number(0)), key));
             bytes += Math.Max(inline.Length, MinBytesPerRow);
         }
@@ -129,9 +129,9 @@ internal sealed class FormatMigrator : IDisposable
     }
 
     // Reads the part of a large body that can hold index fields. With one version, they precede the value.
-    private static ReadOnlySpan<byte> HeadOf(LargeBodies bodies, long id, ReadOnlySpan<byte> versionMetadata)
+    private static ReadOnlySpan<byte> PrefixOf(LargeBodies bodies, long id, ReadOnlySpan<byte> versionMetadata)
     {
         var hasSeveral = IndexRows.VersionsOf(versionMetadata) == 0;
-        return bodies.ReadHead(id, hasSeveral ? int.MaxValue : versionMetadata.Length + MaxBytesBeforeValue);
+        return bodies.ReadPrefix(id, hasSeveral ? int.MaxValue : versionMetadata.Length + MaxBytesBeforeValue);
     }
 }

@@ -104,7 +104,7 @@ internal sealed class PartitionSizes
         return sizes;
     }
 
-    /// <summary>Counts what a commit has changed.</summary>
+    /// <summary>Applies the size changes of a commit.</summary>
     public void Add(IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> changes)
     {
         lock (_lock)
@@ -131,7 +131,7 @@ internal sealed class PartitionSizes
         }
     }
 
-    /// <summary>Every partition that has records.</summary>
+    /// <summary>Returns the size of every partition that has records.</summary>
     public ImmutableSortedDictionary<PartitionId, PartitionSize> All()
     {
         lock (_lock) return _sizes.ToImmutableSortedDictionary();

@@ -27,14 +27,14 @@ internal sealed class IndexTable(Connection connection)
     private const int MaxCachedFields = 4096;
 
     private readonly Dictionary<(string Bucket, string Name), long> _fields = [];
-    private Statement? _scan, _has, _put, _remove, _field, _addField;
+    private Statement? _scan, _findTerm, _put, _remove, _field, _addField;
 
     /// <summary>Returns whether the checksums of all fields are valid.</summary>
     public static bool HasIntactFields(Connection connection)
     {
         using var rows = new Statement(connection.Handle, "SELECT id, b, name, sum FROM field");
         while (rows.Step())
-            if (rows.Number(3) != Rows.SumOfField(rows.Number(0), rows.Bytes(1), rows.Bytes(2))) return false;
+            if (rows.Number(3) != Rows.FieldChecksum(rows.Number(0), rows.Bytes(1), rows.Bytes(2))) return false;
         return true;
     }
 
@@ -51,22 +51,16 @@ internal sealed class IndexTable(Connection connection)
         }
     }
 
-    /// <summary>Whether all terms of a record have their row.</summary>
+    /// <summary>Returns whether every term of a record has its index row.</summary>
     public bool HasAll(PartitionId partition, Key key, IReadOnlyList<IndexedTerm> terms)
     {
-        var row = _has ??= connection.Prepare(
+        var row = _findTerm ??= connection.Prepare(
             "SELECT 1 FROM term WHERE f = (SELECT id FROM field WHERE b = ?5 AND name = ?6) AND t = ?2 AND n = ?3 AND p = ?4");
         foreach (var term in terms)
         {
             row.Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index).Bind(5, key.BucketUtf8).Bind(6, Encoding.UTF8.GetBytes(term.Field));
-            try
-            {
-                if (!row.Step()) return false;
-            }
-            finally
-            {
-                row.Reset();
-            }
+            using var reset = row.ResetOnExit();
+            if (!row.Step()) return false;
         }
 
         return true;
@@ -80,37 +74,31 @@ internal sealed class IndexTable(Connection connection)
         {
             // After corruption the row may already exist.
             var change = isNew ? _put ??= connection.Prepare("INSERT OR IGNORE INTO term VALUES (?1, ?2, ?3, ?4)") : DeleteTerm;
-            change.Bind(1, FieldOf(key, term.Field)).Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index).Run();
+            change.Bind(1, GetOrAddFieldId(key, term.Field)).Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index).Run();
         }
     }
 
     /// <summary>Removes a row.</summary>
-    public void Remove(DamagedTerm row) =>
+    public void Remove(OrphanedTerm row) =>
         DeleteTerm.Bind(1, row.Field).Bind(2, row.Place.Term.Span).Bind(3, row.Place.Name.Span).Bind(4, row.Partition).Run();
 
     /// <summary>Clears the cache of field ids, which may hold ids from a rolled-back transaction.</summary>
     public void ClearFieldCache() => _fields.Clear();
 
     /// <summary>Returns the committed rows of a range in order; orphaned rows go to <paramref name="damaged"/>.</summary>
-    public IEnumerable<(Key Key, IndexRow Row)> Scan(byte[] bucket, IndexRange range, List<DamagedTerm> damaged)
+    public IEnumerable<(Key Key, IndexRow Row)> Scan(byte[] bucket, IndexRange range, List<OrphanedTerm> damaged)
     {
         var rows = _scan ??= connection.Prepare(ScanSql);
         var first = new IndexPlace(range.From, default);
         if (range.After is { } after && after.CompareTo(first) > 0) first = after;
         rows.Bind(1, bucket).Bind(2, Encoding.UTF8.GetBytes(range.Field)).Bind(3, first.Term.Span).Bind(4, first.Name.Span).Bind(5, range.To.Span);
-        try
+        using var reset = rows.ResetOnExit();
+        while (rows.Step())
         {
-            while (rows.Step())
-            {
-                var place = new IndexPlace(rows.Bytes(0).ToArray(), rows.Bytes(1).ToArray());
-                var partition = new PartitionId(unchecked((int)rows.Number(2)));
-                if (Rows.TryReadKey(bucket, place.Name.Span, out var key) && RowOf(rows, range.Field, place, partition, key) is { } row) yield return (key, row);
-                else damaged.Add(new DamagedTerm(bucket, rows.Number(9), place, rows.Number(2)));
-            }
-        }
-        finally
-        {
-            rows.Reset();
+            var place = new IndexPlace(rows.Bytes(0).ToArray(), rows.Bytes(1).ToArray());
+            var partition = new PartitionId(unchecked((int)rows.Number(2)));
+            if (Key.TryRead(bucket, place.Name.Span, out var key) && RowOf(rows, range.Field, place, partition, key) is { } row) yield return (key, row);
+            else damaged.Add(new OrphanedTerm(bucket, rows.Number(9), place, rows.Number(2)));
         }
     }
 
@@ -125,7 +113,7 @@ internal sealed class IndexTable(Connection connection)
     private Statement DeleteTerm => _remove ??= connection.Prepare("DELETE FROM term WHERE f = ?1 AND t = ?2 AND n = ?3 AND p = ?4");
 
     // Returns the id of a field, assigning one on first use. The query returns a new id negated.
-    private long FieldOf(Key key, string name)
+    private long GetOrAddFieldId(Key key, string name)
     {
         if (_fields.TryGetValue((key.Bucket, name), out var known)) return known;
         if (_fields.Count == MaxCachedFields) _fields.Clear();
@@ -138,7 +126,7 @@ internal sealed class IndexTable(Connection connection)
         {
             id = -id;
             (_addField ??= connection.Prepare("INSERT INTO field VALUES (?1, ?2, ?3, ?4)"))
-                .Bind(1, id).Bind(2, key.BucketUtf8).Bind(3, utf8).Bind(4, Rows.SumOfField(id, key.BucketUtf8, utf8)).Run();
+                .Bind(1, id).Bind(2, key.BucketUtf8).Bind(3, utf8).Bind(4, Rows.FieldChecksum(id, key.BucketUtf8, utf8)).Run();
         }
 
         return _fields[(key.Bucket, name)] = id;
@@ -150,7 +138,7 @@ internal sealed class IndexTable(Connection connection)
 /// <param name="Field">The field's id.</param>
 /// <param name="Place">Its term and key.</param>
 /// <param name="Partition">Its partition.</param>
-internal sealed record DamagedTerm(byte[] Bucket, long Field, IndexPlace Place, long Partition);
+internal sealed record OrphanedTerm(byte[] Bucket, long Field, IndexPlace Place, long Partition);
 
 /// <summary>The effect of uncommitted writes on a range of the index.</summary>
 internal sealed class PendingTerms

@@ -26,7 +26,7 @@ internal sealed class LogShim : IDisposable
     /// <summary>The suffix that SQLite appends to a database's name for its log.</summary>
     public const string Suffix = "-wal";
 
-    private const string Library = "e_sqlite3";
+    // SQLITE_FCNTL_JOURNAL_POINTER, the size of a frame header, SQLITE_IOERR_FSYNC and EINTR.
     private const int JournalPointer = 28, FrameHeader = 24, SyncFailed = 10 | (4 << 8), Interrupted = 4;
     private const int ReadOffset = 16, WriteOffset = 24, TruncateOffset = 32, SyncOffset = 40, SizeOffset = 48;
 
@@ -87,10 +87,10 @@ internal sealed class LogShim : IDisposable
     [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
     private delegate int SizeFunction(nint file, nint size);
 
-    /// <summary>How often the log was synced.</summary>
+    /// <summary>The number of times that the log was synced.</summary>
     public long Syncs { get; private set; }
 
-    /// <summary>How often the log was written.</summary>
+    /// <summary>The number of write calls that reached the log file.</summary>
     public long Writes { get; private set; }
 
     /// <summary>Attempts to attach to a connection's log. Dispose the shim before closing the connection.</summary>
@@ -103,7 +103,7 @@ internal sealed class LogShim : IDisposable
         SafeFileHandle? file = null;
         try
         {
-            if (Control(connection.DangerousGetHandle(), "main", JournalPointer, out var journal) != raw.SQLITE_OK || journal == 0) return null;
+            if (SqliteLibrary.FileControl(connection.DangerousGetHandle(), "main", JournalPointer, out var journal) != raw.SQLITE_OK || journal == 0) return null;
             var table = Marshal.ReadIntPtr(journal);
             var version = table == 0 ? 0 : Marshal.ReadInt32(table);
             if (version < 1 || version > TableSizes.Length) return null;
@@ -181,9 +181,6 @@ internal sealed class LogShim : IDisposable
         Writes++;
         return _originalWrite(_file, Marshal.UnsafeAddrOfPinnedArrayElement(_buffer, 0), length, _begin);
     }
-
-    [DllImport(Library, EntryPoint = "sqlite3_file_control", CallingConvention = CallingConvention.Cdecl, BestFitMapping = false, ThrowOnUnmappableChar = true)]
-    private static extern int Control(nint connection, [MarshalAs(UnmanagedType.LPUTF8Str)] string database, int operation, out nint file);
 
     [DllImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static extern int DataSync(SafeFileHandle file);

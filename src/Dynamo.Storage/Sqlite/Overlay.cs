@@ -93,7 +93,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
 
     /// <summary>Corrects the hint counts for a failed batch. Call it for the whole batch before settling.</summary>
     /// <remarks>
-    /// Later removals were evaluated on top of the failed changes, so they are re-evaluated against the database.
+    /// Later removals were evaluated on latest of the failed changes, so they are re-evaluated against the database.
     /// </remarks>
     public void Recount(IReadOnlyList<StoreChange> failed, long upToWrite)
     {
@@ -101,10 +101,10 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         {
             if (change is not (StoreChange.PutHint or StoreChange.RemoveHint)) continue;
             var row = RowOf(change);
-            if (Hints.Newest(row) is not { } top) continue;
+            if (Hints.Newest(row) is not { } latest) continue;
             var chain = new Stack<Pending>();
-            for (var at = top; at is not null; at = at.Older) chain.Push(at);
-            var (before, stamp) = (top.StampAfterChange, chain.Peek().StampBeforeChange);
+            for (var at = latest; at is not null; at = at.Older) chain.Push(at);
+            var (before, stamp) = (latest.StampAfterChange, chain.Peek().StampBeforeChange);
             foreach (var at in chain)
             {
                 at.StampBeforeChange = stamp;
@@ -112,20 +112,20 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
                 at.StampAfterChange = stamp;
             }
 
-            counts.Add(row, Present(stamp) - Present(before));
+            counts.Add(row, HintCount(stamp) - HintCount(before));
         }
     }
 
     /// <summary>Returns the hint that reads must see, combining pending changes with the database.</summary>
-    /// <param name="top">The row's newest pending change, read before the database was.</param>
+    /// <param name="latest">The row's newest pending change, read before the database was.</param>
     /// <param name="fromDatabase">Called if the pending changes do not determine the result.</param>
-    public static Hint? Visible(Pending? top, Func<Hint?> fromDatabase)
+    public static Hint? Visible(Pending? latest, Func<Hint?> fromDatabase)
     {
-        var at = top;
+        var at = latest;
         while (at is not null && at.Change is not StoreChange.PutHint) at = at.Older;
         var hint = at is null ? fromDatabase() : ((StoreChange.PutHint)at.Change).Hint;
         if (hint is null) return null;
-        for (var later = top; later is not null && later != at; later = later.Older)
+        for (var later = latest; later is not null && later != at; later = later.Older)
             if (later.Change is StoreChange.RemoveHint remove && remove.Stamp == hint.Stamp) return null;
         return hint;
     }
@@ -133,11 +133,11 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     private void PushHint(HintRow row, long write, StoreChange change)
     {
         // Under the queue's lock, the database is current for any row that has no pending changes.
-        var below = Hints.Newest(row) is { } top ? top.StampAfterChange : stampInDatabase(row);
+        var previous = Hints.Newest(row) is { } latest ? latest.StampAfterChange : stampInDatabase(row);
         var pushed = Hints.Push(row, write, change);
-        pushed.StampBeforeChange = below;
-        pushed.StampAfterChange = StampAfter(change, below);
-        counts.Add(row, Present(pushed.StampAfterChange) - Present(below));
+        pushed.StampBeforeChange = previous;
+        pushed.StampAfterChange = StampAfter(change, previous);
+        counts.Add(row, HintCount(pushed.StampAfterChange) - HintCount(previous));
     }
 
     private static HintRow RowOf(StoreChange change) => change switch
@@ -147,14 +147,14 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
         _ => throw new UnreachableException("Not a change of a hint."),
     };
 
-    private static ulong? StampAfter(StoreChange change, ulong? below) => change switch
+    private static ulong? StampAfter(StoreChange change, ulong? previous) => change switch
     {
         StoreChange.PutHint put => put.Hint.Stamp,
-        StoreChange.RemoveHint remove when remove.Stamp == below => null,
-        _ => below,
+        StoreChange.RemoveHint remove when remove.Stamp == previous => null,
+        _ => previous,
     };
 
-    private static int Present(ulong? stamp) => stamp is null ? 0 : 1;
+    private static int HintCount(ulong? stamp) => stamp is null ? 0 : 1;
 }
 
 /// <summary>A queued change that is not yet durable, linked to older changes of the same row.</summary>
@@ -204,17 +204,17 @@ internal sealed class PendingChanges<TRow>
 
     public Pending Push(TRow row, long write, StoreChange change)
     {
-        var top = new Pending(write, change, Newest(row));
-        _newest[row] = top;
-        if (top.Older is null) _peakCount = Math.Max(_peakCount, ++_count);
-        return top;
+        var latest = new Pending(write, change, Newest(row));
+        _newest[row] = latest;
+        if (latest.Older is null) _peakCount = Math.Max(_peakCount, ++_count);
+        return latest;
     }
 
     /// <summary>Forgets the changes of a row up to a write: they are in the database now, or failed.</summary>
     public void Settle(TRow row, long upToWrite)
     {
-        if (Newest(row) is not { } top) return;
-        if (top.Write <= upToWrite)
+        if (Newest(row) is not { } latest) return;
+        if (latest.Write <= upToWrite)
         {
             _newest.TryRemove(row, out _);
             if (--_count * ShrinkRatio > _peakCount || _peakCount < MinCountToShrink) return;
@@ -223,8 +223,8 @@ internal sealed class PendingChanges<TRow>
             return;
         }
 
-        while (top.Older is { } older && older.Write > upToWrite) top = older;
-        top.Older = null;
+        while (latest.Older is { } older && older.Write > upToWrite) latest = older;
+        latest.Older = null;
     }
 }
 
@@ -235,8 +235,8 @@ internal readonly record struct RecordRow(PartitionId Partition, Key Key);
 internal readonly record struct HintRow(NodeId Owner, Key Key);
 
 /// <summary>Combines a key's stored row and pending change into a scan result; false omits the key.</summary>
-internal delegate bool Choose<TItem, TShown>(
-    Key key, bool inDatabase, TItem item, Pending? pending, out TShown shown);
+internal delegate bool MergeRow<TItem, TResult>(
+    Key key, bool inDatabase, TItem item, Pending? pending, out TResult result);
 
 /// <summary>A page of a scan: rows of the database and pending changes, merged in key order.</summary>
 internal static class MergedPage
@@ -255,12 +255,12 @@ internal static class MergedPage
 
     /// <summary>Merges two inputs in key order, reading no more of <paramref name="rows"/> than needed.</summary>
     /// <remarks>The page ends early at the byte limit, so only an empty page marks the end of the scan.</remarks>
-    public static List<TShown> Of<TItem, TShown>(
+    public static List<TResult> Of<TItem, TResult>(
         IEnumerable<(Key Key, TItem Item)> rows, List<(Key Key, Pending Pending)> pending, int limit,
-        Choose<TItem, TShown> choose, long maxBytes = long.MaxValue, Func<TShown, long>? bytesOf = null)
+        MergeRow<TItem, TResult> merge, long maxBytes = long.MaxValue, Func<TResult, long>? bytesOf = null)
     {
         var bytes = 0L;
-        var page = new List<TShown>();
+        var page = new List<TResult>();
         var next = 0;
         using var row = rows.GetEnumerator();
         var hasRow = limit > 0 && row.MoveNext();
@@ -268,11 +268,11 @@ internal static class MergedPage
         {
             var order = !hasRow ? 1 : next == pending.Count ? -1 : row.Current.Key.CompareTo(pending[next].Key);
             var key = order <= 0 ? row.Current.Key : pending[next].Key;
-            if (choose(key, order <= 0, order <= 0 ? row.Current.Item : default!,
-                    order >= 0 ? pending[next].Pending : null, out var shown))
+            if (merge(key, order <= 0, order <= 0 ? row.Current.Item : default!,
+                    order >= 0 ? pending[next].Pending : null, out var result))
             {
-                page.Add(shown);
-                bytes += bytesOf?.Invoke(shown) ?? 0;
+                page.Add(result);
+                bytes += bytesOf?.Invoke(result) ?? 0;
                 if (bytes >= maxBytes) return page;
             }
 

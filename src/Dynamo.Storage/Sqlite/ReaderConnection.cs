@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-/// <summary>A connection that reads the database as the last commit left it. Used by one thread at a time.</summary>
+/// <summary>A connection that reads committed data. Used by one thread at a time.</summary>
 internal sealed class ReaderConnection(string path, SqliteOptions options) : Connection(path, options, readOnly: true)
 {
     private const string RecordColumns = "deleted, sum, generation, floor, body, large";
@@ -13,56 +13,50 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
-    /// <summary>The terms of index fields.</summary>
+    /// <summary>The secondary index.</summary>
     public IndexTable Index => field ??= new IndexTable(this);
 
     /// <summary>Reads a record.</summary>
     /// <param name="partition">The partition.</param>
     /// <param name="key">The key.</param>
     /// <param name="longerThan">Large bodies above this size yield only version metadata; null reads all.</param>
-    /// <param name="longest">The maximum body size to return in <paramref name="found"/>.</param>
+    /// <param name="maxCachedBytes">The maximum body size to return in <paramref name="found"/>.</param>
     /// <param name="found">The row to cache, if it is intact and small enough.</param>
-    public StoreRead Record(PartitionId partition, Key key, int? longerThan, long longest, out PackedRow? found)
+    public StoreRead Record(PartitionId partition, Key key, int? longerThan, long maxCachedBytes, out PackedRow? found)
     {
         found = null;
         var row = _record ??= Prepare($"SELECT {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
         row.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
-        try
-        {
-            if (!row.Step()) return new StoreRead(StoreReadStatus.Missing);
-            var metadataOnly = longerThan is { } bytes && row.NumberOrNull(5) is { } large && (bytes == 0 || Bodies.LengthOf(large) > bytes);
-            if (!Rows.TryReadRecord(row, 0, partition, key, metadataOnly ? null : Bodies, out var stored))
-                return new StoreRead(StoreReadStatus.Corrupt);
-            if (metadataOnly) return new StoreRead(StoreReadStatus.Found, stored) { IsOutline = true };
-            var packed = PackedRow.Of(stored, (RowKind)row.Number(0));
-            if (packed.Body.Length <= longest) found = packed;
-            return new StoreRead(StoreReadStatus.Found, stored);
-        }
-        finally
-        {
-            row.Reset();
-        }
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return new StoreRead(StoreReadStatus.Missing);
+        var metadataOnly = longerThan is { } bytes && row.NumberOrNull(5) is { } large && (bytes == 0 || Bodies.LengthOf(large) > bytes);
+        if (!Rows.TryReadRecord(row, 0, partition, key, metadataOnly ? null : Bodies, out var stored))
+            return new StoreRead(StoreReadStatus.Corrupt);
+        if (metadataOnly) return new StoreRead(StoreReadStatus.Found, stored) { IsOutline = true };
+        var packed = PackedRow.Of(stored, (RowKind)row.Number(0));
+        if (packed.Body.Length <= maxCachedBytes) found = packed;
+        return new StoreRead(StoreReadStatus.Found, stored);
     }
 
     /// <summary>Returns whether all terms of a record are indexed; true for a missing or corrupt record.</summary>
     public bool IsIndexed(PartitionId partition, Key key) =>
-        Record(partition, key, longerThan: 0, longest: 0, out _).Stored is not { } stored
+        Record(partition, key, longerThan: 0, maxCachedBytes: 0, out _).Stored is not { } stored
             || Index.HasAll(partition, key, IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record)));
 
-    /// <summary>Records in key order; damaged ones are left out.</summary>
+    /// <summary>Returns records in key order, skipping corrupt ones.</summary>
     /// <param name="partition">Their partition.</param>
-    /// <param name="after">The key below the first; null for no bound.</param>
-    /// <param name="outlines">Whether to return only the version metadata of large records.</param>
+    /// <param name="after">The exclusive lower bound; null for no bound.</param>
+    /// <param name="metadataOnly">Whether to return only the version metadata of large records.</param>
     /// <param name="corruptKeys">Collects the rows whose key is corrupt; null to skip the search for them.</param>
     public IEnumerable<(Key Key, StoredRecord Item)> Records(
-        PartitionId partition, Key? after, bool outlines, CorruptKeys? corruptKeys = null)
+        PartitionId partition, Key? after, bool metadataOnly, CorruptKeys? corruptKeys = null)
     {
-        var bodies = outlines ? null : Bodies;
+        var bodies = metadataOnly ? null : Bodies;
         foreach (var (key, row, isIntact) in ScanRecords(partition, new KeyRange(null, after), corruptKeys))
             if (isIntact && Rows.TryReadVerifiedRecord(row, 2, bodies, out var stored)) yield return (key, stored);
     }
 
-    /// <summary>Keys in order and whether they are deleted, including those of damaged records.</summary>
+    /// <summary>Returns keys in order and whether they are deleted, including those of damaged records.</summary>
     /// <param name="partition">Their partition.</param>
     /// <param name="range">The keys to return.</param>
     /// <param name="corruptKeys">Collects the rows whose key is corrupt; null to return those as well.</param>
@@ -76,19 +70,13 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         // One seek per partition; DISTINCT would walk all records.
         var next = _nextPartition ??= Prepare("SELECT p FROM record WHERE p > ?1 ORDER BY p LIMIT 1");
         var found = new List<PartitionId>();
-        try
+        using var reset = next.ResetOnExit();
+        next.Bind(1, -1);
+        while (next.Step())
         {
-            next.Bind(1, -1);
-            while (next.Step())
-            {
-                found.Add(new PartitionId((int)next.Number(0)));
-                next.Reset();
-                next.Bind(1, found[^1].Index);
-            }
-        }
-        finally
-        {
+            found.Add(new PartitionId((int)next.Number(0)));
             next.Reset();
+            next.Bind(1, found[^1].Index);
         }
 
         return found;
@@ -99,42 +87,30 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     {
         var row = _lease ??= Prepare("SELECT sum, generation, upto FROM lease WHERE p = ?1");
         row.Bind(1, partition.Index);
-        try
-        {
-            if (!row.Step()) return null;
-            var lease = new GenerationLease(row.Unsigned(1), row.Unsigned(2));
-            var asSealed = lease with { IsSealed = true };
-            return row.Number(0) == Rows.SumOfLease(partition, lease) ? lease
-                : row.Number(0) == Rows.SumOfLease(partition, asSealed) ? asSealed
-                : null;
-        }
-        finally
-        {
-            row.Reset();
-        }
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        var lease = new GenerationLease(row.Unsigned(1), row.Unsigned(2));
+        var asSealed = lease with { IsSealed = true };
+        return row.Number(0) == Rows.LeaseChecksum(partition, lease) ? lease
+            : row.Number(0) == Rows.LeaseChecksum(partition, asSealed) ? asSealed
+            : null;
     }
 
     /// <summary>The hint of a row; null when there is none or it is damaged.</summary>
-    /// <param name="where">The row.</param>
+    /// <param name="id">The row.</param>
     /// <param name="stamp">The stored stamp, even if the hint is damaged; null if there is no row.</param>
-    public Hint? Hint(HintRow where, out ulong? stamp)
+    public Hint? Hint(HintRow id, out ulong? stamp)
     {
         var row = _hint ??= Prepare($"SELECT {HintColumns} FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
-        row.Bind(1, where.Owner.Name).Bind(2, where.Key.BucketUtf8).Bind(3, where.Key.Name);
+        row.Bind(1, id.Owner.Name).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name);
         stamp = null;
-        try
-        {
-            if (!row.Step()) return null;
-            stamp = row.Unsigned(0);
-            return Rows.TryReadHint(row, 0, where.Owner, where.Key, Bodies, out var hint) ? hint : null;
-        }
-        finally
-        {
-            row.Reset();
-        }
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        stamp = row.Unsigned(0);
+        return Rows.TryReadHint(row, 0, id.Owner, id.Key, Bodies, out var hint) ? hint : null;
     }
 
-    /// <summary>Hints of an owner in key order; null stands for a damaged one, with its stamp.</summary>
+    /// <summary>Returns an owner's hints in key order. A corrupt one is null, but has its stamp.</summary>
     public IEnumerable<(Key Key, (Hint? Hint, ulong Stamp) Item)> Hints(NodeId owner, Key? after)
     {
         var rows = _scanHints ??= Prepare(
@@ -153,56 +129,44 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     {
         var row = _cell ??= Prepare("SELECT sum, bytes FROM cell WHERE name = ?1");
         row.Bind(1, name);
-        try
-        {
-            if (!row.Step()) return null;
-            var bytes = row.Bytes(1).ToArray();
-            if (row.Number(0) == Rows.SumOfMetadataEntry(name, bytes)) return bytes;
-            throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, $"the checksum of cell '{name}' fails");
-        }
-        finally
-        {
-            row.Reset();
-        }
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        var bytes = row.Bytes(1).ToArray();
+        if (row.Number(0) == Rows.MetadataChecksum(name, bytes)) return bytes;
+        throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, $"the metadata entry '{name}' fails its checksum");
     }
 
     // The query has no upper bound, and the scan ends at the first intact row beyond the range: SQLite would stop at a
     // row whose corrupt key merely looks as if it were beyond, and the rest of the range would be missing.
-    private IEnumerable<(Key Key, Statement Row, bool IsSound)> ScanRecords(
+    private IEnumerable<(Key Key, Statement Row, bool IsIntact)> ScanRecords(
         PartitionId partition, KeyRange range, CorruptKeys? corruptKeys)
     {
         var rows = _scan ??= Prepare(
             $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n");
         BindAfter(rows.Bind(1, partition.Index), range.After);
         if (range.BucketUtf8 is { } only) rows.Bind(2, only);
-        try
+        using var reset = rows.ResetOnExit();
+        Key? previous = null;
+        while (rows.Step())
         {
-            Key? previous = null;
-            while (rows.Step())
+            var at = new PartitionId(unchecked((int)rows.Number(8)));
+            var isIntact = Rows.IsIntact(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
+            if (!isIntact && corruptKeys?.TryAdd(rows, partition) == true) continue;
+            var order = at != partition ? at.CompareTo(partition)
+                : range.BucketUtf8 is { } bucket ? rows.Bytes(0).SequenceCompareTo(bucket)
+                : 0;
+            if (order > 0 && isIntact) yield break;
+            // A corrupt key can also mislead the initial seek, which then starts too early.
+            if (order != 0 || !TryReadKey(rows, out var key)) continue;
+            if (range.After is { } after && key.CompareTo(after) <= 0) continue;
+            if (previous is not null && key.CompareTo(previous) <= 0)
             {
-                var at = new PartitionId(unchecked((int)rows.Number(8)));
-                var isIntact = Rows.IsIntact(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
-                if (!isIntact && corruptKeys?.TryAdd(rows, partition) == true) continue;
-                var order = at != partition ? at.CompareTo(partition)
-                    : range.BucketUtf8 is { } bucket ? rows.Bytes(0).SequenceCompareTo(bucket)
-                    : 0;
-                if (order > 0 && isIntact) yield break;
-                // A corrupt key can also mislead the initial seek, which then starts too early.
-                if (order != 0 || !TryReadKey(rows, out var key)) continue;
-                if (range.After is { } after && key.CompareTo(after) <= 0) continue;
-                if (previous is not null && key.CompareTo(previous) <= 0)
-                {
-                    if (!isIntact) continue;
-                    throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
-                }
-
-                if (isIntact) previous = key;
-                yield return (key, rows, isIntact);
+                if (!isIntact) continue;
+                throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
             }
-        }
-        finally
-        {
-            rows.Reset();
+
+            if (isIntact) previous = key;
+            yield return (key, rows, isIntact);
         }
     }
 
@@ -210,21 +174,14 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         ? rows.Bind(2, ReadOnlySpan<byte>.Empty).Bind(3, ReadOnlySpan<byte>.Empty)
         : rows.Bind(2, after.BucketUtf8).Bind(3, after.Name);
 
-    private static bool TryReadKey(Statement row, out Key key) => Rows.TryReadKey(row.Bytes(0), row.Bytes(1), out key);
+    private static bool TryReadKey(Statement row, out Key key) => Key.TryRead(row.Bytes(0), row.Bytes(1), out key);
 
-    // Rows for which read gives null are left out. The reset ends the snapshot, which would keep the log from being
-    // emptied.
+    // Skips rows for which read returns null. The reset ends the snapshot, which would keep the log from restarting.
     private static IEnumerable<(Key Key, T Item)> Walk<T>(Statement rows, Func<Statement, (Key, T)?> read)
     {
-        try
-        {
-            while (rows.Step())
-                if (read(rows) is { } row) yield return row;
-        }
-        finally
-        {
-            rows.Reset();
-        }
+        using var reset = rows.ResetOnExit();
+        while (rows.Step())
+            if (read(rows) is { } row) yield return row;
     }
 
     // Suffixes that sort after and before all row names with a given prefix.
@@ -235,7 +192,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <summary>Passes the rows of a CRDT to a callback in key order, undecoded since there may be many.</summary>
     /// <param name="partition">Their partition.</param>
     /// <param name="whole">The CRDT's key. Its own row is included.</param>
-    /// <param name="after">The key below the first; null for no bound.</param>
+    /// <param name="after">The exclusive lower bound; null for no bound.</param>
     /// <param name="pending">Changes that are not in the database yet, in the same range and order.</param>
     /// <param name="limit">The maximum number of rows.</param>
     /// <param name="maxBytes">The page ends with the row that reaches this total size.</param>
@@ -248,33 +205,27 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
             $"SELECT n, {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n >= ?3 AND n < ?4 ORDER BY n");
         rows.Bind(1, partition.Index).Bind(2, whole.BucketUtf8)
             .Bind(3, after is null ? whole.Name : [.. after.Name, BelowAll]).Bind(4, [.. whole.Name, AboveAll]);
-        try
+        using var reset = rows.ResetOnExit();
+        var (taken, bytes, next) = (0, 0L, 0);
+        var hasRow = rows.Step();
+        while (hasRow || next < pending.Count)
         {
-            var (taken, bytes, next) = (0, 0L, 0);
-            var hasRow = rows.Step();
-            while (hasRow || next < pending.Count)
-            {
-                if (taken == limit || bytes >= maxBytes) return true;
-                var name = hasRow ? rows.Bytes(0) : default;
-                var order = !hasRow ? 1 : next == pending.Count ? -1 : name.SequenceCompareTo(pending[next].Key.Name);
-                if (order < 0) Take(name, Rows.ReadBody(rows, 1, partition, whole.BucketUtf8, name, Bodies));
-                else if (pending[next].Pending.Change is StoreChange.PutRecord put) Take(put.Key.Name, RecordCodec.ToBytes(put.Stored.Record));
-                if (order >= 0) next++;
-                if (order <= 0) hasRow = rows.Step();
-            }
-
-            return false;
-
-            void Take(ReadOnlySpan<byte> name, ReadOnlySpan<byte> body)
-            {
-                take(name, body);
-                taken++;
-                bytes += body.Length;
-            }
+            if (taken == limit || bytes >= maxBytes) return true;
+            var name = hasRow ? rows.Bytes(0) : default;
+            var order = !hasRow ? 1 : next == pending.Count ? -1 : name.SequenceCompareTo(pending[next].Key.Name);
+            if (order < 0) Take(name, Rows.ReadBody(rows, 1, partition, whole.BucketUtf8, name, Bodies));
+            else if (pending[next].Pending.Change is StoreChange.PutRecord put) Take(put.Key.Name, RecordCodec.ToBytes(put.Stored.Record));
+            if (order >= 0) next++;
+            if (order <= 0) hasRow = rows.Step();
         }
-        finally
+
+        return false;
+
+        void Take(ReadOnlySpan<byte> name, ReadOnlySpan<byte> body)
         {
-            rows.Reset();
+            take(name, body);
+            taken++;
+            bytes += body.Length;
         }
     }
 }
@@ -334,7 +285,7 @@ internal sealed class ReaderPool(string path, SqliteOptions options) : IDisposab
         }
     }
 
-    // A connection on which something went wrong is not used again.
+    // A connection is not reused after a failed read.
     private void Return(ReaderConnection? connection, bool succeeded)
     {
         lock (_lock)

@@ -19,7 +19,7 @@ internal sealed class RowCache
     private const int MinRowsPerPage = 8;
 
     // A random multiplier prevents clients from choosing keys that collide.
-    private readonly ulong _secret = (ulong)Random.Shared.NextInt64() | 1;
+    private readonly ulong _multiplier = (ulong)Random.Shared.NextInt64() | 1;
     private readonly Shard[] _shards;
     private long _commits;
 
@@ -29,7 +29,7 @@ internal sealed class RowCache
         _shards = new Shard[BitOperations.RoundUpToPowerOf2((ulong)Math.Clamp(maxBytes / ShardBytes, 1, MaxShards))];
         var slabBytes = (int)Math.Min(maxBytes / _shards.Length / 2, Array.MaxLength);
         for (var i = 0; i < _shards.Length; i++) _shards[i] = new Shard(this, slabBytes);
-        MaxBodyBytes = (Math.Min(slabBytes, RowSlab.PageBytes) / MinRowsPerPage) - RowSlab.HeadBytes;
+        MaxBodyBytes = (Math.Min(slabBytes, RowSlab.PageBytes) / MinRowsPerPage) - RowSlab.HeaderBytes;
     }
 
     /// <summary>The maximum size of a cached body in bytes; negative if the cache is disabled.</summary>
@@ -55,22 +55,22 @@ internal sealed class RowCache
     }
 
     /// <summary>Returns a copy of a row, or null if it is not cached. Counts a hit or miss.</summary>
-    public PackedRow? Read(RecordRow where) => ShardOf(where, out var hash).Read(hash, where);
+    public PackedRow? Read(RecordRow id) => ShardOf(id, out var hash).Read(hash, id);
 
     /// <summary>Returns the summary of a row, or null if it is not cached.</summary>
-    public RowSummary? Peek(RecordRow where) => ShardOf(where, out var hash).Peek(hash, where);
+    public RowSummary? Peek(RecordRow id) => ShardOf(id, out var hash).Peek(hash, id);
 
     /// <summary>Applies a committed transaction. A null row was deleted or is too large to cache.</summary>
-    public void Commit(IReadOnlyList<(RecordRow Where, PackedRow? Row)> rows)
+    public void Commit(IReadOnlyList<(RecordRow Id, PackedRow? Row)> rows)
     {
         // Increment first: a row from an earlier read is then either rejected or replaced below.
         Interlocked.Increment(ref _commits);
-        foreach (var (where, row) in rows) ShardOf(where, out var hash).Set(hash, where, row);
+        foreach (var (id, row) in rows) ShardOf(id, out var hash).Set(hash, id, row);
     }
 
     /// <summary>Caches a row unless <see cref="Commits"/> has changed from its value before the read.</summary>
-    public void AddRead(RecordRow where, PackedRow row, long commits) =>
-        ShardOf(where, out var hash).AddRead(hash, where, row, commits);
+    public void AddRead(RecordRow id, PackedRow row, long commits) =>
+        ShardOf(id, out var hash).AddRead(hash, id, row, commits);
 
     public void Clear()
     {
@@ -78,9 +78,9 @@ internal sealed class RowCache
         foreach (var shard in _shards) shard.Clear();
     }
 
-    private Shard ShardOf(RecordRow where, out uint hash)
+    private Shard ShardOf(RecordRow id, out uint hash)
     {
-        var mixed = (where.Key.Spread ^ (ulong)where.Partition.Index) * _secret;
+        var mixed = (id.Key.Spread ^ (ulong)id.Partition.Index) * _multiplier;
         hash = (uint)(mixed >> 32);
         return _shards[(mixed >> 16) & (ulong)(_shards.Length - 1)];
     }
@@ -101,18 +101,18 @@ internal sealed class RowCache
             }
         }
 
-        public PackedRow? Read(uint hash, RecordRow where)
+        public PackedRow? Read(uint hash, RecordRow id)
         {
             lock (_lock)
             {
-                var offset = _young.Find(hash, where);
+                var offset = _young.Find(hash, id);
                 if (offset >= 0)
                 {
                     _hits++;
                     return _young.Read(offset);
                 }
 
-                offset = _old.Find(hash, where);
+                offset = _old.Find(hash, id);
                 if (offset < 0)
                 {
                     _misses++;
@@ -121,39 +121,39 @@ internal sealed class RowCache
 
                 _hits++;
                 var row = _old.Read(offset);
-                _old.Remove(hash, where);
-                Put(hash, where, row);
+                _old.Remove(hash, id);
+                Put(hash, id, row);
                 return row;
             }
         }
 
-        public RowSummary? Peek(uint hash, RecordRow where)
+        public RowSummary? Peek(uint hash, RecordRow id)
         {
             lock (_lock)
             {
-                var offset = _young.Find(hash, where);
+                var offset = _young.Find(hash, id);
                 if (offset >= 0) return _young.Peek(offset);
-                offset = _old.Find(hash, where);
+                offset = _old.Find(hash, id);
                 return offset >= 0 ? _old.Peek(offset) : null;
             }
         }
 
-        public void Set(uint hash, RecordRow where, PackedRow? row)
+        public void Set(uint hash, RecordRow id, PackedRow? row)
         {
             lock (_lock)
             {
-                _old.Remove(hash, where);
-                if (row is null) _young.Remove(hash, where);
-                else Put(hash, where, row);
+                _old.Remove(hash, id);
+                if (row is null) _young.Remove(hash, id);
+                else Put(hash, id, row);
             }
         }
 
-        // What is here already is as new as the database or newer.
-        public void AddRead(uint hash, RecordRow where, PackedRow row, long commits)
+        // A cached row is at least as new as the database, so it is never replaced here.
+        public void AddRead(uint hash, RecordRow id, PackedRow row, long commits)
         {
             lock (_lock)
             {
-                if (commits == cache.Commits && _young.Find(hash, where) < 0 && _old.Find(hash, where) < 0) Put(hash, where, row);
+                if (commits == cache.Commits && _young.Find(hash, id) < 0 && _old.Find(hash, id) < 0) Put(hash, id, row);
             }
         }
 
@@ -166,34 +166,34 @@ internal sealed class RowCache
             }
         }
 
-        // The old slab has no row with this key.
-        private void Put(uint hash, RecordRow where, PackedRow row)
+        // The caller has ensured that the old slab has no row with this key.
+        private void Put(uint hash, RecordRow id, PackedRow row)
         {
-            if (_young.TryPut(hash, where, row) || !_young.HasRoomFor(where.Key, row)) return;
+            if (_young.TryPut(hash, id, row) || !_young.HasRoomFor(id.Key, row)) return;
             (_young, _old) = (_old, _young);
             _young.Clear();
-            _young.TryPut(hash, where, row);
+            _young.TryPut(hash, id, row);
         }
     }
 }
 
 /// <summary>The facts about a row that the writer needs in order to replace it.</summary>
-/// <param name="Kind">What kind of row it is.</param>
+/// <param name="Kind">Whether the row is plain, deleted or indexed.</param>
 /// <param name="BodyBytes">The length of its body.</param>
-/// <param name="Indexed">A copy of the body where it has terms in the index; else null.</param>
+/// <param name="Indexed">A copy of the body if it has index terms; otherwise null.</param>
 internal readonly record struct RowSummary(RowKind Kind, int BodyBytes, byte[]? Indexed);
 
 /// <summary>A hash table of rows packed into byte pages. It grows until full and is cleared as a whole.</summary>
 /// <remarks>
 /// <code>
 ///   buckets:  [.., offset + 1, ..]     by the hash's lowest bits; 0 for none
-///   pages:    head, bucket, key, body, padding | head, ...
-///              head.Next: offset + 1 of the next row of the same bucket
+///   pages:    header, bucket, key, body, padding | header, ...
+///              header.Next: offset + 1 of the next row of the same bucket
 /// </code>
 /// Offsets run across all pages, and no row spans two. Rows are not objects, because the garbage collector would copy
 /// tens of thousands of them in each pause. Not thread-safe.
 /// </remarks>
-/// <param name="capacity">How many bytes the rows may take.</param>
+/// <param name="capacity">The maximum total size of the rows in bytes.</param>
 internal sealed class RowSlab(int capacity)
 {
     private const int PageBits = 20;
@@ -213,63 +213,63 @@ internal sealed class RowSlab(int capacity)
     public static int PageBytes => 1 << PageBits;
 
     /// <summary>The size of a row header in bytes.</summary>
-    public static int HeadBytes { get; } = Marshal.SizeOf<Head>();
+    public static int HeaderBytes { get; } = Marshal.SizeOf<Header>();
 
-    /// <summary>Bytes of the rows that are in it.</summary>
+    /// <summary>The total size in bytes of the rows that have not been removed.</summary>
     public long LiveBytes { get; private set; }
 
     /// <summary>Returns whether a row would fit into an empty slab.</summary>
     public bool HasRoomFor(Key key, PackedRow row) => SizeOf(key, row) <= Math.Min(capacity, PageBytes);
 
     /// <summary>Returns the offset of a row, valid until the next change, or -1 if it is absent.</summary>
-    public int Find(uint hash, RecordRow where)
+    public int Find(uint hash, RecordRow id)
     {
         if (_buckets.Length == 0) return -1;
-        for (var next = _buckets[Bucket(hash)]; next > 0; next = At(next - 1).Next)
-            if (Matches(next - 1, hash, where)) return next - 1;
+        for (var next = _buckets[Bucket(hash)]; next > 0; next = HeaderAt(next - 1).Next)
+            if (Matches(next - 1, hash, id)) return next - 1;
         return -1;
     }
 
     /// <summary>Returns a copy of the row at an offset.</summary>
     public PackedRow Read(int offset)
     {
-        ref readonly var head = ref At(offset);
-        return new PackedRow(BytesAt(BodyAt(offset), head.BodyBytes).ToArray(), head.Generation, head.Floor, (RowKind)head.Kind);
+        ref readonly var header = ref HeaderAt(offset);
+        return new PackedRow(BytesAt(BodyOffset(offset), header.BodyBytes).ToArray(), header.Generation, header.Floor, (RowKind)header.Kind);
     }
 
     /// <summary>Returns the summary of the row at an offset.</summary>
     public RowSummary Peek(int offset)
     {
-        ref readonly var head = ref At(offset);
-        var kind = (RowKind)head.Kind;
-        return new RowSummary(kind, head.BodyBytes, kind == RowKind.Indexed ? BytesAt(BodyAt(offset), head.BodyBytes).ToArray() : null);
+        ref readonly var header = ref HeaderAt(offset);
+        var kind = (RowKind)header.Kind;
+        return new RowSummary(kind, header.BodyBytes, kind == RowKind.Indexed ? BytesAt(BodyOffset(offset), header.BodyBytes).ToArray() : null);
     }
 
     /// <summary>Attempts to add or replace a row. If there is no space, any previous row is removed.</summary>
-    public bool TryPut(uint hash, RecordRow where, PackedRow row)
+    public bool TryPut(uint hash, RecordRow id, PackedRow row)
     {
-        var offset = Find(hash, where);
-        if (offset >= 0 && row.Body.Length <= At(offset).Capacity)
+        var offset = Find(hash, id);
+        if (offset >= 0 && row.Body.Length <= HeaderAt(offset).Capacity)
         {
-            LiveBytes += row.Body.Length - At(offset).BodyBytes;
+            LiveBytes += row.Body.Length - HeaderAt(offset).BodyBytes;
             Write(offset, row);
             return true;
         }
 
-        if (offset >= 0) Remove(hash, where);
-        return TryAppend(hash, where, row);
+        if (offset >= 0) Remove(hash, id);
+        return TryAppend(hash, id, row);
     }
 
     /// <summary>Removes a row if present. Its space is reclaimed only by <see cref="Clear"/>.</summary>
-    public void Remove(uint hash, RecordRow where)
+    public void Remove(uint hash, RecordRow id)
     {
         if (_buckets.Length == 0) return;
-        for (ref var next = ref _buckets[Bucket(hash)]; next > 0; next = ref At(next - 1).Next)
+        for (ref var next = ref _buckets[Bucket(hash)]; next > 0; next = ref HeaderAt(next - 1).Next)
         {
             var offset = next - 1;
-            if (!Matches(offset, hash, where)) continue;
-            next = At(offset).Next;
-            LiveBytes -= BodyAt(offset) - offset + At(offset).BodyBytes;
+            if (!Matches(offset, hash, id)) continue;
+            next = HeaderAt(offset).Next;
+            LiveBytes -= BodyOffset(offset) - offset + HeaderAt(offset).BodyBytes;
             return;
         }
     }
@@ -281,26 +281,26 @@ internal sealed class RowSlab(int capacity)
     }
 
     private static int SizeOf(Key key, PackedRow row) =>
-        (HeadBytes + key.BucketUtf8.Length + key.Name.Length + row.Body.Length + Alignment - 1) / Alignment * Alignment;
+        (HeaderBytes + key.BucketUtf8.Length + key.Name.Length + row.Body.Length + Alignment - 1) / Alignment * Alignment;
 
-    private bool TryAppend(uint hash, RecordRow where, PackedRow row)
+    private bool TryAppend(uint hash, RecordRow id, PackedRow row)
     {
-        var (size, key) = (SizeOf(where.Key, row), where.Key);
+        var (size, key) = (SizeOf(id.Key, row), id.Key);
         if (Allocate(size) is not { } offset) return false;
         if (_buckets.Length == 0) _buckets = new int[(int)BitOperations.RoundUpToPowerOf2((uint)(capacity / BytesPerBucket) + 1)];
         _end = offset + size;
-        ref var head = ref At(offset);
-        head = new Head
+        ref var header = ref HeaderAt(offset);
+        header = new Header
         {
-            Hash = hash, Partition = where.Partition.Index, BucketBytes = (byte)key.BucketUtf8.Length, NameBytes = (ushort)key.Name.Length,
+            Hash = hash, Partition = id.Partition.Index, BucketBytes = (byte)key.BucketUtf8.Length, NameBytes = (ushort)key.Name.Length,
             Next = _buckets[Bucket(hash)],
         };
         _buckets[Bucket(hash)] = offset + 1;
-        var name = BytesAt(offset + HeadBytes, head.BucketBytes + head.NameBytes);
+        var name = BytesAt(offset + HeaderBytes, header.BucketBytes + header.NameBytes);
         key.BucketUtf8.CopyTo(name);
-        key.Name.CopyTo(name[head.BucketBytes..]);
-        var body = BodyAt(offset);
-        head.Capacity = _end - body;
+        key.Name.CopyTo(name[header.BucketBytes..]);
+        var body = BodyOffset(offset);
+        header.Capacity = _end - body;
         LiveBytes += body - offset + row.Body.Length;
         Write(offset, row);
         return true;
@@ -308,17 +308,17 @@ internal sealed class RowSlab(int capacity)
 
     private void Write(int offset, PackedRow row)
     {
-        ref var head = ref At(offset);
-        (head.Generation, head.Floor, head.BodyBytes, head.Kind) = (row.Generation, row.Floor, row.Body.Length, (byte)row.Kind);
-        row.Body.CopyTo(BytesAt(BodyAt(offset), row.Body.Length));
+        ref var header = ref HeaderAt(offset);
+        (header.Generation, header.Floor, header.BodyBytes, header.Kind) = (row.Generation, row.Floor, row.Body.Length, (byte)row.Kind);
+        row.Body.CopyTo(BytesAt(BodyOffset(offset), row.Body.Length));
     }
 
-    private bool Matches(int offset, uint hash, RecordRow where)
+    private bool Matches(int offset, uint hash, RecordRow id)
     {
-        ref readonly var head = ref At(offset);
-        if (head.Hash != hash || head.Partition != where.Partition.Index) return false;
-        var key = BytesAt(offset + HeadBytes, head.BucketBytes + head.NameBytes);
-        return key[..head.BucketBytes].SequenceEqual(where.Key.BucketUtf8) && key[head.BucketBytes..].SequenceEqual(where.Key.Name);
+        ref readonly var header = ref HeaderAt(offset);
+        if (header.Hash != hash || header.Partition != id.Partition.Index) return false;
+        var key = BytesAt(offset + HeaderBytes, header.BucketBytes + header.NameBytes);
+        return key[..header.BucketBytes].SequenceEqual(id.Key.BucketUtf8) && key[header.BucketBytes..].SequenceEqual(id.Key.Name);
     }
 
     private uint Bucket(uint hash) => hash & (uint)(_buckets.Length - 1);
@@ -336,13 +336,13 @@ internal sealed class RowSlab(int capacity)
 
     private Span<byte> BytesAt(int offset, int length) => _pages[offset >> PageBits].AsSpan(offset & (PageBytes - 1), length);
 
-    private ref Head At(int offset) => ref MemoryMarshal.AsRef<Head>(BytesAt(offset, HeadBytes));
+    private ref Header HeaderAt(int offset) => ref MemoryMarshal.AsRef<Header>(BytesAt(offset, HeaderBytes));
 
-    private int BodyAt(int offset) => offset + HeadBytes + At(offset).BucketBytes + At(offset).NameBytes;
+    private int BodyOffset(int offset) => offset + HeaderBytes + HeaderAt(offset).BucketBytes + HeaderAt(offset).NameBytes;
 
     /// <summary>The row header.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    private struct Head
+    private struct Header
     {
         public ulong Generation, Floor;
         public uint Hash;

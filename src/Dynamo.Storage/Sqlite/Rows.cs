@@ -8,7 +8,7 @@ namespace Dynamo.Storage;
 /// <summary>Computes row checksums, and verifies and decodes stored rows.</summary>
 internal static class Rows
 {
-    public static long SumOfRecord(
+    public static long RecordChecksum(
         PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, RowKind kind,
         ulong generation, ulong floor, ReadOnlySpan<byte> body, long? large)
     {
@@ -25,7 +25,7 @@ internal static class Rows
         return sum.Value;
     }
 
-    public static long SumOfHint(
+    public static long HintChecksum(
         NodeId owner, PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, ulong stamp,
         ulong generation, ulong floor, ReadOnlySpan<byte> body, long? large)
     {
@@ -43,7 +43,7 @@ internal static class Rows
         return sum.Value;
     }
 
-    public static long SumOfLarge(long id, ReadOnlySpan<byte> body)
+    public static long LargeBodyChecksum(long id, ReadOnlySpan<byte> body)
     {
         var sum = new Checksum();
         sum.Add((ulong)id);
@@ -51,7 +51,7 @@ internal static class Rows
         return sum.Value;
     }
 
-    public static long SumOfField(long id, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name)
+    public static long FieldChecksum(long id, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name)
     {
         var sum = new Checksum();
         sum.Add((ulong)id);
@@ -62,7 +62,7 @@ internal static class Rows
 
     private const ulong SealMark = 0x5EA1;
 
-    public static long SumOfLease(PartitionId partition, GenerationLease lease)
+    public static long LeaseChecksum(PartitionId partition, GenerationLease lease)
     {
         var sum = new Checksum();
         sum.Add((ulong)partition.Index);
@@ -73,17 +73,13 @@ internal static class Rows
         return sum.Value;
     }
 
-    public static long SumOfMetadataEntry(string name, ReadOnlySpan<byte> bytes)
+    public static long MetadataChecksum(string name, ReadOnlySpan<byte> bytes)
     {
         var sum = new Checksum();
         sum.Add(Encoding.UTF8.GetBytes(name));
         sum.Add(bytes);
         return sum.Value;
     }
-
-    /// <summary>Attempts to decode a key from two columns. It fails only if they are corrupt.</summary>
-    public static bool TryReadKey(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, out Key key) =>
-        Key.TryRead(bucket, name, out key);
 
     /// <summary>Attempts to read the columns deleted, sum, generation, floor, body and large.</summary>
     /// <remarks>They start at <paramref name="first"/>. Without <paramref name="bodies"/>, a large record yields only
@@ -105,7 +101,7 @@ internal static class Rows
         return true;
     }
 
-    /// <summary>The bytes of the record in the same columns, valid until the next step; empty when they are damaged.</summary>
+    /// <summary>Returns the record's bytes from the same columns, valid until the next step; empty if corrupt.</summary>
     public static ReadOnlySpan<byte> ReadBody(
         Statement row, int first, PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, LargeBodies bodies) =>
         !IsIntact(row, first, partition, bucket, name, out var body, out var large) ? default
@@ -118,7 +114,7 @@ internal static class Rows
     {
         body = row.Bytes(first + 4);
         large = row.NumberOrNull(first + 5);
-        return row.Number(first + 1) == SumOfRecord(
+        return row.Number(first + 1) == RecordChecksum(
             partition, bucket, name, (RowKind)row.Number(first), row.Unsigned(first + 2), row.Unsigned(first + 3), body, large);
     }
 
@@ -134,7 +130,7 @@ internal static class Rows
         var floor = row.Unsigned(first + 4);
         var body = row.Bytes(first + 5);
         var large = row.NumberOrNull(first + 6);
-        var sum = SumOfHint(
+        var sum = HintChecksum(
             owner, partition, key.BucketUtf8, key.Name, stamp, generation, floor, body, large);
         if (sum != row.Number(first + 2) || !TryReadBody(body, large, bodies, out var record)) return false;
         hint = new Hint(owner, partition, key, new StoredRecord(record, generation, floor), stamp);
@@ -155,10 +151,10 @@ internal enum RowKind
     /// <summary>A value without index rows. If an older version stored it, it may still have index fields.</summary>
     Plain = 0,
 
-    /// <summary>It has nothing but tombstones.</summary>
+    /// <summary>A record that consists only of tombstones.</summary>
     Deleted = 1,
 
-    /// <summary>It has rows in the index.</summary>
+    /// <summary>A record that has rows in the index.</summary>
     Indexed = 2,
 }
 
@@ -166,7 +162,7 @@ internal enum RowKind
 /// <param name="Body">The record's bytes, which must not be modified.</param>
 /// <param name="Generation">See <see cref="StoredRecord.Generation"/>.</param>
 /// <param name="Floor">See <see cref="StoredRecord.Floor"/>.</param>
-/// <param name="Kind">What kind of row it is.</param>
+/// <param name="Kind">Whether the row is plain, deleted or indexed.</param>
 internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, RowKind Kind)
 {
     /// <summary>Packs a record, sharing its bytes.</summary>
@@ -203,8 +199,8 @@ internal struct Checksum()
 /// <summary>Reads and writes the table of record bodies that are too large to store inline.</summary>
 /// <remarks>
 /// <code>
-///   record   key | .. | body: the whole record                            | large: NULL      short
-///   record   key | .. | body: version metadata, without values            | large: id        long
+///   record   key | .. | body: the whole record                            | large: NULL      small value
+///   record   key | .. | body: version metadata, without values            | large: id        large value
 ///   large    id  | sum | bytes: the whole record
 /// </code>
 /// In a table without rowids, SQLite compares keys by reading whole rows, including overflow pages, so one large row
@@ -223,56 +219,44 @@ internal sealed class LargeBodies(Connection connection)
 
     private Statement? _read, _length, _put, _remove;
 
-    /// <summary>The body with an id, a copy; null when it is missing or damaged.</summary>
+    /// <summary>Returns a copy of a body, or null if it is missing or corrupt.</summary>
     public byte[]? Read(long id)
     {
         var row = _read ??= connection.Prepare(
             $"SELECT sum, LENGTH(bytes), CASE WHEN LENGTH(bytes) < {MinBlobIoBytes} THEN bytes END FROM large WHERE id = ?1");
         row.Bind(1, id);
-        try
-        {
-            if (!row.Step()) return null;
-            var length = row.Number(1);
-            // Clearing it first would take as long as the copy.
-            var body = GC.AllocateUninitializedArray<byte>((int)length);
-            if (length >= MinBlobIoBytes) connection.ReadBlob("large", "bytes", id, body);
-            else row.Bytes(2).CopyTo(body);
-            return row.Number(0) == Rows.SumOfLarge(id, body) ? body : null;
-        }
-        finally
-        {
-            row.Reset();
-        }
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        var length = row.Number(1);
+        // Zeroing the array first would take as long as the copy.
+        var body = GC.AllocateUninitializedArray<byte>((int)length);
+        if (length >= MinBlobIoBytes) connection.ReadBlob("large", "bytes", id, body);
+        else row.Bytes(2).CopyTo(body);
+        return row.Number(0) == Rows.LargeBodyChecksum(id, body) ? body : null;
     }
 
     /// <summary>Returns a prefix of a body without verifying its checksum; empty if it is missing.</summary>
-    public byte[] ReadHead(long id, int maxBytes)
+    public byte[] ReadPrefix(long id, int maxBytes)
     {
         var head = new byte[Math.Min(LengthOf(id), maxBytes)];
         if (head.Length > 0) connection.ReadBlob("large", "bytes", id, head);
         return head;
     }
 
-    /// <summary>The length of the body with an id, without reading it; 0 when it is missing.</summary>
+    /// <summary>Returns the length of a body without reading it; 0 if it is missing.</summary>
     public long LengthOf(long id)
     {
         var row = _length ??= connection.Prepare("SELECT LENGTH(bytes) FROM large WHERE id = ?1");
         row.Bind(1, id);
-        try
-        {
-            return row.Step() ? row.Number(0) : 0;
-        }
-        finally
-        {
-            row.Reset();
-        }
+        using var reset = row.ResetOnExit();
+        return row.Step() ? row.Number(0) : 0;
     }
 
     /// <summary>Stores a body under an id that has never been used.</summary>
     public void Put(long id, ReadOnlySpan<byte> body)
     {
         _put ??= connection.Prepare("INSERT INTO large VALUES (?1, ?2, ?3)");
-        _put.Bind(1, id).Bind(2, Rows.SumOfLarge(id, body));
+        _put.Bind(1, id).Bind(2, Rows.LargeBodyChecksum(id, body));
         if (body.Length < MinBlobIoBytes)
         {
             _put.Bind(3, body).Run();
@@ -283,7 +267,6 @@ internal sealed class LargeBodies(Connection connection)
         connection.WriteBlob("large", "bytes", id, body);
     }
 
-    /// <summary>Removes the body with an id.</summary>
     public void Remove(long id) =>
         (_remove ??= connection.Prepare("DELETE FROM large WHERE id = ?1")).Bind(1, id).Run();
 }

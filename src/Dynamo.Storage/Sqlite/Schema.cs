@@ -7,17 +7,18 @@ namespace Dynamo.Storage;
 /// <code>
 ///   record  p | b | n | deleted | sum | generation | floor | body | large     a partition replica's records
 ///   hint    owner | b | n | stamp | p | sum | generation | floor | body | large
-///   large   id | sum | bytes                                          long bodies, see LargeBodies
+///   large   id | sum | bytes                                          large bodies, see LargeBodies
 ///   field   id | b | name | sum                                       index fields, and
 ///   term    f | t | n | p                                             their terms, see IndexTable
 ///   lease   p | sum | generation | upto
 ///   cell    name | sum | bytes
-///   tally   one row: how often the store was opened, records, tombstones
-///   size    p | records | bytes                                       roughly, see PartitionSizes
+///   tally   one row: open count, record count, tombstone count
+///   size    p | records | bytes                                       estimates, see PartitionSizes
 ///   unmoved p | b | n | looked                                        migration progress, see FormatMigrator
 ///
 ///   p = partition, b = bucket (UTF-8), n = key, f = field, t = term, deleted = RowKind,
-///   sum = CRC-32C of the rest of the row, body = RecordCodec's bytes, cell = node metadata entries
+///   sum = CRC-32C of the rest of the row, body = RecordCodec's bytes, cell = node metadata entries,
+///   generation, floor = see StoredRecord, upto = the end of the lease, looked = the number of keys scanned
 /// </code>
 /// Tables without a rowid are clustered by key, so a partition is contiguous and sorted like <see cref="Key"/>. One
 /// file holds all partitions, because a write changes a record, a hint and a lease in one transaction.
@@ -103,7 +104,7 @@ internal static class Schema
             CheckOwner(connection, path);
             if (version > Version)
                 throw new StorageOpenException(
-                    $"{path} was written by a newer Dynamo: its format is {version}, and this one knows up to {Version}.");
+                    $"{path} was written by a newer Dynamo: its format is {version}, and this version supports up to {Version}.");
             if (version == 1) connection.Execute(UpgradeFromFormat1);
             if (version < Version || !IndexTable.HasIntactFields(connection)) connection.Execute($"{RestartMigration}; PRAGMA user_version = {Version}");
             IndexTable.RemoveUnusedFields(connection);
@@ -127,7 +128,7 @@ internal static class Schema
     {
         using var cells = new Statement(connection.Handle, "SELECT name, sum, bytes FROM cell");
         while (cells.Step())
-            if (cells.Number(1) != Rows.SumOfMetadataEntry(cells.Text(0), cells.Bytes(2)))
-                throw new StorageOpenException($"{path} is damaged: the checksum of its cell '{cells.Text(0)}' fails.");
+            if (cells.Number(1) != Rows.MetadataChecksum(cells.Text(0), cells.Bytes(2)))
+                throw new StorageOpenException($"{path} is damaged: the metadata entry '{cells.Text(0)}' fails its checksum.");
     }
 }

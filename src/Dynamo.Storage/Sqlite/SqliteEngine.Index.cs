@@ -18,7 +18,7 @@ public sealed partial class SqliteEngine
         ArgumentNullException.ThrowIfNull(range);
         if (new KeyRange(range.Bucket, null).BucketUtf8 is not { } bucket || limit < 1) return [];
         var pending = new PendingTerms(_overlay.Records, bucket, range);
-        var damaged = new List<DamagedTerm>();
+        var damaged = new List<OrphanedTerm>();
         var page = Query(reader => pending.Merge(reader.Index.Scan(bucket, range, damaged), limit));
         foreach (var row in damaged) _writer.QueueMaintenance(connection => connection.RepairTerm(row));
         return page;

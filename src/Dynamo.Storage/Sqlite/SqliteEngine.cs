@@ -160,7 +160,7 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     /// <inheritdoc/>
     public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit) =>
-        Scan(partition, after, limit, outlines: false);
+        Scan(partition, after, limit, metadataOnly: false);
 
     /// <inheritdoc/>
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take)
@@ -171,7 +171,7 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     /// <inheritdoc/>
     public IReadOnlyList<(Key Key, StoredRecord Stored)> ScanOutlines(PartitionId partition, Key? after, int limit) =>
-        Scan(partition, after, limit, outlines: true);
+        Scan(partition, after, limit, metadataOnly: true);
 
     /// <inheritdoc/>
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
@@ -181,12 +181,12 @@ public sealed partial class SqliteEngine : IStorageEngine
         if (range.IsEmpty) return [];
         var pending = PendingRecords(partition, range);
         return ScanRecords((reader, corrupt) =>
-            MergedPage.Of<bool, (Key, bool)>(reader.Keys(partition, range, corrupt), pending, limit, Show));
+            MergedPage.Of<bool, (Key, bool)>(reader.Keys(partition, range, corrupt), pending, limit, Merge));
 
-        static bool Show(Key key, bool _, bool deleted, Pending? top, out (Key, bool) shown)
+        static bool Merge(Key key, bool _, bool deleted, Pending? latest, out (Key, bool) result)
         {
-            shown = (key, top?.Change is StoreChange.PutRecord put ? put.Stored.Record.IsDeleted : deleted);
-            return top?.Change is not StoreChange.RemoveRecord;
+            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored.Record.IsDeleted : deleted);
+            return latest?.Change is not StoreChange.RemoveRecord;
         }
     }
 
@@ -195,8 +195,8 @@ public sealed partial class SqliteEngine : IStorageEngine
     {
         var added = new HashSet<PartitionId>();
         var withRemovals = new HashSet<PartitionId>();
-        foreach (var (row, top) in _overlay.Records.All())
-            (top.Change is StoreChange.PutRecord ? added : withRemovals).Add(row.Partition);
+        foreach (var (row, latest) in _overlay.Records.All())
+            (latest.Change is StoreChange.PutRecord ? added : withRemovals).Add(row.Partition);
         var partitions = new SortedSet<PartitionId>(Query(reader => reader.Partitions()));
         partitions.UnionWith(added);
 
@@ -278,17 +278,17 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
     }
 
-    private List<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit, bool outlines)
+    private List<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit, bool metadataOnly)
     {
         var pending = PendingRecords(partition, new KeyRange(null, after));
         return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord, (Key, StoredRecord Stored)>(
-            reader.Records(partition, after, outlines, corrupt), pending, limit, Show, MaxPageBytes,
+            reader.Records(partition, after, metadataOnly, corrupt), pending, limit, Merge, MaxPageBytes,
             static row => row.Stored.Record.BodyBytes));
 
-        static bool Show(Key key, bool _, StoredRecord stored, Pending? top, out (Key, StoredRecord) shown)
+        static bool Merge(Key key, bool _, StoredRecord stored, Pending? latest, out (Key, StoredRecord) result)
         {
-            shown = (key, top?.Change is StoreChange.PutRecord put ? put.Stored : stored);
-            return top?.Change is not StoreChange.RemoveRecord;
+            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored : stored);
+            return latest?.Change is not StoreChange.RemoveRecord;
         }
     }
 
@@ -325,11 +325,11 @@ public sealed partial class SqliteEngine : IStorageEngine
     {
         if (!_hintCounts.MayHave(key)) return null;
         var row = new HintRow(owner, key);
-        var top = _overlay.Hints.Newest(row);
-        return Overlay.Visible(top, () =>
+        var latest = _overlay.Hints.Newest(row);
+        return Overlay.Visible(latest, () =>
         {
             var (hint, stamp) = Query(reader => (reader.Hint(row, out var stamp), stamp));
-            if (hint is null && stamp is { } damaged && top is null) Discard(row, damaged);
+            if (hint is null && stamp is { } damaged && latest is null) Discard(row, damaged);
             return hint;
         });
     }
@@ -338,7 +338,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     public IReadOnlyList<Hint> HintsFor(Key key)
     {
         if (!_hintCounts.MayHave(key)) return [];
-        // A seek per owner that has hints, of which there are few, spares every hint an entry in a second index.
+        // Few owners have hints, so one seek per owner is cheaper than maintaining a second index by key.
         var found = new List<Hint>();
         foreach (var owner in HintOwners())
             if (ReadHint(owner, key) is { } hint) found.Add(hint);
@@ -358,16 +358,16 @@ public sealed partial class SqliteEngine : IStorageEngine
         var pending = MergedPage.Select(_overlay.Hints, row => row.Owner == owner ? row.Key : null, range);
         var damaged = new List<(HintRow Row, ulong Stamp)>();
         var page = Query(reader => MergedPage.Of<(Hint? Hint, ulong Stamp), Hint>(
-            reader.Hints(owner, range.After).TakeWhile(row => !range.EndsBefore(row.Key)), pending, limit, Show, MaxPageBytes,
+            reader.Hints(owner, range.After).TakeWhile(row => !range.EndsBefore(row.Key)), pending, limit, Merge, MaxPageBytes,
             static hint => hint.Stored.Record.BodyBytes));
         foreach (var (row, stamp) in damaged) Discard(row, stamp);
         return page;
 
-        bool Show(Key key, bool inDatabase, (Hint? Hint, ulong Stamp) item, Pending? top, out Hint shown)
+        bool Merge(Key key, bool inDatabase, (Hint? Hint, ulong Stamp) item, Pending? latest, out Hint result)
         {
-            shown = Overlay.Visible(top, () => item.Hint)!;
-            if (inDatabase && item.Hint is null && top is null) damaged.Add((new HintRow(owner, key), item.Stamp));
-            return shown is not null;
+            result = Overlay.Visible(latest, () => item.Hint)!;
+            if (inDatabase && item.Hint is null && latest is null) damaged.Add((new HintRow(owner, key), item.Stamp));
+            return result is not null;
         }
     }
 
@@ -380,8 +380,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     /// <inheritdoc/>
     public ulong NextHintStamp() => Interlocked.Increment(ref _lastHintStamp);
 
-    // A hint that cannot be read is no use to its owner, who gets the record by anti-entropy; left alone it would be
-    // counted for ever.
+    // A corrupt hint can never be delivered and would be counted forever. Its owner gets the record by anti-entropy.
     private void Discard(HintRow row, ulong stamp) =>
         Enqueue([new StoreChange.RemoveHint(row.Owner, row.Key, stamp)], _ => { });
 

@@ -18,7 +18,7 @@ public sealed record BufferLimits
     /// <summary>The maximum number of writes that are not yet durable, 1 or more. Default: 4,096.</summary>
     public int MaxWrites { get; init; } = 4_096;
 
-    /// <summary>Bytes of the values in them, 1 or more. Default: 64 MiB.</summary>
+    /// <summary>The maximum total size of their values in bytes, 1 or more. Default: 64 MiB.</summary>
     public long MaxBytes { get; init; } = 64 << 20;
 }
 
@@ -108,10 +108,10 @@ public sealed record SqliteOptions
         {
             // A buffer larger than the queue would reject writes that it has already acknowledged.
             Require(buffer.MaxWrites >= 1, $"The storage buffer is {buffer.MaxWrites} writes; it must be 1 or more.");
-            Require(buffer.MaxWrites <= MaxQueued, $"The storage buffer is {buffer.MaxWrites} writes; the queue behind it takes {MaxQueued}.");
+            Require(buffer.MaxWrites <= MaxQueued, $"The storage buffer is {buffer.MaxWrites} writes; the queue holds only {MaxQueued}.");
             Require(buffer.MaxBytes >= 1, $"The storage buffer is {buffer.MaxBytes} bytes; it must be 1 or more.");
             Require(
-                buffer.MaxBytes <= MaxQueuedBytes, $"The storage buffer is {buffer.MaxBytes} bytes; the queue behind it takes {MaxQueuedBytes}.");
+                buffer.MaxBytes <= MaxQueuedBytes, $"The storage buffer is {buffer.MaxBytes} bytes; the queue holds only {MaxQueuedBytes}.");
         }
 
         Require(LockTimeout >= TimeSpan.Zero, "The storage lock timeout is negative.");

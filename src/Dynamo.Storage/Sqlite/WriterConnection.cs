@@ -12,24 +12,24 @@ internal sealed class WriterConnection : Connection
 
     private readonly WireWriter _scratch = new(4096);
     private readonly Statement _begin, _commit, _selectPrevious, _putRecord, _removeRecord, _selectPreviousHint, _putHint, _removeHint,
-        _putLease, _putCell, _tally, _saveSize;
+        _putLease, _putCell, _updateCounts, _saveSize;
 
     private readonly Dictionary<PartitionId, PartitionSize> _sizeDeltas = [];
-    private readonly List<(RecordRow Where, PackedRow? Row)> _changed = [];
+    private readonly List<(RecordRow Id, PackedRow? Row)> _changed = [];
     private readonly RowCache _cache;
     private readonly LargeBodies _bodies;
     private readonly IndexTable _index;
-    private readonly Func<long> _nextLarge;
+    private readonly Func<long> _nextLargeId;
     private readonly LogShim? _shim;
     private Statement? _selectRecord;
     private long _recordDelta, _tombstoneDelta;
 
-    /// <summary>Opens the connection. <paramref name="nextLarge"/> must return unique ids for large bodies.</summary>
-    public WriterConnection(string path, SqliteOptions options, RowCache cache, Func<long> nextLarge)
+    /// <summary>Opens the connection. <paramref name="nextLargeId"/> must return unique ids for large bodies.</summary>
+    public WriterConnection(string path, SqliteOptions options, RowCache cache, Func<long> nextLargeId)
         : base(path, options, readOnly: false)
     {
         _cache = cache;
-        _nextLarge = nextLarge;
+        _nextLargeId = nextLargeId;
         _bodies = new LargeBodies(this);
         _index = new IndexTable(this);
         try
@@ -49,7 +49,7 @@ internal sealed class WriterConnection : Connection
             _putLease = Prepare("INSERT OR REPLACE INTO lease VALUES (?1, ?2, ?3, ?4)");
             _putCell = Prepare("INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
             _saveSize = Prepare("INSERT OR REPLACE INTO size VALUES (?1, ?2, ?3)");
-            _tally = Prepare("UPDATE tally SET records = records + ?1, tombstones = tombstones + ?2");
+            _updateCounts = Prepare("UPDATE tally SET records = records + ?1, tombstones = tombstones + ?2");
             // Reading the schema has opened the log.
             if (options.Sync == SyncMode.Full) _shim = LogShim.TryAttach(Handle, path + LogShim.Suffix);
         }
@@ -60,7 +60,7 @@ internal sealed class WriterConnection : Connection
         }
     }
 
-    /// <summary>How often it has synced the log by <see cref="LogShim"/>.</summary>
+    /// <summary>The number of log syncs made through <see cref="LogShim"/>.</summary>
     public long LogSyncs => _shim?.Syncs ?? 0;
 
     /// <inheritdoc/>
@@ -82,7 +82,7 @@ internal sealed class WriterConnection : Connection
     /// <summary>Commits, and returns the change in the record and tombstone counts.</summary>
     public (long Records, long Tombstones) Commit()
     {
-        if (_recordDelta != 0 || _tombstoneDelta != 0) _tally.Bind(1, _recordDelta).Bind(2, _tombstoneDelta).Run();
+        if (_recordDelta != 0 || _tombstoneDelta != 0) _updateCounts.Bind(1, _recordDelta).Bind(2, _tombstoneDelta).Run();
         _commit.Run();
         _cache.Commit(_changed);
         return (_recordDelta, _tombstoneDelta);
@@ -98,7 +98,7 @@ internal sealed class WriterConnection : Connection
             _saveSize.Bind(1, partition.Index).Bind(2, size.Keys).Bind(3, size.Bytes).Run();
     }
 
-    /// <summary>Writes something that changes nothing, to see whether writing works.</summary>
+    /// <summary>Commits a write without net effect, to test whether the disk accepts writes.</summary>
     public void Probe()
     {
         // The page must change, or SQLite skips the write.
@@ -115,7 +115,7 @@ internal sealed class WriterConnection : Connection
         return !InTransaction;
     }
 
-    /// <summary>Pages that went to the log since the last call.</summary>
+    /// <summary>Returns the number of pages written to the log since the last call.</summary>
     public int TakePagesWritten() =>
         raw.sqlite3_db_status(Handle, PagesWritten, out var pages, out _, 1) == raw.SQLITE_OK ? pages : 0;
 
@@ -138,16 +138,16 @@ internal sealed class WriterConnection : Connection
                 PutHint(put.Hint);
                 break;
             case StoreChange.RemoveHint remove:
-                RemoveLargeOfHint(remove.Owner, remove.Key, remove.Stamp);
+                RemoveLargeBodyOfHint(remove.Owner, remove.Key, remove.Stamp);
                 _removeHint.Bind(1, remove.Owner.Name).Bind(2, remove.Key.BucketUtf8).Bind(3, remove.Key.Name)
                     .Bind(4, remove.Stamp).Run();
                 break;
             case StoreChange.PutLease { Lease: var lease } put:
-                _putLease.Bind(1, put.Partition.Index).Bind(2, Rows.SumOfLease(put.Partition, lease))
+                _putLease.Bind(1, put.Partition.Index).Bind(2, Rows.LeaseChecksum(put.Partition, lease))
                     .Bind(3, lease.Generation).Bind(4, lease.LeasedUpTo).Run();
                 break;
             case StoreChange.PutCell put:
-                _putCell.Bind(1, put.Name).Bind(2, Rows.SumOfMetadataEntry(put.Name, put.Bytes.Span)).Bind(3, put.Bytes.Span)
+                _putCell.Bind(1, put.Name).Bind(2, Rows.MetadataChecksum(put.Name, put.Bytes.Span)).Bind(3, put.Bytes.Span)
                     .Run();
                 break;
             default:
@@ -164,15 +164,11 @@ internal sealed class WriterConnection : Connection
         RowKind kind;
         long? large;
         StoredRecord stored;
-        try
+        using (row.ResetOnExit())
         {
             // A corrupt record stays until another owner's copy replaces it.
             if (!row.Step() || !Rows.TryReadRecord(row, 0, partition, key, _bodies, out stored)) return;
             (kind, large) = ((RowKind)row.Number(0), row.NumberOrNull(5));
-        }
-        finally
-        {
-            row.Reset();
         }
 
         var terms = IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record));
@@ -185,16 +181,16 @@ internal sealed class WriterConnection : Connection
         else if (terms.Count > 0)
         {
             // Keep the large body, and rewrite only the version metadata, which lacks the terms.
-            Store(partition, key, stored, RowKind.Indexed, OutlineOf(stored.Record), large);
+            Store(partition, key, stored, RowKind.Indexed, VersionMetadataOf(stored.Record), large);
             _changed.Add((new RecordRow(partition, key), null));
         }
     }
 
     /// <summary>Removes an orphaned index row, and adds it again if its record now has the term.</summary>
-    public void RepairTerm(DamagedTerm damaged)
+    public void RepairTerm(OrphanedTerm damaged)
     {
         _index.Remove(damaged);
-        if (Rows.TryReadKey(damaged.Bucket, damaged.Place.Name.Span, out var key)) Rewrite(new PartitionId(unchecked((int)damaged.Partition)), key);
+        if (Key.TryRead(damaged.Bucket, damaged.Place.Name.Span, out var key)) Rewrite(new PartitionId(unchecked((int)damaged.Partition)), key);
     }
 
     /// <summary>Deletes a row whose key is corrupt, inside the open transaction. Returns false if it is gone.</summary>
@@ -225,7 +221,7 @@ internal sealed class WriterConnection : Connection
         return true;
     }
 
-    private static byte[] OutlineOf(Record record) => RecordCodec.ToBytes(RecordCodec.OutlineOf(record));
+    private static byte[] VersionMetadataOf(Record record) => RecordCodec.ToBytes(RecordCodec.OutlineOf(record));
 
     private void PutRecord(StoreChange.PutRecord put)
     {
@@ -244,17 +240,17 @@ internal sealed class WriterConnection : Connection
 
     private void Store(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] inline, long? large)
     {
-        var sum = Rows.SumOfRecord(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, inline, large);
+        var sum = Rows.RecordChecksum(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, inline, large);
         _putRecord.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name).Bind(4, (long)kind).Bind(5, sum)
             .Bind(6, stored.Generation).Bind(7, stored.Floor).Bind(8, inline).Bind(9, large).Run();
     }
 
     private void PutHint(Hint hint)
     {
-        RemoveLargeOfHint(hint.Owner, hint.Key, null);
+        RemoveLargeBodyOfHint(hint.Owner, hint.Key, null);
         var stored = hint.Stored;
         var (inline, large) = Store(stored.Record, RecordCodec.ToBytes(stored.Record, _scratch));
-        var sum = Rows.SumOfHint(
+        var sum = Rows.HintChecksum(
             hint.Owner, hint.Partition, hint.Key.BucketUtf8, hint.Key.Name, hint.Stamp,
             stored.Generation, stored.Floor, inline, large);
         _putHint.Bind(1, hint.Owner.Name).Bind(2, hint.Key.BucketUtf8).Bind(3, hint.Key.Name).Bind(4, hint.Stamp)
@@ -266,23 +262,20 @@ internal sealed class WriterConnection : Connection
     private (byte[] Inline, long? Large) Store(Record record, byte[] body)
     {
         if (body.Length <= LargeBodies.MaxInlineBytes) return (body, null);
-        var id = _nextLarge();
+        var id = _nextLargeId();
         _bodies.Put(id, body);
-        return (OutlineOf(record), id);
+        return (VersionMetadataOf(record), id);
     }
 
     // Removes the large body of a hint that is about to be deleted. If a stamp is given, it must match.
-    private void RemoveLargeOfHint(NodeId owner, Key key, ulong? stamp)
+    private void RemoveLargeBodyOfHint(NodeId owner, Key key, ulong? stamp)
     {
         long? large = null;
         _selectPreviousHint.Bind(1, owner.Name).Bind(2, key.BucketUtf8).Bind(3, key.Name);
-        try
+        using (_selectPreviousHint.ResetOnExit())
         {
-            if (_selectPreviousHint.Step() && (stamp is null || stamp == _selectPreviousHint.Unsigned(0))) large = _selectPreviousHint.NumberOrNull(1);
-        }
-        finally
-        {
-            _selectPreviousHint.Reset();
+            if (_selectPreviousHint.Step() && (stamp is null || stamp == _selectPreviousHint.Unsigned(0)))
+                large = _selectPreviousHint.NumberOrNull(1);
         }
 
         if (large is { } id) _bodies.Remove(id);
@@ -305,15 +298,11 @@ internal sealed class WriterConnection : Connection
         bool isDeleted;
         long bytes;
         long? large;
-        try
+        using (_selectPrevious.ResetOnExit())
         {
             if (!_selectPrevious.Step()) return false;
             (isDeleted, bytes, large) = (_selectPrevious.Number(0) == (long)RowKind.Deleted, _selectPrevious.Number(1), _selectPrevious.NumberOrNull(2));
             if (_selectPrevious.Bytes(3) is { IsEmpty: false } indexed) terms = IndexRows.TermsOf(indexed);
-        }
-        finally
-        {
-            _selectPrevious.Reset();
         }
 
         if (large is { } id)
