@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
-using System.Globalization;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -157,65 +155,3 @@ public readonly record struct Sample(double Value, string Label = "", string Of 
 /// <param name="Values">The histogram.</param>
 /// <param name="Labels">The labels that identify it within the family.</param>
 public readonly record struct Buckets(HistogramSnapshot Values, params (string Name, string Value)[] Labels);
-
-/// <summary>Process metrics with the standard Prometheus names, shared by all nodes in the process.</summary>
-/// <remarks>They are not part of the meter, because .NET's System.Runtime meter covers them.</remarks>
-public static class ProcessMetrics
-{
-    /// <summary>All process metrics.</summary>
-    public static readonly ImmutableArray<Metric> All =
-    [
-        Of("process_cpu_seconds_total", MetricKind.Counter, "s", "CPU time that the process has used.",
-            static p => p.TotalProcessorTime.TotalSeconds),
-        Of("process_resident_memory_bytes", MetricKind.Gauge, "By", "Resident memory of the process.", static p => p.WorkingSet64),
-        Of("process_start_time_seconds", MetricKind.Gauge, "s", "Start time of the process in Unix seconds.",
-            static p => new DateTimeOffset(p.StartTime).ToUnixTimeMilliseconds() / 1000.0),
-        Files("process_open_fds", "Open file descriptors, including sockets.", static () => OpenFiles.Count),
-        Files("process_max_fds", "Maximum number of open file descriptors.", static () => OpenFiles.Limit),
-        Of("process_threads", MetricKind.Gauge, "", "Threads of the process.", static p => p.Threads.Count),
-        Of("dotnet_gc_heap_bytes", MetricKind.Gauge, "By", "Size of the managed heap.", static _ => GC.GetTotalMemory(false)),
-        Of("dotnet_gc_pause_seconds_total", MetricKind.Counter, "s", "Total garbage collection pause time.",
-            static _ => GC.GetTotalPauseDuration().TotalSeconds),
-        new("dotnet_gc_collections_total", MetricKind.Counter, "", "Garbage collections, by generation.", static _ =>
-            Enumerable.Range(0, GC.MaxGeneration + 1).Select(static g =>
-                new Sample(GC.CollectionCount(g), "generation", g.ToString(CultureInfo.InvariantCulture)))),
-        Of("dotnet_threadpool_queue_length", MetricKind.Gauge, "", "Work items queued for the thread pool.",
-            static _ => ThreadPool.PendingWorkItemCount),
-    ];
-
-    private static Metric Files(string name, string help, Func<long?> number) =>
-        new(name, MetricKind.Gauge, "", help, _ => number() is { } files ? [new Sample(files)] : []);
-
-    private static Metric Of(string name, MetricKind kind, string unit, string help, Func<Process, double> value) => new(
-        name, kind, unit, help, _ =>
-        {
-            using var process = Process.GetCurrentProcess();
-            return [new Sample(value(process))];
-        });
-}
-
-/// <summary>Counters of the messages sent to peer nodes. Thread-safe, lock-free and allocation-free.</summary>
-public sealed partial class LinkTraffic
-{
-    private long _requestMessages, _backgroundMessages, _requestFrames, _backgroundFrames;
-
-    /// <summary>The current counts.</summary>
-    public LinkCounts Counts => new(
-        Volatile.Read(ref _requestMessages), Volatile.Read(ref _backgroundMessages),
-        Volatile.Read(ref _requestFrames), Volatile.Read(ref _backgroundFrames));
-
-    /// <summary>Counts a message that is queued for sending.</summary>
-    /// <param name="isOfRequest">Whether the message serves a client request.</param>
-    public void CountMessage(bool isOfRequest) => Interlocked.Increment(ref isOfRequest ? ref _requestMessages : ref _backgroundMessages);
-
-    /// <summary>Counts a frame: a batch of messages sent together.</summary>
-    /// <param name="isOfRequest">Whether at least one of the messages serves a client request.</param>
-    public void CountFrame(bool isOfRequest) => Interlocked.Increment(ref isOfRequest ? ref _requestFrames : ref _backgroundFrames);
-}
-
-/// <summary>The traffic sent to peer nodes since the runtime started; all zero without peer connections.</summary>
-/// <param name="RequestMessages">Reads, writes, their responses, forwarding, list pages and read repair.</param>
-/// <param name="BackgroundMessages">All other messages: anti-entropy, handoff, gossip, pings and reaping.</param>
-/// <param name="RequestFrames">Transport frames that carried at least one request message.</param>
-/// <param name="BackgroundFrames">Transport frames that carried only background messages.</param>
-public readonly record struct LinkCounts(long RequestMessages, long BackgroundMessages, long RequestFrames, long BackgroundFrames);

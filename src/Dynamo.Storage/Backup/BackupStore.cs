@@ -1,0 +1,87 @@
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+/// <summary>Converts a copied store into a backup, and a backup back into a store.</summary>
+internal static class BackupStore
+{
+    // Advances the open count beyond any that the node can reach after the backup, so hint stamps never repeat.
+    private const int OpenCountIncrement = 1000;
+
+    // A restored store keeps its id but goes back in time, so its next backup must not overwrite a later one.
+    private const string RestoredCell = "restored-at";
+
+    /// <summary>Marks a copy as a backup and removes its leases, so that it never issues a dot again.</summary>
+    public static BackupContents Finish(string path, BackupMark mark)
+    {
+        using var copy = Open(path);
+        PutCell(copy, BackupMark.Cell, mark.ToBytes().ToArray());
+        copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpenCountIncrement}; PRAGMA journal_mode = DELETE");
+        var restored = new WireReader(Cell(copy, RestoredCell).GetValueOrDefault().Span);
+        var restoredAt = DateTime.UnixEpoch.AddTicks(restored.Signed());
+        return new BackupContents(
+            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), InfoOf(copy),
+            restored.Failed ? null : restoredAt);
+    }
+
+    /// <summary>Returns the store id of a backup, or null if it has none or cannot be read.</summary>
+    /// <remarks>Older manifests have no id, but their stores do unless an embedded cluster wrote them.</remarks>
+    public static string? IdOf(string folder, BackupManifest? manifest)
+    {
+        if (manifest?.StoreId is { } recorded) return recorded;
+        try
+        {
+            using var store = new Connection(
+                Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder }, readOnly: true);
+            return InfoOf(store).Id;
+        }
+        catch (SqliteFailure)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Checks a copy's pages and returns the first problem, or null if filePath is none.</summary>
+    public static string? FindCorruption(string path)
+    {
+        using var copy = Open(path);
+        using var check = new Statement(copy.Handle, "PRAGMA quick_check(1)");
+        // The first line names the database, and the last describes the problem.
+        return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;
+    }
+
+    /// <summary>Removes the backup mark, making the copy the node's store.</summary>
+    public static void ConvertToStore(string path)
+    {
+        using var copy = Open(path);
+        var now = new WireWriter();
+        now.Signed((DateTime.UtcNow - DateTime.UnixEpoch).Ticks);
+        PutCell(copy, RestoredCell, now.ToArray());
+        // The other nodes' backups may be newer. Without its refill state the node compares with them first.
+        copy.Execute(
+            $"DELETE FROM cell WHERE name IN ('{BackupMark.Cell}', '{StoreInfo.RefillCell}'); "
+            + "PRAGMA journal_mode = DELETE");
+    }
+
+    private static StoreInfo InfoOf(Connection store) => StoreInfo.Of(name => Cell(store, name));
+
+    private static ReadOnlyMemory<byte>? Cell(Connection store, string name)
+    {
+        using var cell = new Statement(store.Handle, "SELECT bytes FROM cell WHERE name = ?1");
+        cell.Bind(1, name);
+        return cell.Step() ? cell.Bytes(0).ToArray() : default(ReadOnlyMemory<byte>?);
+    }
+
+    private static void PutCell(Connection store, string name, byte[] bytes)
+    {
+        using var put = new Statement(store.Handle, "INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
+        put.Bind(1, name).Bind(2, Rows.MetadataChecksum(name, bytes)).Bind(3, bytes);
+        put.Step();
+    }
+
+    private static Connection Open(string path) =>
+        new(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false);
+}
+
+/// <summary>The record and hint counts of a backup, and the state of the store it was copied from.</summary>
+internal sealed record BackupContents(long Records, long Hints, StoreInfo Store, DateTime? RestoredAt);

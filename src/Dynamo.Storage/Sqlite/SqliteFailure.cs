@@ -1,0 +1,36 @@
+using SQLitePCL;
+
+namespace Dynamo.Storage;
+
+/// <summary>An error returned by SQLite. Callers translate it before it reaches users.</summary>
+internal sealed class SqliteFailure(int code, string text) : Exception($"{text} (SQLite {code})")
+{
+    /// <summary>The primary result code, without the extended bits.</summary>
+    public int Primary => code & 0xFF;
+
+    /// <summary>Whether the file is corrupt, so that retrying cannot help.</summary>
+    public bool IsCorruption => Primary is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
+
+    /// <summary>Whether the connection should be reopened before the next attempt.</summary>
+    public bool NeedsNewConnection => IsCorruption
+        || Primary is raw.SQLITE_IOERR or raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY or raw.SQLITE_MISUSE;
+
+    /// <summary>The failure of the last call on a connection.</summary>
+    public static SqliteFailure Of(sqlite3 connection) =>
+        new(raw.sqlite3_extended_errcode(connection), raw.sqlite3_errmsg(connection).utf8_to_string());
+
+    /// <summary>Returns an error message for the operator.</summary>
+    public string Describe(string path) => Primary switch
+    {
+        raw.SQLITE_FULL => $"The disk that holds {path} is full.",
+        raw.SQLITE_READONLY => $"{path} is read-only.",
+        raw.SQLITE_BUSY or raw.SQLITE_LOCKED => $"{path} is locked by another program.",
+        raw.SQLITE_IOERR => $"I/O error on the disk that holds {path}: {Message}.",
+        raw.SQLITE_CORRUPT => $"{path} is damaged: {Message}.",
+        raw.SQLITE_NOTADB => $"{path} is not a database, or its beginning is damaged.",
+        raw.SQLITE_CANTOPEN => $"{path} cannot be opened: {Message}.",
+        raw.SQLITE_PERM or raw.SQLITE_AUTH => $"This process does not have permission to use {path}.",
+        raw.SQLITE_NOMEM => "SQLite ran out of memory.",
+        _ => $"An SQLite operation on {path} failed: {Message}.",
+    };
+}
