@@ -96,7 +96,7 @@ public abstract class EngineContract : IDisposable
         // Out of order, and with buckets whose order differs from their length and from UTF-16's.
         string[] buckets = ["b", "a", "aa", "z", "\uFFEE", "\U0001F600", "a\0", TypedBucket.Name("a", "b"), TypedBucket.Name("a", "ba"), TypedBucket.Name("ab", "a")];
         var keys = buckets.SelectMany(b => Enumerable.Range(0, 9).Select(i => Key.Of(TypedBucket.TypeOf(b), TypedBucket.BucketOf(b), $"{(i * 7) % 9}"))).ToList();
-        foreach (var key in keys) Engine.Store(Put(key, Stored(1, key.ToString()), P7));
+        Engine.Store([.. keys.Select(static key => Put(key, Stored(1, key.ToString()), P7))]);
         Engine.Store(Put(KeyOf(1), Stored(1), P1));
         keys.Sort();
 
@@ -316,6 +316,8 @@ public abstract class EngineContract : IDisposable
                     seen[k] = value;
                     if (reads % 16 == 0) Assert.Equal(Keys, Engine.Scan(P0, null, 100).Count);
                     if (reads % 16 == 8) Assert.Equal([P0], Engine.Partitions());
+                    // Without this, four busy readers would leave the writer little CPU time.
+                    if (reads % 32 == 0) Thread.Yield();
                 }
 
                 return reads;

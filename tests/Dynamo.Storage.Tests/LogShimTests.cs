@@ -10,14 +10,13 @@ public sealed class LogShimTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [LinuxFact]
     public void Each_commit_syncs_the_log_once_and_its_data_is_kept_after_the_shim_is_detached()
     {
         using var connection = Open();
         using (var shim = LogShim.TryAttach(connection.Handle, Database + LogShim.Suffix))
         {
-            Assert.Equal(OperatingSystem.IsLinux(), shim is not null);
-            if (shim is null) return;
+            Assert.NotNull(shim);
             for (var i = 1; i <= 5; i++)
             {
                 Put(connection, i);
@@ -30,14 +29,13 @@ public sealed class LogShimTests : IDisposable
         Assert.Equal(6, connection.Number("SELECT COUNT(*) FROM t"));
     }
 
-    [Fact]
+    [LinuxFact]
     public void A_failed_sync_fails_the_commit_and_leaves_no_data_visible()
     {
         using var connection = Open();
         using (var shim = LogShim.TryAttach(connection.Handle, "/dev/null"))
         {
-            Assert.Equal(OperatingSystem.IsLinux(), shim is not null);
-            if (shim is null) return;
+            Assert.NotNull(shim);
             // SQLite performs the first sync itself, so the second commit checks that the shim's failure is reported.
             Assert.Throws<SqliteFailure>(() => Put(connection, 1));
             _ = raw.sqlite3_exec(connection.Handle, "ROLLBACK");
@@ -50,12 +48,12 @@ public sealed class LogShimTests : IDisposable
         Assert.Equal(3, connection.Number("SELECT SUM(x) FROM t"));
     }
 
-    [Fact]
+    [LinuxFact]
     public void A_commit_that_changes_a_dozen_pages_uses_one_write_call()
     {
         using var connection = Open();
         using var shim = LogShim.TryAttach(connection.Handle, Database + LogShim.Suffix);
-        if (shim is null) return;
+        Assert.NotNull(shim);
         Put(connection, 1);
         var before = shim.Writes;
         Fill(connection, from: 2, rows: 10);

@@ -7,6 +7,7 @@ namespace Dynamo.Storage.Tests;
 /// <summary>
 /// Random writes, failures and restarts, with every query checked against <see cref="ModelStore"/> after each step.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed partial class RandomOperationsTests(ITestOutputHelper output)
 {
     private const int Seeds = 12, Steps = 150;

@@ -110,10 +110,7 @@ public sealed class SqliteDamageTests : IDisposable
     [Fact]
     public void A_corrupt_page_fails_reads_with_a_status_instead_of_an_exception()
     {
-        Fill(engine =>
-        {
-            for (var i = 0; i < 400; i++) engine.Store(Put(KeyOf(i), StoredBytes(1, new byte[500])));
-        });
+        FillManyPages();
         using (var file = File.OpenWrite(_folder.Database))
         {
             // Skip the schema and root pages, and overwrite the leaf pages of the record table.
@@ -142,10 +139,7 @@ public sealed class SqliteDamageTests : IDisposable
     [Fact]
     public void A_truncated_database_is_rejected_or_reported_as_damaged()
     {
-        Fill(engine =>
-        {
-            for (var i = 0; i < 400; i++) engine.Store(Put(KeyOf(i), StoredBytes(1, new byte[500])));
-        });
+        FillManyPages();
         using (var file = File.OpenWrite(_folder.Database)) file.SetLength(file.Length / 2 / 4096 * 4096);
         SqliteEngine engine;
         try
@@ -198,16 +192,13 @@ public sealed class SqliteDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_read_only_directory_is_rejected()
+    public void A_directory_whose_lock_file_cannot_be_written_is_rejected()
     {
-        if (OperatingSystem.IsWindows()) return;
-        // Root may write everywhere but in the kernel's own file system.
-        var folder = Environment.IsPrivilegedProcess && Directory.Exists("/proc/1") ? "/proc/1" : _folder.Path;
-        if (folder == _folder.Path) File.SetUnixFileMode(folder, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var error = Assert.Throws<StorageOpenException>(
-            () => SqliteEngine.Open(new SqliteOptions { Folder = folder }));
-        Assert.StartsWith($"The data folder {folder} cannot be written: ", error.Message);
-        if (folder == _folder.Path) File.SetUnixFileMode(folder, (UnixFileMode)0b111_000_000);
+        // Opening a directory as a file is denied on every system, even to root.
+        Directory.CreateDirectory(Path.Combine(_folder.Path, "lock"));
+        var error = Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(_folder.Options));
+        Assert.StartsWith($"The data folder {_folder.Path} cannot be written: ", error.Message);
+        Assert.False(error.IsDirectoryInUse);
     }
 
     [Fact]
@@ -225,6 +216,9 @@ public sealed class SqliteDamageTests : IDisposable
         Assert.Equal(3, options.Check().Count);
         Assert.Throws<ArgumentException>(() => SqliteEngine.Open(options));
     }
+
+    private void FillManyPages() => Fill(static engine =>
+        engine.Store([.. Enumerable.Range(0, 400).Select(static i => Put(KeyOf(i), StoredBytes(1, new byte[500])))]));
 
     private void Fill(Action<SqliteEngine> fill)
     {

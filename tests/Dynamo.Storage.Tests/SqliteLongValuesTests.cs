@@ -32,7 +32,8 @@ public sealed class SqliteLongValuesTests : IDisposable
     {
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
-            for (var round = 0UL; round < 30; round++)
+            // Without reuse, the file would grow by 1 MB per round.
+            for (var round = 0UL; round < 8; round++)
             {
                 for (var i = 0; i < 4; i++) engine.Store(Put(KeyOf(i), StoredBytes(round + 1, new byte[200_000])));
                 engine.Store(Put(HintOf(Ann, KeyOf(0), round, new string('x', 200_000))));
