@@ -176,12 +176,13 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <exception cref="ArgumentException">The type cannot be created.</exception>
     public async Task CreateBucketType(string type, BucketProperties? properties = null, CancellationToken cancel = default)
     {
-        var port = (_members.Values.FirstOrDefault(static m => m.IsUp) ?? _members.Values.First()).Port;
-        var error = BucketTypes.RefuseNew(type, port.BucketTypes);
-        if (error.Length == 0) error = (properties ?? BucketProperties.Standard).Check();
-        if (error.Length == 0) error = await port.SetProperties(TypedBucket.OfType(type), properties ?? BucketProperties.Standard).ConfigureAwait(false);
-        if (error.Length == 0) error = await port.SetProperties(TypedBucket.ActivationOf(type), BucketProperties.Standard).ConfigureAwait(false);
-        if (error.Length > 0) throw new ArgumentException(error, nameof(type));
+        var port = (EmbeddedNodePort)(_members.Values.FirstOrDefault(static m => m.IsUp) ?? _members.Values.First()).Port;
+        properties ??= BucketProperties.Standard;
+        var error = (BucketTypes.ValidateNew(type, port.BucketTypes) ?? properties.Validate())?.Message
+            ?? await port.TrySetProperties(TypedBucket.OfType(type), properties).ConfigureAwait(false)
+            ?? await port.TrySetProperties(TypedBucket.ActivationOf(type), BucketProperties.Standard)
+                .ConfigureAwait(false);
+        if (error is not null) throw new ArgumentException(error, nameof(type));
         while (_members.Values.Any(m => m.IsUp && m.Port.BucketTypes.GetValueOrDefault(type) is not { IsActive: true }))
             await Task.Delay(5, cancel).ConfigureAwait(false);
     }
@@ -390,7 +391,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         {
             var at = await ChooseCommitter(except).ConfigureAwait(false);
             var requested = change(new ChangeOrigin(at.Name, "embedded", _clock.Now));
-            if (requested.Check() is { Length: > 0 } error) throw new EmbeddedChangeException(error);
+            if (requested.Validate() is { } error) throw new EmbeddedChangeException(error.Message);
             var staged = await at.Port.Stage(requested, force).ConfigureAwait(false);
             if (staged.Value is null) throw new EmbeddedChangeException(staged.Sentence);
             var committed = await at.Port.Commit(null).ConfigureAwait(false);

@@ -69,10 +69,14 @@ internal sealed class EmbeddedNodePort(
 
     public IEnumerable<string>? ConfiguredBuckets => _node?.View?.Properties.Keys;
 
-    public async Task<string> SetProperties(string bucket, BucketProperties? properties)
+    public async Task<string> SetProperties(string bucket, BucketProperties? properties) =>
+        await TrySetProperties(bucket, properties).ConfigureAwait(false) ?? "";
+
+    /// <summary>Sets a bucket's properties. Returns an error message, or null on success.</summary>
+    public async Task<string?> TrySetProperties(string bucket, BucketProperties? properties)
     {
         var outcome = await Call((node, response) => node.SetProperties(bucket, properties, response)).ConfigureAwait(false);
-        return outcome.IsSuccess ? "" : outcome.Sentence;
+        return outcome.IsSuccess ? null : outcome.Message;
     }
 
     public async Task<NodeStatus> Status()

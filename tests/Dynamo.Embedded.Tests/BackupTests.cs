@@ -9,6 +9,7 @@ namespace Dynamo.Embedded.Tests;
 /// A node is backed up during writes, deletes and reaping, loses its disk and is restored. No write is lost and no
 /// deleted value is resurrected.
 /// </summary>
+[Trait("Speed", "Slow")]
 public class BackupTests
 {
     private const int Keys = 400;

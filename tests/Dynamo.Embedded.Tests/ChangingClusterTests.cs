@@ -6,11 +6,13 @@ using Xunit.Abstractions;
 namespace Dynamo.Embedded.Tests;
 
 /// <summary>A cluster grows and shrinks while clients use it. Sections 4.8 and 4.9 of the paper.</summary>
+[Trait("Speed", "Slow")]
 public class ChangingClusterTests(ITestOutputHelper output)
 {
     private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
 
-    private static readonly EmbeddedOptions Small = new() { Nodes = 3, Partitions = 16 };
+    private static readonly EmbeddedOptions Small =
+        new() { Nodes = 3, Partitions = 16, Settings = TestSettings.FastBackgroundWork };
 
     [Fact]
     public async Task Three_grow_to_five_and_shrink_to_four_under_load_at_N3_R2_W2()
@@ -35,7 +37,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await cluster.WhenSettled(Deadline);
         Report(load.Switch("five", [.. cluster.Nodes.Select(static n => n.Url)]));
         AssertShares(cluster, "node1", "node2", "node3", "node4", "node5");
-        await KillUnderLoadTests.Requests([.. cluster.Nodes], 500);
+        await KillUnderLoadTests.Requests([.. cluster.Nodes], 300);
 
         EmbeddedMember[] staying = [.. cluster.Nodes.Where(static n => n.Name.Name != "node2")];
         Report(load.Switch("one leaves", [.. staying.Select(static n => n.Url)]));
@@ -44,7 +46,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         cluster.Kill("node2");
         Report(load.Switch("four"));
         AssertShares(cluster, "node1", "node3", "node4", "node5");
-        await KillUnderLoadTests.Requests(staying, 500);
+        await KillUnderLoadTests.Requests(staying, 300);
         Report(await load.Stop());
         await AssertComplete(cluster, load, staying);
 

@@ -5,6 +5,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Embedded.Tests;
 
+[Trait("Speed", "Slow")]
 public class EmbeddedClusterTests
 {
     // A new token for each wait, because all tests together may take longer than the limit.

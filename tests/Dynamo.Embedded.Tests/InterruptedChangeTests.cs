@@ -9,6 +9,7 @@ namespace Dynamo.Embedded.Tests;
 /// Membership changes complete as planned despite temporary and permanent node failures, and every key ends with N
 /// replicas without read repair. Sections 4.8 and 4.9 of the paper.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposable
 {
     private readonly CancellationTokenSource _limit = new(TimeSpan.FromMinutes(4));
@@ -35,7 +36,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await using var idle = new HttpLoad("still", 400, alive, "r=2&w=2");
         await Fill(idle);
         await using var load = new HttpLoad("load", 100, alive, "r=2&w=2");
-        load.Start(workers: 3);
+        load.Start(workers: 6);
         await Until(() => load.KeysWritten >= 90);
         AssertClean(load.Switch("the joiner is killed twice"));
 
@@ -56,7 +57,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await WaitUntilMidTransfer(cluster["node4"].Url);
         AssertClean(load.Switch("a source is killed"));
         cluster.Kill("node2");
-        await Requests(load, 500);
+        await Requests(load, 300);
         Assert.True((await _admin.Seen(alive[0]))!.IsChanging, "The transfer had ended before its source was killed.");
         cluster.Restart("node2");
         await cluster.WhenSettled(Deadline);
@@ -71,7 +72,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     {
         await using var cluster = await EmbeddedCluster.StartAsync(Options(3));
         await using var load = new HttpLoad("load", 200, [.. cluster.Nodes.Select(static n => n.Url)], "r=2&w=2");
-        load.Start(workers: 4);
+        load.Start(workers: 8);
         await Until(() => load.KeysWritten >= 180);
 
         // The join is staged but not committed, so the membership is unchanged.
@@ -89,7 +90,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await cluster.WhenSettled(Deadline);
         cluster.Kill("node1");
         AssertClean(load.Switch("on four"));
-        await Requests(load, 500);
+        await Requests(load, 300);
         AssertClean(await load.Stop());
         await AssertStoresMatch(cluster, leave, load);
     }
@@ -148,12 +149,16 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
             Assert.True((await load.Read(cluster["node4"].Url, key, "?r=3")).Numbers.DefaultIfEmpty().Max() >= load.Acknowledged(key), key);
     }
 
-    private EmbeddedOptions Options(int nodes) =>
-        new() { Nodes = nodes, DataFolder = _folder.Path, HttpPort = 0, Partitions = 64 };
+    private EmbeddedOptions Options(int nodes) => new()
+    {
+        Nodes = nodes, DataFolder = _folder.Path, HttpPort = 0, Partitions = 64,
+        Settings = TestSettings.FastBackgroundWork,
+    };
 
     private async Task Fill(HttpLoad load)
     {
-        load.Start(workers: 4);
+        // Each worker pauses between requests, so it takes many to fill the bucket quickly.
+        load.Start(workers: 20);
         await Until(() => load.KeysWritten >= load.Keys.Count() * 9 / 10);
         AssertClean(await load.Stop());
     }

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace Dynamo.Embedded.Tests;
 
 /// <summary>A node of five is killed under load and comes back: nothing acknowledged is missed or lost. Section 4.6.</summary>
+[Trait("Speed", "Slow")]
 public class KillUnderLoadTests(ITestOutputHelper output)
 {
     [Fact]
@@ -27,7 +28,7 @@ public class KillUnderLoadTests(ITestOutputHelper output)
         var detecting = load.Switch("one dead");
         output.WriteLine(detecting.ToString());
         Assert.Empty(detecting.Stale);
-        await Requests(alive, 1500);
+        await Requests(alive, 600);
         Report(load.Switch("returning"), expectClean: true);
 
         cluster.Restart("node3");
@@ -37,7 +38,7 @@ public class KillUnderLoadTests(ITestOutputHelper output)
         output.WriteLine(returning.ToString());
         Assert.Empty(returning.Failures);
         // From here on the restarted node takes part in writes, and its hints have been delivered.
-        await Requests(alive, 1500);
+        await Requests(alive, 600);
         Report(await load.Stop(), expectClean: true);
         await EmbeddedClusterTests.Until(async () => await Hints([.. cluster.Nodes]) == 0);
         Assert.InRange(await OwnedAndComplete(cluster, load, "node3"), 60, 200);

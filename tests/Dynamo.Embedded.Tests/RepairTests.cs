@@ -7,6 +7,7 @@ namespace Dynamo.Embedded.Tests;
 /// Section 4.7, "replica synchronization": "to handle other threats to durability, Dynamo implements an anti-entropy protocol
 /// to keep the replicas synchronized". Stores are compared with each other directly: a get would repair what it finds.
 /// </summary>
+[Trait("Speed", "Slow")]
 public class RepairTests
 {
     private const int Keys = 2_500;

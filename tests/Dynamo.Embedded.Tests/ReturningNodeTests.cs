@@ -3,6 +3,7 @@ using Dynamo.Core;
 namespace Dynamo.Embedded.Tests;
 
 /// <summary>A node that rejoins with its old name and data directory does not resurrect old data.</summary>
+[Trait("Speed", "Slow")]
 public class ReturningNodeTests
 {
     private const int Keys = 30;
@@ -17,7 +18,10 @@ public class ReturningNodeTests
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions
         {
             Nodes = 4, Partitions = 16, DataFolder = folder.Path,
-            Settings = NodeSettings.Standard with { ReapEvery = TimeSpan.FromSeconds(1), ReapAfter = TimeSpan.Zero },
+            Settings = TestSettings.FastBackgroundWork with
+            {
+                ReapEvery = TimeSpan.FromMilliseconds(200), ReapAfter = TimeSpan.Zero,
+            },
         });
         for (var i = 0; i < Keys; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         await Until(async () => await Held(cluster, "node4") > 5);

@@ -4,6 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Embedded.Tests;
 
 /// <summary>The application API for sets, maps and counters, with and without partitions.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StoredDataTests
 {
     [Fact]

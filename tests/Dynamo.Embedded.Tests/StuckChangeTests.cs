@@ -5,6 +5,7 @@ using Dynamo.Http;
 namespace Dynamo.Embedded.Tests;
 
 /// <summary>A membership change that is blocked by a dead node can be unblocked, including over HTTP.</summary>
+[Trait("Speed", "Slow")]
 public class StuckChangeTests
 {
     private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
@@ -12,7 +13,10 @@ public class StuckChangeTests
     [Fact]
     public async Task Removing_a_dead_leaving_node_over_HTTP_unblocks_the_change()
     {
-        await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 4, Partitions = 16, HttpPort = 0 });
+        await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
+        {
+            Nodes = 4, Partitions = 16, HttpPort = 0, Settings = TestSettings.FastBackgroundWork,
+        });
         for (var i = 0; i < 50; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         cluster.Kill("node3");
         await Until(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node3"))));
@@ -36,7 +40,7 @@ public class StuckChangeTests
     {
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions
         {
-            Nodes = 3, Partitions = 16, Settings = NodeSettings.Standard with { SyncKeysPerSecond = 50 },
+            Nodes = 3, Partitions = 16, Settings = TestSettings.FastBackgroundWork with { SyncKeysPerSecond = 50 },
         });
         for (var i = 0; i < 200; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         await cluster.Join("node4");
