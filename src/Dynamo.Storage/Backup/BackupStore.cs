@@ -41,7 +41,7 @@ internal static class BackupStore
         }
     }
 
-    /// <summary>Checks a copy's pages and returns the first problem, or null if filePath is none.</summary>
+    /// <summary>Checks a copy's pages and returns the first problem, or null if there is none.</summary>
     public static string? FindCorruption(string path)
     {
         using var copy = Open(path);

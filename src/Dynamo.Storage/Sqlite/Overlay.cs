@@ -92,7 +92,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
 
     /// <summary>Corrects the hint counts for a failed batch. Call it for the whole batch before settling.</summary>
     /// <remarks>
-    /// Later removals were evaluated on latest of the failed changes, so they are re-evaluated against the database.
+    /// Later removals were evaluated on top of the failed changes, so they are re-evaluated against the database.
     /// </remarks>
     public void Recount(IReadOnlyList<StoreChange> failed, long upToWrite)
     {
