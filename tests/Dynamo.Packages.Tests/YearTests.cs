@@ -11,7 +11,8 @@ namespace Dynamo.Packages.Tests;
 [Collection(PackageFixture.Collection)]
 public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+    // Only a failing test waits this long. Four nodes can take minutes to start on an overloaded machine.
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
     private readonly int _port = FreePorts.NextRow(3), _newPort = FreePorts.NextRow(3);
     private readonly List<InstalledNode> _nodes = [];
     private readonly TokenSender _sender = new("old-token");
@@ -44,7 +45,8 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
         string[] urls = [.. Enumerable.Range(0, 3).Select(i => $"https://127.0.0.1:{_port + i}")];
         await WhenAllAreReady(urls);
         Assert.DoesNotMatch("event=wrong_address| ERROR ", Log);
-        await using var load = new HttpLoad("carts", 40, urls, "pr=2&pw=2", _sender);
+        // The test is about failed requests, not slow ones, so they get most of the load client's 30 seconds.
+        await using var load = new HttpLoad("carts", 40, urls, "pr=2&pw=2&timeout=25000", _sender);
         load.Start(workers: 4);
         await WaitForRequests(load);
 
@@ -104,7 +106,13 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
             $"dynamo.remote.tls.certificate={Path.Combine(_folder, "node.pfx")}", $"dynamo.storage.folder={Path.Combine(_folder, "data", name)}", .. more,
         ]));
 
-    private void Write(string secret, params string[] lines) => File.WriteAllLines(Path.Combine(_folder, secret), lines);
+    // Replaces the file atomically, so that a node never reads it half written, however long this thread stalls.
+    private void Write(string secret, params string[] lines)
+    {
+        var path = Path.Combine(_folder, secret);
+        File.WriteAllLines(path + ".new", lines);
+        File.Move(path + ".new", path, overwrite: true);
+    }
 
     private string[] ConnectionOptions(string url) => ["--url", url, "--ca-file", Authority, "--token-file", Path.Combine(_folder, "token")];
 
@@ -120,7 +128,7 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
 
     private async Task WhenAllAreReady(string[] urls)
     {
-        using var http = new HttpClient(_sender, disposeHandler: false);
+        using var http = new HttpClient(_sender, disposeHandler: false) { Timeout = TimeSpan.FromSeconds(30) };
         foreach (var url in urls)
         {
             await Until(
@@ -131,7 +139,7 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
                         using var response = await http.GetAsync(new Uri($"{url}/buckets/carts/keys/none?pr={Math.Min(3, urls.Length)}&n_val={Math.Min(3, urls.Length)}"));
                         return response.StatusCode == HttpStatusCode.NotFound;
                     }
-                    catch (HttpRequestException)
+                    catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException)
                     {
                         return false;
                     }
@@ -146,7 +154,7 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
         while (!await condition())
         {
             Assert.False(timeout.IsCancellationRequested, string.Create(CultureInfo.InvariantCulture, $"Timed out waiting until {description}.\n{Log}"));
-            await Task.Delay(50, CancellationToken.None);
+            await Task.Delay(200, CancellationToken.None);
         }
     }
 }
