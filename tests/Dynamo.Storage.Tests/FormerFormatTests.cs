@@ -133,7 +133,7 @@ public abstract class FormerFormatTests : IDisposable
         var before = File.ReadAllBytes(_folder.Database);
         using (var backup = new ReaderConnection(_folder.Database, _folder.Options with { IsBackup = true }))
         {
-            Assert.Equal(RowOf(3).Record, backup.Record(P0, KeyOf(3), longerThan: null, maxCachedBytes: 0, out _).Stored!.Record);
+            Assert.Equal(RowOf(3).Record, backup.Record(P0, KeyOf(3), longerThan: null, longest: 0, out _).Stored!.Record);
             Assert.Equal(Rows, backup.Keys(P0, new KeyRange("b", null)).Count());
             Assert.Equal(LongHint.Stored.Record, Assert.Single(backup.Hints(Ann, null)).Item.Hint!.Stored.Record);
         }

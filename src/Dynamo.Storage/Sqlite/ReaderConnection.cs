@@ -20,9 +20,9 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <param name="partition">The partition.</param>
     /// <param name="key">The key.</param>
     /// <param name="longerThan">Large bodies above this size yield only version metadata; null reads all.</param>
-    /// <param name="maxCachedBytes">The maximum body size to return in <paramref name="found"/>.</param>
+    /// <param name="longest">The maximum body size to return in <paramref name="found"/>.</param>
     /// <param name="found">The row to cache, if it is intact and small enough.</param>
-    public StoreRead Record(PartitionId partition, Key key, int? longerThan, long maxCachedBytes, out PackedRow? found)
+    public StoreRead Record(PartitionId partition, Key key, int? longerThan, long longest, out PackedRow? found)
     {
         found = null;
         var row = _record ??= Prepare($"SELECT {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
@@ -34,13 +34,13 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
             return new StoreRead(StoreReadStatus.Corrupt);
         if (metadataOnly) return new StoreRead(StoreReadStatus.Found, stored) { IsOutline = true };
         var packed = PackedRow.Of(stored, (RowKind)row.Number(0));
-        if (packed.Body.Length <= maxCachedBytes) found = packed;
+        if (packed.Body.Length <= longest) found = packed;
         return new StoreRead(StoreReadStatus.Found, stored);
     }
 
     /// <summary>Returns whether all terms of a record are indexed; true for a missing or corrupt record.</summary>
     public bool IsIndexed(PartitionId partition, Key key) =>
-        Record(partition, key, longerThan: 0, maxCachedBytes: 0, out _).Stored is not { } stored
+        Record(partition, key, longerThan: 0, longest: 0, out _).Stored is not { } stored
             || Index.HasAll(partition, key, IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record)));
 
     /// <summary>Returns records in key order, skipping corrupt ones.</summary>
