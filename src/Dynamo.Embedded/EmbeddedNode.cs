@@ -273,7 +273,8 @@ internal sealed class EmbeddedNode : IDisposable
             {
                 var wait = _node.Deadline == Instant.Never ? MaxWait : _node.Deadline - _clock.Now;
                 if (wait <= TimeSpan.Zero) break;
-                Monitor.Wait(_gate, wait < MaxWait ? wait : MaxWait);
+                // Monitor.Wait truncates to milliseconds, so without rounding up this loop would spin for the last one.
+                Monitor.Wait(_gate, (int)Math.Ceiling((wait < MaxWait ? wait : MaxWait).TotalMilliseconds));
             }
 
             (_inbox, _batch) = (_batch, _inbox);

@@ -268,7 +268,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
 
     private static async Task Until(Func<Task<bool>> condition)
     {
-        while (!await condition()) await Task.Delay(5, Deadline);
+        while (!await condition()) await Task.Delay(10, Deadline);
     }
 
     private void Report(LoadPhase phase)

@@ -63,6 +63,6 @@ public class StuckChangeTests
 
     private static async Task Until(Func<Task<bool>> condition)
     {
-        while (!await condition()) await Task.Delay(5, Deadline);
+        while (!await condition()) await Task.Delay(10, Deadline);
     }
 }

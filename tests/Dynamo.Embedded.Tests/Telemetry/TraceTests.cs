@@ -69,7 +69,8 @@ public sealed class TraceTests : IDisposable
         await using var cluster = EmbeddedCluster.Start(Options());
         cluster.Kill("node2");
         using var caller = new Activity("caller").Start();
-        var outcome = await cluster["node1"].Put("carts", "alice", "milk", options: new PutOptions { PW = QuorumSize.All });
+        var options = new PutOptions { PW = QuorumSize.All, Timeout = TimeSpan.FromMilliseconds(500) };
+        var outcome = await cluster["node1"].Put("carts", "alice", "milk", options: options);
         Assert.IsNotType<Stored>(outcome);
         Assert.Same(caller, Activity.Current);
         var put = Ended("dynamo.put").Single();
