@@ -20,6 +20,7 @@ public sealed class AkkaPersistenceEngineTests : EngineContract
 }
 
 /// <summary>Group commit, failures, snapshots and fencing.</summary>
+[Trait("Speed", "Slow")]
 public sealed class AkkaPersistenceJournalTests : IDisposable
 {
     private readonly PersistenceFixture _store = new();

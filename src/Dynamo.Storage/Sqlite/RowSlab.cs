@@ -113,7 +113,10 @@ internal sealed class RowSlab(int capacity)
         ref var header = ref HeaderAt(offset);
         header = new Header
         {
-            Hash = hash, Partition = id.Partition.Index, BucketBytes = (byte)key.BucketUtf8.Length, NameBytes = (ushort)key.Name.Length,
+            Hash = hash,
+            Partition = id.Partition.Index,
+            BucketBytes = (byte)key.BucketUtf8.Length,
+            NameBytes = (ushort)key.Name.Length,
             Next = _buckets[Bucket(hash)],
         };
         _buckets[Bucket(hash)] = offset + 1;
