@@ -19,11 +19,8 @@ public static partial class Expiry
 
     /// <summary>Returns an error if some member is too old to read expiring values, otherwise null.</summary>
     /// <param name="rings">The ring state, or null if the membership is static.</param>
-    internal static DynamoError? CheckSupported(RingState? rings) => rings is null or { FormatLevel: >= Level }
-        ? null
-        : new DynamoError(
-            ErrorCode.UpgradeRequired,
-            $"A time to live cannot be set until every member runs a version that supports it{rings.PendingUpgradeSuffix}");
+    internal static DynamoError? CheckSupported(RingState? rings) =>
+        rings?.RequireLevel(Level, "A time to live cannot be set until every member runs a version that supports it");
 
     /// <summary>Returns the rejection for a request whose TTL is invalid or unsupported, otherwise null.</summary>
     internal static Outcome? Reject(ClientRequest request, RingState? rings) => request switch

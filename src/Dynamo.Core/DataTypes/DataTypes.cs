@@ -28,11 +28,8 @@ public static class DataTypes
     };
 
     /// <summary>Returns an error if some member is too old to support CRDTs, otherwise null.</summary>
-    internal static DynamoError? CheckSupported(RingState? rings) => rings is null or { FormatLevel: >= Level }
-        ? null
-        : new DynamoError(
-            ErrorCode.UpgradeRequired,
-            $"Data types cannot be used until every member runs a version that supports them{rings.PendingUpgradeSuffix}");
+    internal static DynamoError? CheckSupported(RingState? rings) =>
+        rings?.RequireLevel(Level, "Data types cannot be used until every member runs a version that supports them");
 
     internal static string? UnsupportedReason(RingState? rings) => CheckSupported(rings)?.Message;
 
