@@ -31,8 +31,6 @@ public static class DataTypes
     internal static DynamoError? CheckSupported(RingState? rings) =>
         rings?.RequireLevel(Level, "Data types cannot be used until every member runs a version that supports them");
 
-    internal static string? UnsupportedReason(RingState? rings) => CheckSupported(rings)?.Message;
-
     private static NotReady? Reject(Key key, ClusterView view) =>
         key.IsData && CheckSupported(view.Rings) is { } error ? new NotReady(error.Message) : null;
 
